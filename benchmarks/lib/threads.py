@@ -9,7 +9,10 @@ import os
 
 from common import Load, Server, alternate, commands, load, median, need_tools, rate_text, report, say, spread, table
 
-CASES = [(f"{c}-p{p}", c, p) for c in ("get", "set") for p in (1, 16, 64)]
+# A script with enough work in it that the load generators leave the server most of the cores.
+SCRIPT = "local n = 0 for i = 1, 50 do n = n + redis.call('STRLEN', KEYS[1]) end return n"
+CASES = [(f"{c}-p{p}", ["-t", c], p) for c in ("get", "set") for p in (1, 16, 64)]
+CASES += [("eval-p16", ["eval", SCRIPT, "1", "key:__rand_int__"], 16)]
 KEYS, GENERATORS, LOSS = 1_000_000, 2, 0.90
 
 
@@ -17,13 +20,14 @@ def sample(server, command, pipeline, ops):
     """Operations per second of all load generators together, and the server's CPU µs per operation."""
     each = max(1000, ops // GENERATORS)
     cpu_ns = server.cpu_ns()
-    loads = [Load(server, ["-t", command], each, KEYS, pipeline) for _ in range(GENERATORS)]
+    loads = [Load(server, command, each, KEYS, pipeline) for _ in range(GENERATORS)]
     rate = sum(x.finish().rate for x in loads)
     return rate, (server.cpu_ns() - cpu_ns) / (each * GENERATORS) / 1000
 
 
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/threads", description=__doc__)
+    p.add_argument("cases", nargs="*", help="the cases to run, such as eval-p16 (all)")
     p.add_argument("--rounds", type=int, default=5)
     p.add_argument("--seconds", type=float, default=2, help="length of one measurement (2)")
     p.add_argument("--flag", default=os.environ.get("HYDRION_THREADS_FLAG", "--io-threads"),
@@ -40,6 +44,8 @@ def main():
                 servers[name, n] = stack.enter_context(Server(name, command, args=(flag, str(n))))
                 load(servers[name, n], 0, KEYS)
         for case, command, pipeline in CASES:
+            if a.cases and case not in a.cases:
+                continue
             ops, samples = {}, {k: [] for k in servers}
             for k, s in servers.items():
                 rate = 20_000
@@ -64,7 +70,7 @@ def main():
             f" {KEYS:,}; {a.rounds} interleaved rounds of {a.seconds:g} s, medians. Redis runs with io-threads 1 and 2. Target: with two"
             f" event loops at least {LOSS:.2f} times the throughput of one in every case.",
             table(["case", "server", "one: op/s", "µs/op", "two: op/s", "µs/op", "two / one", ""], rows)])
-        report("One event loop and two", servers.values(), body, a.out or True)
+        report("One event loop and two", servers.values(), body, a.out or not a.cases)
 
 
 main()

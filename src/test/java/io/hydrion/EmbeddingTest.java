@@ -63,11 +63,13 @@ class EmbeddingTest {
         jedis.set("k", "v");
         assertThat(server.client().get("k")).isEqualTo("v");
         assertThat(server.store().get(Bytes.of("k"))).isEqualTo(Bytes.of("v"));
+        jedis.eval("while false do end");
+        jedis.eval("repeat until redis.call('get', 'k')");
         assertThat(server.httpPort()).isPositive();
         assertThat(threads()).hasSizeGreaterThan(threadsBefore.size());
       }
     }
-    await().atMost(Duration.ofSeconds(10)).until(() -> threadsBefore.containsAll(threads()));
+    await().atMost(Duration.ofSeconds(5)).until(() -> threadsBefore.containsAll(threads()));
     await()
         .atMost(Duration.ofSeconds(10))
         .untilAsserted(() -> assertThat(descriptorsBefore).containsAll(Descriptors.open()));

@@ -61,6 +61,11 @@ final class ShutdownCommands {
       out.error(Errors.SYNTAX);
       return;
     }
+    String busy = engine.scripts().busyError();
+    if (busy != null && !options.contains(ShutdownOption.NOSAVE)) {
+      out.error(busy);
+      return;
+    }
     Shutdown shutdown = engine.shutdown();
     PersistenceCommands.done(
         q, out, () -> shutdown.prepare(options), (worked, reply) -> end(q, reply, worked));

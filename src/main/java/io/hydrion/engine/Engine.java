@@ -148,7 +148,13 @@ public final class Engine implements AutoCloseable {
             () -> randomHex(40));
     shutdown =
         new Shutdown(
-            settings, loading, saving, durability.rewriting(), pause, replication.replicas());
+            settings,
+            loading,
+            saving,
+            durability.rewriting(),
+            pause,
+            replication.replicas(),
+            scripts);
     events = new Events(settings, clock, environment.journal(), replication, pause);
     tables = new Tables(clock);
     start();
@@ -569,7 +575,7 @@ public final class Engine implements AutoCloseable {
     }
     scripts.close(); // one may hold a key that the primary has changed
     replication.close();
-    execution.background().close();
+    execution.close();
     events.close();
     tables.close();
     saving.close();

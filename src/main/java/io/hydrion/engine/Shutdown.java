@@ -7,6 +7,7 @@ import io.hydrion.durability.Rewriting;
 import io.hydrion.durability.Saving;
 import io.hydrion.execution.Pause;
 import io.hydrion.replication.Replicas;
+import io.hydrion.script.Scripts;
 import java.util.Set;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -24,6 +25,7 @@ public final class Shutdown {
   private final Settings settings;
   private final Pause pause;
   private final Replicas replicas;
+  private final Scripts scripts;
   private volatile Runnable stop = () -> {};
   private boolean isPrepared;
 
@@ -33,7 +35,9 @@ public final class Shutdown {
       Saving saving,
       Rewriting rewriting,
       Pause pause,
-      Replicas replicas) {
+      Replicas replicas,
+      Scripts scripts) {
+    this.scripts = scripts;
     this.settings = settings;
     this.pause = pause;
     this.replicas = replicas;
@@ -54,7 +58,20 @@ public final class Shutdown {
    * @return whether the server can stop: nothing that should be kept is lost, or the loss is
    *     accepted
    */
-  public synchronized boolean prepare(Set<ShutdownOption> options) {
+  public boolean prepare(Set<ShutdownOption> options) {
+    if (needsSnapshot(options)) {
+      // The snapshot would wait for them, too, but then SHUTDOWN NOSAVE could not overtake it.
+      scripts.awaitRunning();
+    }
+    return prepareOnce(options);
+  }
+
+  private boolean needsSnapshot(Set<ShutdownOption> options) {
+    return options.contains(ShutdownOption.SAVE)
+        || (saving.isSavingWanted() && !options.contains(ShutdownOption.NOSAVE));
+  }
+
+  private synchronized boolean prepareOnce(Set<ShutdownOption> options) {
     if (isPrepared) {
       return true;
     }
@@ -112,10 +129,7 @@ public final class Shutdown {
   }
 
   private boolean isSaved(Set<ShutdownOption> options, boolean isForced) {
-    boolean isWanted =
-        options.contains(ShutdownOption.SAVE)
-            || (saving.isSavingWanted() && !options.contains(ShutdownOption.NOSAVE));
-    if (!isWanted || saving.saveForEnd()) {
+    if (!needsSnapshot(options) || saving.saveForEnd()) {
       return true;
     }
     LOG.warn("Error trying to save the DB{}", isForced ? ". Exit anyway." : ", can't exit.");

@@ -76,6 +76,6 @@ public final class Authorization {
    */
   public static boolean mayReadAnyKey(Request q) {
     User user = q.session().account();
-    return user == null || !q.session().isLimited() || user.mayReadAnyKey(q.command(), q);
+    return user == null || !user.isLimited() || user.mayReadAnyKey(q.command(), q);
   }
 }

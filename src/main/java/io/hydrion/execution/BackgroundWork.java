@@ -122,7 +122,7 @@ public final class BackgroundWork {
   }
 
   /** Interrupts all work and waits for it to end, for a limited time. */
-  public void close() {
+  void close() {
     closed = true;
     running.forEach(Thread::interrupt);
     long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(CLOSE_MILLIS_MAX);

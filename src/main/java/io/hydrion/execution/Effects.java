@@ -30,7 +30,7 @@ public final class Effects {
   private final Journal journal;
   private final Settings settings;
   private final boolean isRenaming;
-  private final boolean never;
+  private boolean never;
   private boolean isKept;
   private boolean isSkipped;
   private byte[] bytes = new byte[1024];
@@ -77,6 +77,13 @@ public final class Effects {
   public void setSkipped(boolean value) {
     isSkipped = value;
     isKept = !never && !value && journal.isRead();
+  }
+
+  /** Drops these and all later effects: the server is closing amid a command. */
+  public void abandon() {
+    never = true;
+    isKept = false;
+    forget();
   }
 
   /** Whether the effects of the current command are kept. */

@@ -108,6 +108,12 @@ public final class Execution {
     return background;
   }
 
+  /** Ends the threads that run commands for waiting clients. */
+  public void close() {
+    background.close();
+    longCommands.close();
+  }
+
   /** Sets a check for every command under its locks; null: none. */
   public void setGuard(@Nullable Guard value) {
     guard = value;

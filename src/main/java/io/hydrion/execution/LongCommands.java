@@ -25,6 +25,7 @@ final class LongCommands {
   private static final int THREADS = Math.max(4, Runtime.getRuntime().availableProcessors());
 
   private static final long IDLE_SECONDS = 10;
+  private static final long CLOSE_SECONDS_MAX = 1;
 
   /** The maximum number of commands that a client's turn may have. */
   private static final int COMMANDS_MAX = 64;
@@ -52,7 +53,8 @@ final class LongCommands {
             IDLE_SECONDS,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
-            Thread.ofPlatform().name(name, 0).daemon().factory());
+            Thread.ofPlatform().name(name, 0).daemon().factory(),
+            new ThreadPoolExecutor.DiscardPolicy()); // only when the server has been closed
     pool.allowCoreThreadTimeOut(true);
     return pool;
   }
@@ -104,7 +106,7 @@ final class LongCommands {
     Unconfirmed unconfirmed = null;
     long began = environment.clock().nanos();
     for (QueuedCommand command : turn.commands) {
-      if (session.isClosing()) {
+      if (session.isClosing() || threads.isShutdown()) {
         break;
       }
       byte[] reply = run(w, session, command);
@@ -135,6 +137,18 @@ final class LongCommands {
       return execution.runAside(w, q);
     } finally {
       w.end();
+    }
+  }
+
+  /** Ends the threads; commands that have not begun do not run. */
+  void close() {
+    threads.shutdown();
+    reachingThread.shutdown();
+    try {
+      threads.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
+      reachingThread.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     }
   }
 }

@@ -269,9 +269,13 @@ final class BaseLibrary {
 
   /** The main function of a program; nil and a message if it cannot be read or parsed. */
   private static @Nullable Object load(LuaState state, Supplier<byte[]> source, String name) {
-    @Nullable Object[] outcome =
-        state.protect(() -> state.load(Chunk.parse(source.get(), name)), e -> e);
+    @Nullable Object[] outcome = state.protect(() -> compile(state, source.get(), name), e -> e);
     return outcome[0] == Boolean.TRUE ? outcome[1] : new Object[] {null, outcome[1]};
+  }
+
+  private static LuaFunction compile(LuaState state, byte[] source, String name) {
+    return state.charged(
+        state.load(Chunk.parse(source, name)), Chunk.bytesFor(source) + name.length());
   }
 
   /** Levels are known up to 1, the caller; 0 stands for all programs. */

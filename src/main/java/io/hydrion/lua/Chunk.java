@@ -1,7 +1,17 @@
 package io.hydrion.lua;
 
+import io.hydrion.util.Heap;
+
 /** A parsed program, ready to run. It is immutable for its users; states may share it. */
 public final class Chunk {
+  /** What a program takes besides its code, in bytes. */
+  private static final int FIXED_BYTES = 300;
+
+  /** How many bytes of memory a byte of source takes: usually, and in the densest programs. */
+  private static final int USUAL_RATIO = 14;
+
+  private static final int WORST_RATIO = 100;
+
   final Prototype prototype;
 
   /** The syntax tree of the main function. */
@@ -17,9 +27,18 @@ public final class Chunk {
    * Parses source text; a precompiled program is a syntax error.
    *
    * @param name what messages call the program: {@code @name}, {@code =name}, or its source text
-   * @throws LuaError with the first syntax error, as the reference implementation words it
+   * @throws LuaError with the first syntax error, as the reference implementation words it, or "not
+   *     enough memory"
    */
   public static Chunk parse(byte[] source, String name) {
+    if (!Heap.hasRoomFor((long) WORST_RATIO * source.length)) {
+      throw LuaError.outOfMemory();
+    }
     return new Chunk(new Prototype(Parser.parse(source, name)));
+  }
+
+  /** How many bytes of memory a typical program with this source takes. */
+  public static long bytesFor(byte[] source) {
+    return FIXED_BYTES + (long) USUAL_RATIO * source.length;
   }
 }

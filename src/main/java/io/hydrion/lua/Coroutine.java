@@ -29,8 +29,9 @@ public final class Coroutine {
     this.function = function;
   }
 
+  /** A coroutine dies when the program that has started it ends. */
   Status status() {
-    return status;
+    return strand != null && strand.isAbandoned() ? Status.DEAD : status;
   }
 
   /**
@@ -40,9 +41,12 @@ public final class Coroutine {
    * @throws LuaError its own error, or that it can't be resumed
    */
   @Nullable Object resume(@Nullable Object[] args) {
-    if (status != Status.SUSPENDED) {
-      String now = status.name().toLowerCase(Locale.ROOT);
+    if (status() != Status.SUSPENDED) {
+      String now = status().name().toLowerCase(Locale.ROOT);
       throw LuaError.of(LuaString.of("cannot resume " + now + " coroutine"), 0);
+    }
+    if (state.nested >= LuaState.NESTED_MAX) {
+      throw LuaError.of(LuaString.of("C stack overflow"), 0);
     }
     resumer = state.running;
     if (resumer != null) {
@@ -51,7 +55,7 @@ public final class Coroutine {
     state.running = this;
     status = Status.RUNNING;
     int outerNested = state.nested;
-    nested = outerNested;
+    nested = ++state.nested;
     boolean isSuspended = false;
     try {
       Object outcome;

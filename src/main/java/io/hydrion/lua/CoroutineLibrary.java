@@ -5,6 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The table {@code coroutine}. */
 final class CoroutineLibrary {
+  private static final int COROUTINE_BYTES = 64;
+
   private CoroutineLibrary() {}
 
   static void install(LuaState state) {
@@ -29,7 +31,7 @@ final class CoroutineLibrary {
 
   private static Coroutine create(LuaState state, @Nullable Object[] args) {
     if (Arguments.get(args, 0) instanceof LuaClosure f) {
-      return new Coroutine(state, f);
+      return state.charged(new Coroutine(state, f), COROUTINE_BYTES);
     }
     throw LuaError.argument(1, "Lua function expected");
   }
@@ -48,6 +50,7 @@ final class CoroutineLibrary {
     try {
       return BaseLibrary.prepend(true, coroutine.resume(rest));
     } catch (LuaError e) {
+      state.checkInterrupt();
       return new Object[] {false, e.value()};
     }
   }

@@ -249,8 +249,6 @@ final class Lexer {
         LuaString read = isComment ? LuaString.EMPTY : intern(buffer, 0, length);
         length = 0;
         return read;
-      } else if (c == '[' && level == 0 && at + 1 < source.length && source[at + 1] == '[') {
-        throw error("nesting of [[...]] is deprecated", '[');
       } else if (c == '\n' || c == '\r') {
         newLine();
         save('\n');

@@ -41,6 +41,11 @@ public sealed class LuaError extends RuntimeException permits EnvironmentRequest
     return new LuaError(isNumber ? Values.toString(value) : value, level, 0);
   }
 
+  /** The error of an allocation that is refused. */
+  public static LuaError outOfMemory() {
+    return of(LuaString.of("not enough memory"), 0);
+  }
+
   /** "bad argument #1 to 'f' (detail)"; arguments count from 1. */
   public static LuaError argument(int index, String detail) {
     return new LuaError(LuaString.of(detail), 1, index);

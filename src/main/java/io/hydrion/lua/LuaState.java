@@ -28,10 +28,14 @@ public final class LuaState {
   /** From this depth on tail calls wait until their caller has returned. */
   private static final int DEFERRING_DEPTH = 400;
 
-  /** How many functions in Java may call back inside one another. */
-  private static final int NESTED_MAX = 200;
+  /** How many functions in Java and coroutines may be nested in one another. */
+  static final int NESTED_MAX = 200;
 
   private static final int CLOSURE_BYTES = 48;
+  private static final int UPVALUE_BYTES = 32;
+
+  /** How many large stacks a program may use at once; each coroutine can need one. */
+  private static final int DEEP_STRANDS_MAX = 32;
 
   /** The strand that runs now, null on the thread that called {@link #run}. */
   @Nullable Strand strand;
@@ -52,9 +56,10 @@ public final class LuaState {
   private @Nullable LuaFunction tailFunction;
   private @Nullable Object[] tailArguments = LuaFunction.NONE;
 
-  /** Strands that wait in a coroutine, and those for deep calls that are free. */
+  /** Strands that wait in a coroutine. */
   private final Set<Strand> suspended = new LinkedHashSet<>();
 
+  /** All strands with a large stack, free or not. */
   private final List<Strand> deepStrands = new ArrayList<>();
 
   /**
@@ -115,9 +120,7 @@ public final class LuaState {
 
   /** A string that the program made, on its account. The bytes must not change any more. */
   public LuaString newString(byte[] bytes) {
-    LuaString s = LuaString.of(bytes);
-    account.charge(s, bytes.length + 32L);
-    return s;
+    return charged(LuaString.of(bytes), bytes.length + 32L);
   }
 
   /**
@@ -128,6 +131,12 @@ public final class LuaState {
    */
   public void reserve(long bytes) {
     account.reserve(bytes);
+  }
+
+  /** Counts an object that the program has made and that takes this many bytes; returns it. */
+  <T> T charged(T object, long bytes) {
+    account.charge(object, bytes);
+    return object;
   }
 
   /** How many bytes programs hold, by estimate; any thread may ask. */
@@ -142,7 +151,7 @@ public final class LuaState {
 
   LuaClosure newClosure(Prototype prototype, Cell[] upvalues, LuaTable environment) {
     LuaClosure closure = new LuaClosure(prototype, this, upvalues, environment);
-    account.charge(closure, CLOSURE_BYTES);
+    account.charge(closure, CLOSURE_BYTES + (long) UPVALUE_BYTES * upvalues.length);
     return closure;
   }
 
@@ -220,6 +229,7 @@ public final class LuaState {
       if (!suspended.isEmpty() || !deepStrands.isEmpty()) {
         abandonStrands();
       }
+      account.endRun();
       strand = null;
       running = null;
       depthLimit = DEPTH_MAX;
@@ -232,6 +242,7 @@ public final class LuaState {
    * @return an outcome, see {@link LuaFunction}
    */
   public @Nullable Object call(@Nullable Object function, @Nullable Object... args) {
+    checkInterrupt();
     beginCallbacks();
     Object outcome;
     if (function instanceof LuaFunction f) {
@@ -277,6 +288,7 @@ public final class LuaState {
     }
     depth = outerDepth;
     nested = outerNested;
+    checkInterrupt(); // a program that is being killed does not get to see the error
     try {
       return new Object[] {false, handler.apply(value)};
     } catch (LuaError e) {
@@ -340,18 +352,22 @@ public final class LuaState {
     if (depthLimit == DEEP_MAX) {
       throw new LuaError("stack overflow");
     }
-    Strand deeper =
-        deepStrands.isEmpty()
-            ? new Strand(
-                this,
-                Thread.ofPlatform().daemon().name("lua-deep").stackSize(DEEP_STACK_BYTES),
-                DEEP_MAX)
-            : deepStrands.removeLast();
-    try {
-      return deeper.start(call, depth & -CALL);
-    } finally {
-      deepStrands.add(deeper);
+    return freeDeepStrand().start(call, depth & -CALL);
+  }
+
+  private Strand freeDeepStrand() {
+    for (Strand deep : deepStrands) {
+      if (deep.isDone()) {
+        return deep;
+      }
     }
+    if (deepStrands.size() == DEEP_STRANDS_MAX) {
+      throw LuaError.outOfMemory();
+    }
+    Thread.Builder thread =
+        Thread.ofPlatform().daemon().name("lua-deep").stackSize(DEEP_STACK_BYTES);
+    deepStrands.add(new Strand(this, thread, DEEP_MAX));
+    return deepStrands.getLast();
   }
 
   /** Calls a function again, in a strand with a large stack. */

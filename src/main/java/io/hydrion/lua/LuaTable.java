@@ -29,8 +29,14 @@ public final class LuaTable {
   private static final int ARRAY_BITS_MAX = 26;
   private static final int ARRAY_MAX = 1 << ARRAY_BITS_MAX;
   private static final int TABLE_BYTES = 40;
-  private static final int SLOT_BYTES = 4;
-  private static final int NODE_BYTES = 12;
+
+  /**
+   * Both include 16 bytes for each number that may be stored: numbers are not counted by
+   * themselves.
+   */
+  private static final int SLOT_BYTES = 4 + 16;
+
+  private static final int NODE_BYTES = 12 + 2 * 16;
 
   private final MemoryAccount account;
   private @Nullable Object[] array = EMPTY;
@@ -364,7 +370,8 @@ public final class LuaTable {
     int size = nodeCount == 0 ? 0 : 1 << ceilLog2(nodeCount);
     account.charge(
         this,
-        Math.max(0, arraySize - oldArray.length) * (long) SLOT_BYTES + (long) size * NODE_BYTES);
+        Math.max(0, arraySize - oldArray.length) * (long) SLOT_BYTES
+            + Math.max(0, size - links.length) * (long) NODE_BYTES);
     if (arraySize != oldArray.length) {
       array = arraySize == 0 ? EMPTY : Arrays.copyOf(oldArray, arraySize);
     }

@@ -1,96 +1,84 @@
 package io.hydrion.lua;
 
+import io.hydrion.util.Heap;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a program holds in memory, estimated by samples: each time it has allocated another {@link
- * #STEP} bytes the object that took the last of them is remembered weakly and stands for all of
- * them. Samples that have outlived a garbage collection are live; what was allocated since then
- * counts only where it is large, since the heap holds it already.
+ * Estimates and limits the memory that a program holds. For every {@link #STEP} bytes that it
+ * allocates, one object is tracked by a weak reference and represents them all.
  */
 final class MemoryAccount {
+  /*
+   * The estimate includes garbage that has not been collected yet. So when it exceeds the limit, a
+   * full collection decides. The estimate may exceed the limit by an eighth before that: a program
+   * that stays just below the limit would otherwise cause one collection after the other.
+   */
   private static final int STEP = 1 << 16;
 
-  /** Objects from this size on are compared with the free heap before they are allocated. */
-  private static final int LARGE = 1 << 20;
+  /** A program that holds less fits into the margin that {@link Heap} keeps free. */
+  private static final int SMALL = 4 * STEP;
+
+  /** A program that catches the error and frees nothing causes at most this many collections. */
+  private static final int FUTILE_COLLECTIONS_MAX = 3;
 
   private final long limit;
+  private final long slack;
+  private final List<Sample> samples = new ArrayList<>();
 
   /** Bytes until the next sample. */
   private long room = STEP;
 
-  private List<Sample> samples = new ArrayList<>();
+  /** The bytes of all samples, now and after the last review. */
+  private long sampled;
 
-  /** Bytes that were live at the last review, and those sampled since. */
-  private long live;
-
-  private long recent;
-
-  /** It is cleared by the next garbage collection. */
-  private WeakReference<Object> canary = new WeakReference<>(new Object());
-
-  private int collections;
+  private long reviewed;
+  private int futileCollections;
 
   private static final class Sample extends WeakReference<Object> {
     final long bytes;
-    final int collections;
 
-    Sample(Object holder, long bytes, int collections) {
+    Sample(Object holder, long bytes) {
       super(holder);
       this.bytes = bytes;
-      this.collections = collections;
     }
   }
 
   MemoryAccount(long limit) {
     this.limit = limit;
+    slack = limit / 8;
   }
 
-  /** Forgets what earlier programs have made: nothing of it can be reached any more. */
+  /** Forgets what earlier programs have allocated, none of which is reachable any more. */
   void clear() {
+    if (sampled >= SMALL) {
+      Heap.givenUp(sampled);
+    }
     samples.clear();
-    live = 0;
-    recent = 0;
+    sampled = 0;
+    reviewed = 0;
   }
 
-  /** Takes note of bytes that belong to a new or growing object. */
+  /** A program has ended, so a collection may free something again. */
+  void endRun() {
+    futileCollections = 0;
+  }
+
+  /**
+   * Counts bytes that belong to a new or growing object.
+   *
+   * @throws LuaError "not enough memory"; the bytes are not counted then
+   */
   void charge(Object holder, long bytes) {
+    if (bytes > room) {
+      long steps = Math.ceilDiv(bytes - room, STEP) * STEP;
+      check(steps);
+      samples.add(new Sample(holder, steps));
+      sampled += steps;
+      room += steps;
+    }
     room -= bytes;
-    if (room < 0) {
-      sample(holder);
-    }
-  }
-
-  private void sample(Object holder) {
-    long bytes = (-room / STEP + 1) * STEP;
-    room += bytes;
-    samples.add(new Sample(holder, bytes, collections));
-    recent += bytes;
-    if (recent > limit >>> 3 || live > limit) {
-      review();
-    }
-    if (live > limit) {
-      throw outOfMemory();
-    }
-  }
-
-  private void review() {
-    if (canary.refersTo(null)) { // unlike get, this does not keep it alive
-      canary = new WeakReference<>(new Object());
-      collections++;
-    }
-    List<Sample> kept = new ArrayList<>();
-    live = 0;
-    for (Sample sample : samples) {
-      if (!sample.refersTo(null)) {
-        kept.add(sample);
-        live += sample.collections < collections ? sample.bytes : 0;
-      }
-    }
-    samples = kept;
-    recent = 0;
   }
 
   /**
@@ -99,31 +87,43 @@ final class MemoryAccount {
    * @throws LuaError "not enough memory"
    */
   void reserve(long bytes) {
-    if (bytes >= LARGE) {
-      Runtime runtime = Runtime.getRuntime();
-      long free = runtime.maxMemory() - runtime.totalMemory() + runtime.freeMemory();
-      if (bytes > limit - live) {
-        review();
-      }
-      if (bytes > limit - live || bytes > free >>> 1) {
-        throw outOfMemory();
-      }
+    if (bytes >= SMALL) {
+      check(bytes);
     }
   }
 
-  /** Refuses bytes that are surely held, all together. */
+  private void check(long bytes) {
+    checkHeld(futileCollections < FUTILE_COLLECTIONS_MAX ? bytes : sampled + bytes);
+    if (sampled + bytes > Math.min(reviewed, limit) + slack) {
+      review();
+    }
+    if (sampled + bytes > limit + slack) {
+      futileCollections++;
+      System.gc();
+      review();
+      checkHeld(sampled + bytes);
+      futileCollections = 0;
+    }
+    if (sampled + bytes >= SMALL && !Heap.hasRoomFor(bytes)) {
+      throw LuaError.outOfMemory();
+    }
+  }
+
+  private void review() {
+    samples.removeIf(sample -> sample.refersTo(null)); // get() would keep the object alive
+    sampled = samples.stream().mapToLong(sample -> sample.bytes).sum();
+    reviewed = sampled;
+  }
+
+  /** Refuses bytes that are certainly held all at once, if they exceed the limit. */
   void checkHeld(long bytes) {
     if (bytes > limit) {
-      throw outOfMemory();
+      throw LuaError.outOfMemory();
     }
   }
 
-  /** Bytes that the program is thought to hold. */
+  /** The estimate, in bytes. */
   long held() {
-    return live + recent + STEP - room;
-  }
-
-  private static LuaError outOfMemory() {
-    return LuaError.of(LuaString.of("not enough memory"), 0);
+    return sampled + STEP - room;
   }
 }

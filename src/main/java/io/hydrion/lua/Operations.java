@@ -44,6 +44,11 @@ public final class Operations {
       }
       return shown;
     }
+    return toRawString(value);
+  }
+
+  /** What {@code tostring} returns for a value without a metatable. */
+  public static LuaString toRawString(@Nullable Object value) {
     LuaString s = Values.toString(value);
     if (s != null) {
       return s;

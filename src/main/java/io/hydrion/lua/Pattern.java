@@ -90,6 +90,11 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
     return new PatternParser(text.bytes(), anchors).parse();
   }
 
+  /** How much memory this pattern takes, roughly. */
+  long bytes() {
+    return (long) items.length * ITEM_BYTES;
+  }
+
   /** Whether a text has a byte that means more than itself, in front of its first zero byte. */
   static boolean isPattern(byte[] text) {
     for (byte b : text) {

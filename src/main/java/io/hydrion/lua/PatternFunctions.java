@@ -56,7 +56,7 @@ final class PatternFunctions {
   private static Object matches(LuaState state, @Nullable Object[] args) {
     LuaString text = Arguments.string(args, 0);
     Pattern pattern = Pattern.parse(state, Arguments.string(args, 1), false);
-    return new Matches(text, pattern);
+    return state.charged(new Matches(text, pattern), pattern.bytes());
   }
 
   /** The iterator of gmatch. */

@@ -175,6 +175,10 @@ final class Strand {
     }
   }
 
+  boolean isAbandoned() {
+    return isAbandoned;
+  }
+
   /** Ends a strand that nobody will resume. */
   void abandon() {
     isAbandoned = true;

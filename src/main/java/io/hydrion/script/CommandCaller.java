@@ -61,6 +61,7 @@ final class CommandCaller {
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
+    session.actFor(current.session);
     session.selectDatabase(current.session.database());
     session.setNoTouch(current.session.isNoTouch());
     session.setReadsFromReplicas(current.session.readsFromReplicas());

@@ -2,6 +2,7 @@ package io.hydrion.script;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Timers;
+import io.hydrion.lua.Chunk;
 import io.hydrion.model.Arguments;
 import io.hydrion.model.Flags;
 import io.hydrion.protocol.RespWriter;
@@ -90,14 +91,14 @@ public final class Functions {
     private void put(FunctionLibrary library) {
       libraries.put(library.name(), library);
       library.functions().forEach((name, function) -> functions.put(key(name), function));
-      codeBytes += Script.codeBytes(library.code());
+      codeBytes += Chunk.bytesFor(library.code());
     }
 
     @Nullable FunctionLibrary remove(String name) {
       FunctionLibrary library = libraries.remove(name);
       if (library != null) {
         library.functions().keySet().forEach(function -> functions.remove(key(function)));
-        codeBytes -= Script.codeBytes(library.code());
+        codeBytes -= Chunk.bytesFor(library.code());
       }
       return library;
     }
@@ -140,7 +141,7 @@ public final class Functions {
    * Adds a library.
    *
    * @param replaces whether it may take the place of one with its name
-   * @param isLimited whether it has to be loaded within half a second
+   * @param isLimited whether it has to be loaded within a few seconds
    * @return its name
    */
   public String load(byte[] code, boolean replaces, boolean isLimited)

@@ -10,13 +10,10 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.Rand48;
 import io.hydrion.protocol.RespWriter;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** A Lua state that knows the server, and runs one program at a time. */
 final class LuaHost {
-  private static final Logger LOG = LogManager.getLogger(LuaHost.class);
   private static final LuaString KEYS = LuaString.of("KEYS");
   private static final LuaString REDIS = LuaString.of("redis");
   private static final LuaString ARGV = LuaString.of("ARGV");
@@ -54,21 +51,37 @@ final class LuaHost {
 
   /** Runs a script, whose keys and arguments are global variables. */
   void eval(ScriptRun run, Script script, int keys, RespWriter out) {
-    Request q = run.caller;
-    lua.forgetHeldBytes();
+    try {
+      run(
+          run,
+          keys,
+          out,
+          (names, values) -> {
+            setArguments(names, values);
+            return lua.run(lua.load(script.chunk), LuaFunction.NONE);
+          });
+    } finally {
+      setArguments(null, null);
+      lua.forgetHeldBytes();
+    }
+  }
+
+  private void setArguments(@Nullable LuaTable keys, @Nullable LuaTable values) {
     LuaTable globals = lua.globals();
     globals.setReadOnly(false);
-    globals.put(KEYS, arguments(q, HEAD, HEAD + keys));
-    globals.put(ARGV, arguments(q, HEAD + keys, q.argc()));
+    globals.put(KEYS, keys);
+    globals.put(ARGV, values);
     globals.setReadOnly(true);
-    run(run, lua.load(script.chunk), LuaFunction.NONE, out);
   }
 
   /** Runs a function, which gets its keys and arguments as two tables. */
   void call(ScriptRun run, LuaFunction function, int keys, RespWriter out) {
-    Request q = run.caller;
-    Object[] args = {arguments(q, HEAD, HEAD + keys), arguments(q, HEAD + keys, q.argc())};
-    run(run, function, args, out);
+    run(run, keys, out, (names, values) -> lua.run(function, names, values));
+  }
+
+  /** A script or function, given the keys and the other arguments of its call. */
+  private interface Program {
+    @Nullable Object run(LuaTable keys, LuaTable values);
   }
 
   private LuaTable arguments(Request q, int from, int to) {
@@ -79,11 +92,13 @@ final class LuaHost {
     return table;
   }
 
-  private void run(ScriptRun run, LuaFunction function, @Nullable Object[] args, RespWriter out) {
+  private void run(ScriptRun run, int keys, RespWriter out, Program program) {
+    Request q = run.caller;
     caller.begin(run);
     run.setHost(this);
     try {
-      Object result = LuaFunction.first(lua.run(function, args));
+      LuaTable names = arguments(q, HEAD, HEAD + keys);
+      Object result = LuaFunction.first(program.run(names, arguments(q, HEAD + keys, q.argc())));
       new ReplyWriter(out, caller.isResp3()).write(result);
     } catch (LuaError e) {
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
@@ -94,16 +109,15 @@ final class LuaHost {
   }
 
   /** Ends the program that is running, as soon as it is between two of its steps. */
-  void kill(ScriptRun run) {
-    lua.interrupt(() -> end(run));
+  void kill(ScriptRun run, String error) {
+    lua.interrupt(() -> end(run, error));
   }
 
   /** Raises an error again and again, so that a program that catches it does not go on. */
-  private void end(ScriptRun run) {
+  private void end(ScriptRun run, String error) {
     if (caller.run() == run) {
-      LOG.info("Lua script killed by user with SCRIPT KILL.");
-      lua.interrupt(() -> end(run));
-      throw ScriptErrors.raise(ScriptErrors.of(lua, "Script killed by user with SCRIPT KILL..."));
+      kill(run, error);
+      throw ScriptErrors.raise(ScriptErrors.of(lua, error));
     }
   }
 }

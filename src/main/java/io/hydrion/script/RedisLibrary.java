@@ -6,6 +6,7 @@ import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.Values;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +25,9 @@ final class RedisLibrary {
 
   private static final List<String> LEVEL_NAMES =
       List.of("LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING");
+
+  /** Longer messages are cut, because thousands of them may wait to be written. */
+  private static final int LOGGED_MAX = 4096;
 
   private static final int REPL_AOF = 1;
   private static final int REPL_ALL = 3;
@@ -186,10 +190,11 @@ final class RedisLibrary {
       throw ScriptErrors.raise(ScriptErrors.of(lua, "Invalid log level."));
     }
     StringBuilder text = new StringBuilder();
-    for (int i = 1; i < args.length; i++) {
+    for (int i = 1; i < args.length && text.length() < LOGGED_MAX; i++) {
       LuaString word = Values.toString(args[i]);
       if (word != null) {
-        text.append(text.isEmpty() ? "" : " ").append(word);
+        int length = Math.min(word.length(), LOGGED_MAX - text.length());
+        text.append(text.isEmpty() ? "" : " ").append(Bytes.string(word.bytes(), 0, length));
       }
     }
     LOG.log(LEVELS.get(index), "{}", text);

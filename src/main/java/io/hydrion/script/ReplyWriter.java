@@ -105,9 +105,14 @@ final class ReplyWriter {
 
   /** A format of three characters, which is what clients expect. */
   private static String threeLetters(LuaString format) {
-    String name = format.toString();
-    int end = name.indexOf('\0');
-    return ((end < 0 ? name : name.substring(0, end)) + "   ").substring(0, 3);
+    return (upToZero(format) + "   ").substring(0, 3);
+  }
+
+  /** The part of a string that C sees. */
+  private static String upToZero(LuaString string) {
+    String text = string.toString();
+    int end = text.indexOf('\0');
+    return end < 0 ? text : text.substring(0, end);
   }
 
   private void writeTruth(boolean truth) {
@@ -124,7 +129,7 @@ final class ReplyWriter {
     if (table.get(ScriptErrors.ERR) instanceof LuaString) {
       out.error(ScriptErrors.text(table), !ScriptErrors.isCounted(table));
     } else if (table.get(OK) instanceof LuaString text) {
-      out.simple(text.toString());
+      out.simple(upToZero(text));
     } else if (table.get(DOUBLE) instanceof Double number) {
       out.real(number);
     } else if (table.get(BIG_NUMBER) instanceof LuaString digits) {

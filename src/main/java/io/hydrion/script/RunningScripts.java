@@ -3,12 +3,15 @@ package io.hydrion.script;
 import io.hydrion.execution.Conditions;
 import io.hydrion.execution.Environment;
 import io.hydrion.execution.Timers;
+import io.hydrion.util.Heap;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -23,14 +26,21 @@ final class RunningScripts {
   static final String BUSY_FUNCTION =
       "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
 
+  private static final String KILLED = "Script killed by user with SCRIPT KILL...";
+  private static final String NO_MEMORY = "not enough memory";
+
   private static final Logger LOG = LogManager.getLogger(RunningScripts.class);
   private static final long LOOK_MS = 20;
+
+  /** How long a server that closes waits for scripts that have written. */
+  private static final long CLOSE_MS = 1000;
 
   private final Environment environment;
   private final Timers timers;
   private final Set<ScriptRun> running = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isWatched = new AtomicBoolean();
   private volatile @Nullable ScriptRun slow;
+  private volatile boolean isClosed;
 
   RunningScripts(Environment environment, Timers timers) {
     this.environment = environment;
@@ -39,12 +49,16 @@ final class RunningScripts {
 
   void begin(ScriptRun run) {
     running.add(run);
-    if (!isWatched.get() && isWatched.compareAndSet(false, true)) {
-      lookLater();
+    if (isClosed) {
+      run.kill(KILLED);
     }
+    lookLater();
   }
 
   void end(ScriptRun run) {
+    if (isClosed && run.isKilled() && run.hasWritten) {
+      run.caller.worker().effects().abandon(); // the log gets no half of a script
+    }
     running.remove(run);
     if (run == slow) {
       findSlow();
@@ -52,17 +66,26 @@ final class RunningScripts {
   }
 
   private void lookLater() {
-    Future<?> unused = timers.after(LOOK_MS, this::look);
+    if (!isWatched.get() && isWatched.compareAndSet(false, true)) {
+      Future<?> unused = timers.after(LOOK_MS, this::look);
+    }
   }
 
   private void look() {
-    if (slow == null) {
-      findSlow();
-    }
-    if (!running.isEmpty()) {
+    isWatched.set(false); // first, so that a script that begins meanwhile is not missed
+    findSlow();
+    stopIfHeapIsExhausted();
+    // A slow script may have ended before it was known as such: the next look notices that.
+    if (!running.isEmpty() || slow != null) {
       lookLater();
-    } else {
-      isWatched.set(false);
+    }
+  }
+
+  /** Covers what the scripts' own accounts miss: their stacks, and many scripts growing at once. */
+  private void stopIfHeapIsExhausted() {
+    List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MS).toList();
+    if (!suspects.isEmpty() && Heap.isExhausted()) {
+      suspects.forEach(run -> run.kill(NO_MEMORY));
     }
   }
 
@@ -72,7 +95,10 @@ final class RunningScripts {
     ScriptRun oldest = oldest();
     boolean isSlow = oldest != null && thresholdMs > 0 && millis(oldest) >= thresholdMs;
     ScriptRun found = isSlow ? oldest : null;
-    if (found != null && found != slow) {
+    if (found == slow) {
+      return;
+    }
+    if (found != null) {
       LOG.warn(
           "Slow script detected: still in execution after {} milliseconds. You can try killing the"
               + " script using the {} command. Script name is: {}.",
@@ -82,7 +108,13 @@ final class RunningScripts {
     }
     slow = found;
     Conditions conditions = environment.conditions();
-    conditions.setBusy(found == null ? null : found.isFunction ? BUSY_FUNCTION : BUSY_SCRIPT);
+    conditions.setBusy(busyError());
+  }
+
+  /** The error for commands that are refused because of a slow script; null when none is slow. */
+  @Nullable String busyError() {
+    ScriptRun run = slow;
+    return run == null ? null : run.isFunction ? BUSY_FUNCTION : BUSY_SCRIPT;
   }
 
   long millis(ScriptRun run) {
@@ -111,12 +143,24 @@ final class RunningScripts {
     } else if (run.isFunction != isFunction) {
       return run.isFunction ? BUSY_FUNCTION : BUSY_SCRIPT;
     }
-    run.kill();
+    LOG.info("Lua script killed by user with SCRIPT KILL.");
+    run.kill(KILLED);
     return null;
   }
 
-  /** Ends all, whatever they have done: the server ends. */
-  void killAll() {
-    running.forEach(ScriptRun::kill);
+  /** Waits until the scripts that are running now have ended, or for about so many milliseconds. */
+  void awaitEnd(long millis) {
+    List<ScriptRun> awaited = List.copyOf(running);
+    for (long i = 0; i < millis && awaited.stream().anyMatch(running::contains); i++) {
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+    }
+  }
+
+  /** Ends all scripts. Those that have written get a moment to finish first. */
+  void close() {
+    isClosed = true;
+    running.stream().filter(run -> !run.hasWritten).forEach(run -> run.kill(KILLED));
+    awaitEnd(CLOSE_MS);
+    running.forEach(run -> run.kill(KILLED));
   }
 }

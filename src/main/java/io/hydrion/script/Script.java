@@ -7,12 +7,6 @@ import org.jspecify.annotations.Nullable;
 
 /** A program that EVAL runs. Thread-safe. */
 final class Script {
-  /** What a script takes besides its code, in bytes. */
-  private static final int FIXED_BYTES = 300;
-
-  /** How much longer than the text the compiled code is. */
-  private static final int CODE_RATIO = 14;
-
   /** The SHA-1 of its text, 40 hexadecimal digits. */
   final String sha;
 
@@ -37,10 +31,5 @@ final class Script {
     this.chunk = chunk;
     this.flags = flags;
     this.traits = traits;
-  }
-
-  /** What a script or library takes that has this text, in bytes, as measured on the heap. */
-  static long codeBytes(byte[] text) {
-    return FIXED_BYTES + CODE_RATIO * (long) text.length;
   }
 }

@@ -8,6 +8,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Comparator;
 import java.util.HexFormat;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -32,12 +33,15 @@ final class ScriptCache {
     this.commands = commands;
   }
 
+  /** The script with this SHA-1, in upper or lower case. */
   @Nullable Script find(String sha) {
-    return used(bySha.get(sha));
+    Script script = bySha.get(sha);
+    return used(script != null ? script : bySha.get(sha.toLowerCase(Locale.ROOT)));
   }
 
   private @Nullable Script used(@Nullable Script script) {
-    if (script != null) {
+    // Threads that write to the same fields in every call would slow each other down.
+    if (script != null && script.isTransient && script.lastUse != uses) {
       script.lastUse = ++uses;
     }
     return script;
@@ -65,7 +69,7 @@ final class ScriptCache {
       }
       byBody.put(body, script);
       bySha.put(script.sha, script);
-      codeBytes += Script.codeBytes(body.bytes());
+      codeBytes += Chunk.bytesFor(body.bytes());
     } else if (forGood && script.isTransient) {
       script.isTransient = false;
       evaluated--;
@@ -82,7 +86,7 @@ final class ScriptCache {
             script -> {
               bySha.remove(script.sha);
               byBody.remove(script.body);
-              codeBytes -= Script.codeBytes(script.body.bytes());
+              codeBytes -= Chunk.bytesFor(script.body.bytes());
               evaluated--;
               evicted.incrementAndGet();
             });

@@ -4,8 +4,8 @@ import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
+import io.hydrion.lua.Operations;
 import io.hydrion.lua.Values;
-import org.jspecify.annotations.Nullable;
 
 /** Errors as scripts see them: tables with the text in {@code err}, its code in front. */
 final class ScriptErrors {
@@ -61,17 +61,10 @@ final class ScriptErrors {
    */
   static String describe(LuaError e, String script) {
     Object value = e.value();
-    String text = value instanceof LuaTable table ? text(table) : "ERR " + describe(value);
+    String text =
+        value instanceof LuaTable table ? text(table) : "ERR " + Operations.toRawString(value);
     return e.source() == null
         ? text
         : text + " script: " + script + ", on " + e.source() + ":" + e.line() + ".";
-  }
-
-  private static String describe(@Nullable Object value) {
-    LuaString text = Values.toString(value);
-    if (text != null) {
-      return text.toString();
-    }
-    return value == null ? "nil" : value.toString();
   }
 }

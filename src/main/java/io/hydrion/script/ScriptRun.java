@@ -35,7 +35,8 @@ final class ScriptRun {
   /** A write has been called: the run cannot be ended any more without leaving half of its work. */
   volatile boolean hasWritten;
 
-  private volatile boolean isKilled;
+  /** The error that ends the script; null unless it has been killed. */
+  private volatile @Nullable String killError;
 
   /** What runs it, once that has been made. */
   private volatile @Nullable LuaHost host;
@@ -73,17 +74,22 @@ final class ScriptRun {
   /** Is told what runs the script, which may have been killed before. */
   void setHost(LuaHost value) {
     host = value;
-    if (isKilled) {
-      value.kill(this);
+    String error = killError;
+    if (error != null) {
+      value.kill(this, error);
     }
   }
 
+  boolean isKilled() {
+    return killError != null;
+  }
+
   /** Ends the script as soon as it is between two of its steps. */
-  void kill() {
-    isKilled = true;
+  void kill(String error) {
+    killError = error;
     LuaHost current = host;
     if (current != null) {
-      current.kill(this);
+      current.kill(this, error);
     }
   }
 }

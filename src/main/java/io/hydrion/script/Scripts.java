@@ -13,7 +13,6 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.Deque;
-import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
@@ -106,7 +105,7 @@ public final class Scripts {
       return cache.get(Bytes.copy(q.bytes(), q.offset(1), q.length(1)), false);
     }
     return q.length(1) == SHA_LENGTH
-        ? cache.find(Bytes.string(q.bytes(), q.offset(1), SHA_LENGTH).toLowerCase(Locale.ROOT))
+        ? cache.find(Bytes.string(q.bytes(), q.offset(1), SHA_LENGTH))
         : null;
   }
 
@@ -234,12 +233,12 @@ public final class Scripts {
   }
 
   public boolean exists(String sha) {
-    return cache.find(sha.toLowerCase(Locale.ROOT)) != null;
+    return cache.find(sha) != null;
   }
 
   /** The text of a script; null when nobody knows its SHA-1. */
   public byte @Nullable [] text(String sha) {
-    Script script = cache.find(sha.toLowerCase(Locale.ROOT));
+    Script script = cache.find(sha);
     return script == null ? null : script.body.bytes();
   }
 
@@ -258,9 +257,19 @@ public final class Scripts {
     return running.kill(false);
   }
 
+  /** The error for commands that are refused because of a slow script; null when none is slow. */
+  public @Nullable String busyError() {
+    return running.busyError();
+  }
+
+  /** Waits until the scripts that are running now have ended. */
+  public void awaitRunning() {
+    running.awaitEnd(Long.MAX_VALUE);
+  }
+
   /** Ends all scripts: the server ends. */
   public void close() {
-    running.killAll();
+    running.close();
   }
 
   // ---- figures

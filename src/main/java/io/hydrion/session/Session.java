@@ -275,6 +275,13 @@ public final class Session {
     updateRights();
   }
 
+  /** Gives this session of a script the user of the client that runs the script. */
+  public void actFor(Session client) {
+    if (account != client.account) {
+      account = client.account;
+    }
+  }
+
   /** Makes the client one that must log in first. */
   public void logout(User defaultUser) {
     account = defaultUser;

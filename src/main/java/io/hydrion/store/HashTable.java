@@ -9,6 +9,8 @@ import java.util.random.RandomGenerator;
  * first bits of the hash through a trie of small directories. It grows and shrinks one page at a
  * time, and iterates in the order of the hash. Subclasses define the content of cells. Not
  * thread-safe.
+ *
+ * <p>This class is long because lookups, splits, merges and cursors all depend on one page layout.
  */
 abstract class HashTable {
   /*

@@ -69,6 +69,15 @@ public final class Heap {
     }
   }
 
+  /** Whether half of the margin is in use, too: whatever keeps allocating has to stop. */
+  public static boolean isExhausted() {
+    return !hasRoomFor(-margin() / 2);
+  }
+
+  private static long margin() {
+    return Math.min(Runtime.getRuntime().maxMemory() / MARGIN_PARTS, MARGIN_MAX);
+  }
+
   /** Notes that large arrays of this total size have become garbage. */
   public static void givenUp(long bytes) {
     GIVEN_UP.addAndGet(bytes);
@@ -96,7 +105,7 @@ public final class Heap {
   private static boolean fits(long bytes) {
     Runtime runtime = Runtime.getRuntime();
     long most = runtime.maxMemory();
-    long needed = bytes + Math.min(most / MARGIN_PARTS, MARGIN_MAX);
+    long needed = bytes + margin();
     if (most - runtime.totalMemory() + runtime.freeMemory() < needed) {
       return false;
     }

@@ -22,8 +22,8 @@ final class Compiler {
       new ThreadPoolExecutor(
           1,
           1,
-          10,
-          TimeUnit.SECONDS,
+          100,
+          TimeUnit.MILLISECONDS,
           new ArrayBlockingQueue<>(QUEUE_MAX),
           Thread.ofPlatform().daemon().name("lua-compiler").factory(),
           new ThreadPoolExecutor.DiscardPolicy());

@@ -141,4 +141,43 @@ class SlowScriptsTest {
     assertThat(other.call("SCRIPT", "KILL")).isEqualTo("+OK\r\n");
     awaitIdle();
   }
+
+  @Test
+  void script_thatWouldReturnAfterCatchingTheKill_isKilled() throws IOException {
+    slow.send("EVAL", "pcall(function() " + ENDLESS + " end)", "0");
+    awaitBusy();
+    assertThat(other.call("SCRIPT", "KILL")).isEqualTo("+OK\r\n");
+    assertThat(slow.reply(WAIT_MILLIS)).contains(KILLED);
+  }
+
+  @Test
+  void shutdown_whileBusy_needsNosave() throws IOException {
+    slow.send("EVAL", ENDLESS, "0");
+    awaitBusy();
+    assertThat(other.call("SHUTDOWN")).startsWith("-BUSY Redis is busy running a script.");
+  }
+
+  @Test
+  void script_cutShortByClose_leavesNothingInTheLog() throws IOException {
+    other.call("CONFIG", "SET", "appendonly", "yes");
+    await().until(() -> other.call("INFO", "persistence").contains("aof_rewrite_in_progress:0"));
+    other.call("SET", "a", "before");
+    slow.send("EVAL", "redis.call('set', KEYS[1], 'half') " + ENDLESS, "1", "a");
+    awaitBusy();
+    server.close();
+    try (Hydrion again = Hydrion.start(KeptServers.config(directory, "appendonly", "yes"))) {
+      assertThat(again.client().get("a")).isEqualTo("before");
+    }
+  }
+
+  @Test
+  void function_resumingTheCoroutineOfAnEarlierCall_findsItDead() throws IOException {
+    other.call(
+        "FUNCTION",
+        "LOAD",
+        "#!lua name=lib\nlocal c redis.register_function('f', function()"
+            + " c = c or coroutine.wrap(function() coroutine.yield(1) end) return c() end)");
+    assertThat(other.call("FCALL", "f", "0")).isEqualTo(":1\r\n");
+    assertThat(other.call("FCALL", "f", "0")).contains("cannot resume dead coroutine");
+  }
 }

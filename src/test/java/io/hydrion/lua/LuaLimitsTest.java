@@ -42,6 +42,7 @@ class LuaLimitsTest {
       strings = {
         "while true do end",
         "repeat until false",
+        "load(gcinfo)",
         "for i = 1, 1e300 do end",
         "local function f() return f() end f()",
         "while true do pcall(function() while true do end end) end",
@@ -63,9 +64,17 @@ class LuaLimitsTest {
       strings = {
         "local s = 'x' while true do s = s .. s end",
         "local t = {} for i = 1, 1e9 do t[i] = {} end",
+        "local t = {} for i = 1, 3e6 do t[i] = i + 0.5 end",
+        "local t, f = {}, function() end for i = 1, 1e6 do t[i] = coroutine.create(f) end",
+        "local t, s = {}, 'a=1 ' for i = 1, 12 do s = s .. s end"
+            + " for i = 1, 500 do t[i] = assert(loadstring(s)) end",
+        "local t local function grow() t = {t, 1, 2, 3, 4, 5, 6, 7, 8, 9} end for i = 1, 2e5 do"
+            + " pcall(grow) end grow()",
+        "local function f(n) if n == 0 then coroutine.yield() end return 1 + f(n - 1) end"
+            + " for i = 1, 100 do coroutine.wrap(f)(3000) end",
         "local t, s = {}, '' for i = 1, 1000 do s = s .. 'x' end"
             + " for i = 1, 1e9 do t[i] = s .. i end",
-        "local t = {} for i = 1, 1e9 do t[i] = function() return i end end",
+        "local t = {} for i = 1, 1e6 do t[i] = function() return i end end",
         "local t = {} for i = 1, 1e9 do t[i] = coroutine.wrap(function() coroutine.yield() end)"
             + " t[i]() end"
       })
@@ -75,6 +84,14 @@ class LuaLimitsTest {
         .hasMessageContaining("not enough memory");
     state.forgetHeldBytes();
     assertThat(run("local t = {} for i = 1, 1e5 do t[i] = {i} end return #t")).isEqualTo(1e5);
+  }
+
+  @Test
+  void run_programThatDropsWhatItHeld_hasMemoryAgain() {
+    String source =
+        "for i = 1, 4 do assert(not pcall(function() local t while true do t = {t} end end)) end"
+            + " local t = {} for i = 1, 1e5 do t[i] = {i} end return #t";
+    assertThat(run(source)).isEqualTo(1e5);
   }
 
   @Test
