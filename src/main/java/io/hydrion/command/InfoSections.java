@@ -194,6 +194,10 @@ final class InfoSections {
     line("config_file", file == null ? "" : file);
     line("io_threads", Engine.ioThreads(settings));
     line("io_threads_active", Engine.ioThreads(settings) > 1 ? 1 : 0);
+    long shutdownMillis = engine.replication().replicas().shutdownMillisLeft();
+    if (shutdownMillis >= 0) {
+      line("shutdown_in_milliseconds", shutdownMillis);
+    }
     listeners();
     line("shards", engine.keyspace().shardCount());
   }
@@ -399,7 +403,8 @@ final class InfoSections {
     line("instantaneous_ops_per_sec", Math.round(now.perSecond(Metric.COMMANDS)));
     line("total_net_input_bytes", totals.netInputBytes());
     line("total_net_output_bytes", totals.netOutputBytes());
-    zero("total_net_repl_input_bytes", "total_net_repl_output_bytes");
+    line("total_net_repl_input_bytes", engine.replication().receivedBytes());
+    line("total_net_repl_output_bytes", engine.replication().replicas().sentBytes());
     line("instantaneous_input_kbps", decimals("%.2f", now.perSecond(Metric.INPUT_BYTES) / 1024));
     line("instantaneous_output_kbps", decimals("%.2f", now.perSecond(Metric.OUTPUT_BYTES) / 1024));
     line("instantaneous_input_repl_kbps", "0.00");

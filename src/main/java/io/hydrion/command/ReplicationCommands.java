@@ -92,6 +92,10 @@ final class ReplicationCommands {
       out.error("ERR REPLICAOF not allowed in cluster mode.");
       return;
     }
+    if (isFailingOver()) {
+      out.error("ERR REPLICAOF not allowed while failing over.");
+      return;
+    }
     if (q.is(1, "no") && q.is(2, "one")) {
       done(q, out, () -> lead());
       return;
@@ -103,6 +107,10 @@ final class ReplicationCommands {
     String host = q.text(1);
     int port = (int) q.longAt(2);
     done(q, out, () -> follow(host, port));
+  }
+
+  private boolean isFailingOver() {
+    return engine.replication().failover().state() != Failover.State.NONE;
   }
 
   private String lead() {
@@ -132,7 +140,6 @@ final class ReplicationCommands {
       out.ok();
       return;
     }
-    Replica replica = engine.replication().replicas().of(q.session());
     for (int i = 1; i < q.argc(); i += 2) {
       if (q.is(i, "ack")) {
         acknowledge(q);
@@ -144,7 +151,7 @@ final class ReplicationCommands {
         followEvents(q);
         return;
       }
-      String error = option(q, i, replica);
+      String error = option(q, i, engine.replication().replicas().of(q.session()));
       if (error != null) {
         out.error(error);
         return;
@@ -272,6 +279,10 @@ final class ReplicationCommands {
     PrimaryLink link = engine.replication().link();
     if (q.session().peer() != Session.Peer.CLIENT) {
       return false; // it is one already; Redis does not answer either
+    }
+    if (isFailingOver()) {
+      out.error("NOMASTERLINK Can't SYNC while failing over");
+      return false;
     }
     if (link != null && !link.isUp()) {
       out.error("NOMASTERLINK Can't SYNC while not connected with my master");

@@ -124,7 +124,7 @@ public final class Durability implements AutoCloseable {
   }
 
   /** Whether a log is wanted but does not have its snapshot yet. */
-  boolean isIncomplete() {
+  public boolean isIncomplete() {
     return wanted && (log() == null || !acknowledges);
   }
 
@@ -359,8 +359,20 @@ public final class Durability implements AutoCloseable {
   }
 
   /**
+   * Writes the log with a note of where it ends in the replication stream, so that a replica can
+   * resume there after a crash. Only for the thread that applies the primary's changes.
+   */
+  public void notePlace() {
+    AppendLog current = log();
+    if (current != null) {
+      journal.note(placeNote());
+      boolean unused = current.write();
+    }
+  }
+
+  /**
    * Says where the log ends in the replication stream. A replica's changes reach the log and the
-   * stream one after the other, so it must have stopped before.
+   * stream one after the other, so it must be between two commands.
    */
   private byte[] placeNote() {
     Replication place = snapshots.place();
@@ -458,11 +470,17 @@ public final class Durability implements AutoCloseable {
     }
   }
 
+  /** Replaces all keys. */
+  @FunctionalInterface
+  public interface Replacement {
+    void run() throws IOException;
+  }
+
   /**
    * Replaces all keys, and starts the log anew if there is one: until it has been rewritten, the
    * files have the old keys.
    */
-  public void replaceKeys(Runnable replacing) {
+  public void replaceKeys(Replacement replacing) throws IOException {
     boolean isLogged = wanted;
     stop();
     try {

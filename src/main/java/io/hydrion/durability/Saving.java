@@ -416,10 +416,10 @@ public final class Saving implements AutoCloseable {
   public boolean saveForEnd() {
     LOG.info("Saving the final RDB snapshot before exiting.");
     stopBackground();
-    pause.begin(Pause.Mode.WRITES, Long.MAX_VALUE); // or later writes would be lost
+    pause.holdWrites(); // or later writes would be lost
     boolean worked = save();
     if (!worked) {
-      pause.end();
+      pause.releaseWrites();
     }
     return worked;
   }

@@ -209,10 +209,11 @@ final class SharedCopy {
    * @param begins runs before the first byte
    * @param clock tells for how long the client has taken nothing
    * @param patienceNanos how long that may be
+   * @return the size of the copy in bytes
    * @throws IOException when the copy has failed, or the client has gone; the caller must close the
    *     connection
    */
-  void sendTo(Session to, boolean marksEnd, Runnable begins, Clock clock, long patienceNanos)
+  long sendTo(Session to, boolean marksEnd, Runnable begins, Clock clock, long patienceNanos)
       throws IOException {
     while (!isWhole && (!marksEnd || written == 0)) {
       pause(to);
@@ -250,6 +251,7 @@ final class SharedCopy {
     if (marksEnd) {
       outlet.send(Bytes.of(mark));
     }
+    return written;
   }
 
   private void pause(Session to) throws IOException {

@@ -317,15 +317,16 @@ public final class Snapshots {
    * same time share one. Waits while too many copies are being made, and while the client does not
    * read.
    *
+   * @return the size of the file in bytes
    * @throws IOException when the file could not be written or the client has disconnected; the
    *     caller must close the connection, since part of the file may have been sent
    */
-  public void send(Taker to) throws IOException {
+  public long send(Taker to) throws IOException {
     SharedCopy copy = copyFor(to);
     try {
       to.begun(copy.place());
       long patienceNanos = TimeUnit.SECONDS.toNanos(settings.number("repl-timeout"));
-      copy.sendTo(to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
+      return copy.sendTo(to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
     } finally {
       copy.leave();
     }

@@ -554,7 +554,7 @@ public final class Engine implements AutoCloseable {
     eviction.resetCount();
     clientMemory().resetCount();
     expiry.resetCounts();
-    replication.replicas().resetCounts();
+    replication.resetCounts();
     metrics.reset();
   }
 

@@ -26,6 +26,7 @@ public final class Shutdown {
   private final Replicas replicas;
   private volatile Runnable stop = () -> {};
   private boolean isPrepared;
+  private volatile long aborts;
 
   Shutdown(
       Settings settings,
@@ -54,14 +55,29 @@ public final class Shutdown {
    * @return whether the server can stop: nothing that should be kept is lost, or the loss is
    *     accepted
    */
-  public synchronized boolean prepare(Set<ShutdownOption> options) {
-    if (isPrepared) {
-      return true;
-    }
-    if (!options.contains(ShutdownOption.NOW) && !replicasHaveAll()) {
-      LOG.warn("Shutdown manually aborted.");
+  public boolean prepare(Set<ShutdownOption> options) {
+    long abortsBefore = aborts;
+    synchronized (this) {
+      if (isPrepared || aborts != abortsBefore) { // while this call waited for another one
+        return isPrepared;
+      }
+      if (options.contains(ShutdownOption.NOW) || replicas.connected().isEmpty()) {
+        return save(options);
+      }
+      pause.holdWrites();
+      if (!replicas.awaitAll(settings.number("shutdown-timeout") * 1000)) {
+        LOG.warn("Shutdown manually aborted.");
+        aborts++;
+      } else if (save(options)) {
+        return true;
+      }
+      boolean unused = replicas.stopWaiting();
+      pause.releaseWrites();
       return false;
     }
+  }
+
+  private boolean save(Set<ShutdownOption> options) {
     LOG.warn("User requested shutdown...");
     boolean isForced = options.contains(ShutdownOption.FORCE);
     if (loading.isRunning() || (isLogWhole(isForced) && isSaved(options, isForced))) {
@@ -69,24 +85,8 @@ public final class Shutdown {
       saving.settle();
     } else {
       LOG.warn("Errors trying to shut down the server. Check the logs for more information.");
-      if (replicas.stopWaiting()) {
-        pause.end();
-      }
     }
     return isPrepared;
-  }
-
-  /** Gives replicas the time to catch up, while nothing is written; false when aborted. */
-  private boolean replicasHaveAll() {
-    if (replicas.connected().isEmpty()) {
-      return true;
-    }
-    pause.begin(Pause.Mode.WRITES, Long.MAX_VALUE);
-    boolean goesOn = replicas.awaitAll(settings.number("shutdown-timeout") * 1000);
-    if (!goesOn) {
-      pause.end();
-    }
-    return goesOn;
   }
 
   /**

@@ -70,7 +70,8 @@ public final class Effects {
   /** Begins a command, whose locks are held. */
   void begin() {
     isNamed = false;
-    isKept = !never && !isSkipped && journal.isRead();
+    // Replicas of a replica get the source; only an append log needs the effects.
+    isKept = !never && !isSkipped && (hasSource() ? journal.log() != null : journal.isRead());
   }
 
   /** Stops or resumes logging of what commands change, as scripts may request. */
@@ -294,9 +295,14 @@ public final class Effects {
     sourceLength = len;
   }
 
+  /** Whether there are bytes for {@link #passSource}. */
+  boolean hasSource() {
+    return sourceLength > 0;
+  }
+
   /** Passes the bytes set by {@link #setSource} on, unless that has been done. */
   void passSource() {
-    if (sourceLength > 0) {
+    if (hasSource()) {
       journal.pass(source, sourceFrom, sourceLength);
       setSource(Bytes.EMPTY, 0, 0);
     }
@@ -304,7 +310,6 @@ public final class Effects {
 
   /** Appends the effects as one record, under the locks of their keys: they are atomic. */
   void append() {
-    passSource();
     if (commands > 0) {
       append(commands > 1);
     } else {

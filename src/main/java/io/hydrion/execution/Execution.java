@@ -385,6 +385,9 @@ public final class Execution {
     effects.begin();
     long changes = w.stats().dirty;
     handle(q, handler, out, effects);
+    if (effects.hasSource() && !w.isNested()) {
+      effects.passSource();
+    }
     if (effects.isKept()) {
       if (w.stats().dirty != changes && command.has(Flags.CHANGES)) {
         effects.changed(q);

@@ -36,6 +36,7 @@ public final class Follower implements RecordedCommands.Target {
   private final boolean passesOn;
 
   private boolean hasFailed;
+  private volatile boolean isStopped;
   private byte[] buffer = Bytes.EMPTY;
   private int start;
 
@@ -145,17 +146,17 @@ public final class Follower implements RecordedCommands.Target {
       return;
     }
     boolean begins = q.command().name().equals("multi");
-    if (!begins && passesOn) {
+    boolean mayBePutOff = q.command().name().equals("replconf"); // with events, for a full disk
+    if (!begins && !mayBePutOff && passesOn) {
       worker.effects().setSource(buffer, start, after - start);
     }
     int command = q.command().id();
     long failed = worker.stats().failed[command];
     while (execution.run(worker, q, environment.conditions().restrictions())
         != Execution.Outcome.DONE) {
-      // Another thread holds the keys, or a restriction has changed, which does not matter here.
+      checkNotStopped(); // another thread holds the keys, or a restriction has changed
     }
-    if (session.isClosing()) { // the primary will have to send it again
-      worker.effects().setSource(Bytes.EMPTY, 0, 0);
+    if (session.isClosing()) { // the primary sends again what has not been passed on
       throw new IOException("'" + q.command().fullName() + "' cannot be applied now");
     }
     if (worker.stats().failed[command] > failed) {
@@ -165,6 +166,9 @@ public final class Follower implements RecordedCommands.Target {
               + " command '{}'",
           error,
           q.command().fullName());
+    }
+    if (mayBePutOff && passesOn) {
+      environment.journal().pass(buffer, start, after - start);
     }
     if (!begins) {
       worker.effects().passSource(); // of a command without effects
@@ -188,19 +192,47 @@ public final class Follower implements RecordedCommands.Target {
    *
    * @param before runs first, while no command does; if it throws, the keys stay
    */
-  public void replaceKeys(Runnable before) {
-    Keyspace keyspace = environment.keyspace();
-    worker.readClock();
-    worker.locks().awaitAll(keyspace.allShards(), true); // no function runs either
+  public void replaceKeys(Runnable before) throws IOException {
+    int databases = environment.keyspace().databases();
+    runAlone(
+        () -> {
+          before.run();
+          Database db = worker.request().db();
+          for (int i = 0; i < databases; i++) {
+            db.swap(i, databases + i);
+          }
+        });
+  }
+
+  /**
+   * Runs a task while no command, script or function does.
+   *
+   * @throws IOException when the follower is stopped while it waits for them
+   */
+  public void runAlone(Runnable task) throws IOException {
+    while (!worker.locks().holdAll(environment.keyspace().allShards(), true)) {
+      checkNotStopped();
+    }
     try {
-      before.run();
-      Database db = worker.request().db();
-      for (int i = 0; i < keyspace.databases(); i++) {
-        db.swap(i, keyspace.databases() + i);
-      }
+      worker.readClock();
+      task.run();
     } finally {
       worker.locks().release();
     }
     execution.settle(worker);
+  }
+
+  /**
+   * Makes the follower give up waiting for locks; any thread may call this. A transaction with
+   * REPLICAOF holds its locks while it waits for the follower to end.
+   */
+  public void stop() {
+    isStopped = true;
+  }
+
+  private void checkNotStopped() throws IOException {
+    if (isStopped) {
+      throw new IOException("replication has been stopped");
+    }
   }
 }

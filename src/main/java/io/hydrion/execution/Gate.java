@@ -104,7 +104,7 @@ final class Gate {
     if ((s.isMonitor() || s.peer() == Session.Peer.REPLICA) && (command.flags() & KEYSPACE) != 0) {
       return reject(s, w, command, "ERR Replica can't interact with the keyspace");
     }
-    if (!s.isMonitor() && pause.postpones(s, q.flags())) {
+    if (!s.isMonitor() && s.peer() != Session.Peer.REPLICA && pause.postpones(s, q.flags())) {
       s.setHalt(Session.Halt.POSTPONED);
       return null;
     }

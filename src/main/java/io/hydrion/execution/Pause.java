@@ -30,6 +30,9 @@ public final class Pause {
   private @Nullable Future<?> timer;
   private boolean closed;
 
+  /** How many calls of {@link #holdWrites} have not been ended. */
+  private volatile int holds;
+
   public Pause(Clock clock, Timers timers, Conditions conditions) {
     this.clock = clock;
     this.timers = timers;
@@ -37,7 +40,8 @@ public final class Pause {
   }
 
   public Mode mode() {
-    return mode;
+    Mode current = mode;
+    return current == Mode.OFF && holds > 0 ? Mode.WRITES : current;
   }
 
   /** Begins a pause, or extends the current one and makes it stricter. */
@@ -46,6 +50,21 @@ public final class Pause {
     mode = mode == Mode.ALL ? Mode.ALL : wanted;
     conditions.restrict(Conditions.PAUSED, true);
     schedule();
+  }
+
+  /** Postpones writes until {@link #releaseWrites}; CLIENT UNPAUSE does not end this. */
+  public synchronized void holdWrites() {
+    holds++;
+    conditions.restrict(Conditions.PAUSED, true);
+  }
+
+  /** Ends one call of {@link #holdWrites}. */
+  public synchronized void releaseWrites() {
+    assert holds > 0;
+    holds--;
+    if (mode == Mode.OFF) {
+      end();
+    }
   }
 
   private void schedule() {
@@ -71,7 +90,7 @@ public final class Pause {
   public synchronized void end() {
     mode = Mode.OFF;
     untilMillis = 0;
-    conditions.restrict(Conditions.PAUSED, false);
+    conditions.restrict(Conditions.PAUSED, holds > 0);
     if (timer != null) {
       timer.cancel(false);
       timer = null;
@@ -87,7 +106,7 @@ public final class Pause {
    * Whether a command with these flags is postponed; if so, the client is resumed when it may run.
    */
   boolean postpones(Session session, int flags) {
-    if (mode == Mode.OFF) {
+    if (mode() == Mode.OFF) {
       return false;
     }
     synchronized (this) {
@@ -118,7 +137,7 @@ public final class Pause {
       end();
     }
     return mode == Mode.ALL
-        || (mode == Mode.WRITES && (flags & (Flags.WRITE | Flags.MAY_REPLICATE)) != 0);
+        || (mode() == Mode.WRITES && (flags & (Flags.WRITE | Flags.MAY_REPLICATE)) != 0);
   }
 
   /** Forgets a client; false when it is not postponed, or has already been resumed. */
@@ -133,7 +152,7 @@ public final class Pause {
    */
   synchronized void awaitWrites() {
     boolean isInterrupted = false;
-    while (mode != Mode.OFF && !closed) {
+    while (mode() != Mode.OFF && !closed) {
       try {
         wait();
       } catch (InterruptedException e) {

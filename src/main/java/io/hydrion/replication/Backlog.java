@@ -33,11 +33,20 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** How many bytes beyond repl-backlog-size stay in memory. */
   static final int SPARE = 64 * BLOCK;
 
+  /**
+   * How many bytes are kept that a replica was sent but has not acknowledged. They may still be in
+   * socket buffers, and are lost with the connection.
+   */
+  static final int UNACKNOWLEDGED_MAX = 256 * BLOCK;
+
   private static final long CLEAN_MILLIS = 1000;
 
   /** A place in the stream from which on a replica still needs the bytes. */
   static final class Position {
     private long offset;
+
+    /** How much of the stream has arrived; the maximum for a reader that does not acknowledge. */
+    private long acknowledged = Long.MAX_VALUE;
 
     /** The last block that has been read from disk for it, and its number. */
     private byte @Nullable [] loaded;
@@ -82,6 +91,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private long end;
 
+  /** The block that is being filled; null: the next byte starts one. */
+  @GuardedBy("this")
+  private byte @Nullable [] last;
+
   /** Blocks before this one are on disk, as far as they are kept. */
   @GuardedBy("this")
   private long onDisk;
@@ -122,6 +135,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   public synchronized void begin(long offset) {
     if (end != offset) {
       blocks.clear();
+      last = null;
       first = offset;
       end = offset;
     }
@@ -139,40 +153,52 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       for (int done = 0; done < len; ) {
         int at = (int) (end % BLOCK);
         int n = Math.min(len - done, BLOCK - at);
-        byte[] block = blocks.get(end / BLOCK);
-        if (block == null) {
-          giveUpSlow();
-          block = new byte[BLOCK];
-          blocks.put(end / BLOCK, block);
+        byte[] block = last;
+        if (block == null || at == 0) {
+          block = addBlock();
         }
         System.arraycopy(a, off + done, block, at, n);
         done += n;
         end += n;
       }
-      trim();
-      if (isTooLong()) {
-        work();
-      }
     }
     onBytes.run();
+  }
+
+  /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
+  @GuardedBy("this")
+  private byte[] addBlock() {
+    giveUpSlow();
+    trim();
+    byte[] block = new byte[BLOCK];
+    blocks.put(end / BLOCK, block);
+    last = block;
+    if (isTooLong()) {
+      work();
+    }
+    return block;
   }
 
   /** Whether memory can take another block; otherwise the disk is not used, or too slow. */
   @GuardedBy("this")
   private boolean hasRoom() {
     return Heap.hasRoomFor(BLOCK)
-        && (diskLimit == 0 || memory() <= Math.max(limit, size + 2L * SPARE));
+        && (diskLimit == 0 || memory() - size <= Math.max(limit, 2L * SPARE + UNACKNOWLEDGED_MAX));
   }
 
+  /** Whether blocks should move to disk: only when a reader is behind. */
   @GuardedBy("this")
   private boolean isTooLong() {
-    return diskLimit > 0 && memory() > size + SPARE;
+    return diskLimit > 0
+        && memory() - size > SPARE
+        && positions.stream().anyMatch(position -> behind(position) - size > SPARE);
   }
 
   /** Gives up the positions that are further behind than they may be. */
   @GuardedBy("this")
   private void giveUpSlow() {
-    giveUp(end - Math.max(size, hasRoom() ? Math.max(limit, diskLimit) : 0));
+    long allowed = diskLimit > 0 ? diskLimit : limit;
+    giveUp(end - Math.max(size, hasRoom() ? allowed : 0));
   }
 
   /** Gives up the positions before an offset. */
@@ -192,7 +218,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       return;
     }
     for (Position position : positions) {
-      needed = Math.min(needed, position.offset);
+      long inFlight = Math.clamp(position.offset - position.acknowledged, 0, UNACKNOWLEDGED_MAX);
+      needed = Math.min(needed, position.offset - (diskLimit > 0 ? inFlight : 0));
     }
     for (long block = first / BLOCK; block < needed / BLOCK; block++) {
       blocks.remove(block);
@@ -206,6 +233,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    * @return null when they are not here (any more)
    */
   synchronized @Nullable Position open(long offset) {
+    trim();
     if (offset < first || offset > end) {
       return null;
     }
@@ -216,6 +244,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** Begins reading at the first byte that is in memory; {@link #close} must follow. */
   synchronized Position openFirst() {
+    trim();
     Position position = new Position(Math.max(first, onDisk * BLOCK));
     positions.add(position);
     return position;
@@ -225,6 +254,12 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   synchronized void skip(Position position, long offset) {
     assert offset <= end;
     position.offset = Math.max(position.offset, offset);
+  }
+
+  /** Notes how much of the stream has arrived at the reader of a position. */
+  synchronized void acknowledge(Position position, long offset) {
+    position.acknowledged = offset;
+    trim();
   }
 
   synchronized void close(Position position) {
@@ -269,12 +304,13 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** How many bytes of the stream precede those that are kept. */
   synchronized long first() {
+    trim();
     return first;
   }
 
   /** How many bytes are kept. */
   synchronized long length() {
-    return end - first;
+    return end - first();
   }
 
   /** The memory in use, in bytes. */

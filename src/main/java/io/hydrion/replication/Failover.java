@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import io.hydrion.store.Keyspace;
 import io.hydrion.execution.Pause;
 import io.hydrion.util.Clock;
 import java.util.Optional;
@@ -40,6 +41,9 @@ public final class Failover {
   private final Clock clock;
   private volatile State state = State.NONE;
 
+  /** The thread of the latest failover. */
+  private volatile @Nullable Thread latest;
+
   Failover(Replication replication, Replicas replicas, Pause pause, Clock clock) {
     this.replication = replication;
     this.replicas = replicas;
@@ -65,9 +69,10 @@ public final class Failover {
       return false;
     }
     state = State.WAITING;
-    pause.begin(Pause.Mode.WRITES, Long.MAX_VALUE);
+    pause.holdWrites();
     Thread thread = new Thread(() -> run(target, timeoutMillis, isForced), "hydrion-failover");
     thread.setDaemon(true);
+    latest = thread;
     thread.start();
     return true;
   }
@@ -78,6 +83,10 @@ public final class Failover {
    * @return false when there was nothing to give up
    */
   public boolean abort() {
+    return abort("Failover manually aborted");
+  }
+
+  private boolean abort(String reason) {
     State before;
     synchronized (this) {
       before = state;
@@ -87,8 +96,8 @@ public final class Failover {
       replication.lead();
     }
     if (before != State.NONE) {
-      LOG.warn("Failover manually aborted");
-      pause.end();
+      LOG.warn(reason);
+      pause.releaseWrites();
     }
     return before != State.NONE;
   }
@@ -97,14 +106,14 @@ public final class Failover {
     try {
       Replica next = await(target, timeoutMillis, isForced);
       synchronized (this) {
-        if (state != State.WAITING) {
+        if (!isWaiting()) {
           return; // aborted
         }
         state = next == null ? State.NONE : State.HANDING_OVER;
       }
       if (next == null) {
         LOG.warn("Failover has timed out");
-        pause.end();
+        pause.releaseWrites();
         return;
       }
       LOG.info("Failover target is {}:{}", next.address(), next.port());
@@ -118,9 +127,11 @@ public final class Failover {
   /** Waits for a replica that has all changes; null when there is none in time. */
   private @Nullable Replica await(@Nullable Replica target, long timeoutMillis, boolean isForced) {
     long until = timeoutMillis == 0 ? Long.MAX_VALUE : clock.millis() + timeoutMillis;
+    awaitRunningCommands();
     replicas.askAll();
-    long offset = replication.history().offset();
-    while (state == State.WAITING) {
+    long asked = replication.history().offset();
+    while (isWaiting()) {
+      long offset = Math.max(asked, replication.history().changedOffset());
       Optional<Replica> ready =
           replicas.connected().stream()
               .filter(r -> r.isOnline() && (target == null || r == target))
@@ -143,18 +154,30 @@ public final class Failover {
     return null;
   }
 
+  /** Whether the failover of this thread still waits; after an abort, another one may have begun. */
+  private synchronized boolean isWaiting() {
+    return state == State.WAITING && Thread.currentThread().equals(latest);
+  }
+
+  /** Waits for commands that began before the pause: their changes are not in the stream yet. */
+  private void awaitRunningCommands() {
+    Keyspace keyspace = replication.environment().keyspace();
+    boolean unused = keyspace.locks().beginReaching(Long.MAX_VALUE);
+    keyspace.locks().lock(keyspace.allShards());
+    keyspace.locks().unlock(keyspace.allShards());
+    keyspace.locks().endReaching();
+  }
+
   /** Called when the replica has taken over, or has refused to. */
-  void ended(boolean worked) {
-    synchronized (this) {
-      if (state != State.HANDING_OVER) {
-        return;
-      }
+  synchronized void ended(boolean worked) {
+    if (state != State.HANDING_OVER) {
+      return;
+    }
+    if (worked) {
       state = State.NONE;
+      pause.releaseWrites();
+    } else { // in another thread, because it waits for the caller to end
+      new Thread(() -> abort("Failover target rejected psync request"), "hydrion-failover").start();
     }
-    if (!worked) {
-      LOG.warn("Failover target rejected psync request");
-      new Thread(replication::lead, "hydrion-failover").start(); // the caller is what that ends
-    }
-    pause.end();
   }
 }

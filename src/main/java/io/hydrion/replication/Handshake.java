@@ -97,9 +97,10 @@ final class Handshake {
 
   private Answer synchronize(boolean handsOver) throws IOException {
     History history = replication.history();
-    String next = Long.toString(history.offset() + 1);
-    LOG.info("Trying a partial resynchronization (request {}:{}).", history.ids().id(), next);
-    String id = history.ids().id();
+    boolean mayResume = history.isKept(); // otherwise nobody has counted the bytes
+    String id = mayResume ? history.ids().id() : "?";
+    String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
+    LOG.info("Trying a partial resynchronization (request {}:{}).", id, next);
     String reply = handsOver ? ask("PSYNC", id, next, "FAILOVER") : ask("PSYNC", id, next);
     String[] words = reply.split(" ");
     if (words[0].equals("+CONTINUE")) {
@@ -245,6 +246,7 @@ final class Handshake {
       }
       int n = client.read(into, off, (int) Math.min(len, left));
       left -= Math.max(0, n);
+      replication.countReceived(Math.max(0, n));
       return n;
     }
 

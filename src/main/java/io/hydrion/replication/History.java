@@ -148,8 +148,16 @@ public final class History {
     journal.add(next);
   }
 
-  /** Stops keeping the stream: there have been no replicas for long. */
-  synchronized void close() {
+  /**
+   * Stops keeping the stream: there have been no replicas for long. Its bytes are no longer counted,
+   * so it loses its name.
+   */
+  synchronized void expire() {
+    close();
+    rename();
+  }
+
+  private void close() {
     Backlog current = backlog;
     if (current != null) {
       journal.remove(current);
@@ -216,8 +224,12 @@ public final class History {
     if (!id.equals(old.id)) {
       ids = new Ids(id, old.id, journal.offset());
     }
-    journal.follow(journal.offset(), journal.database());
     Backlog unused = open(false);
+  }
+
+  /** Stops adding this server's own changes to the stream. No command may be running. */
+  void follow() {
+    journal.follow();
   }
 
   /** Continues the stream with this server's own changes, under a new name. */

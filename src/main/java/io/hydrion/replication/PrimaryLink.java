@@ -30,11 +30,18 @@ import org.jspecify.annotations.Nullable;
 public final class PrimaryLink implements Runnable {
   private static final Logger LOG = LogManager.getLogger(PrimaryLink.class);
   private static final int PIECE = 64 * 1024;
-  private static final long RETRY_MILLIS = 1000;
+
+  /** The pause before the next connection; it doubles while connections achieve nothing. */
+  private static final long RETRY_MILLIS_MIN = 50;
+
+  private static final long RETRY_MILLIS_MAX = 1000;
   private static final long CLOSE_STEP_MILLIS = 10;
 
   /** How often the primary is told how far this server is, even if it sends nothing. */
   private static final int ACK_MILLIS = 1000;
+
+  /** It is also told after this many bytes, because it keeps them until then. */
+  private static final int ACK_BYTES = 1024 * 1024;
 
   /** What the thread is doing, as ROLE calls it. */
   public enum State {
@@ -61,6 +68,10 @@ public final class PrimaryLink implements Runnable {
   private volatile boolean handsOver;
   private volatile boolean mustAcknowledge;
   private long acknowledgedMillis;
+  private long unacknowledgedBytes;
+  private long notedOffset;
+  private long retryMillis = RETRY_MILLIS_MIN;
+  private volatile @Nullable Follower applying;
 
   /** How much of the stream this server had when it last could be sure to keep it. */
   private long safeOffset;
@@ -141,6 +152,10 @@ public final class PrimaryLink implements Runnable {
   /** Ends the connection for good, and waits until no more of it will be applied. */
   void close() {
     isClosed = true;
+    Follower follower = applying;
+    if (follower != null) {
+      follower.stop();
+    }
     disconnect();
     LockSupport.unpark(thread); // an interrupt would close the files that it writes
     boolean isInterrupted = false;
@@ -188,7 +203,8 @@ public final class PrimaryLink implements Runnable {
   }
 
   private void pause() {
-    long until = clock.nanos() + TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
+    long until = clock.nanos() + TimeUnit.MILLISECONDS.toNanos(retryMillis);
+    retryMillis = Math.min(2 * retryMillis, RETRY_MILLIS_MAX);
     for (long left; !isClosed && (left = until - clock.nanos()) > 0; ) {
       clock.park(left);
     }
@@ -208,15 +224,19 @@ public final class PrimaryLink implements Runnable {
     LOG.info("Connecting to MASTER {}:{}", host, port);
     try (Network.Link opened = replication.network().connect(host, port, timeoutMillis())) {
       link = opened;
-      if (isClosed) {
-        return;
-      }
-      enter(State.HANDSHAKE);
+      enter(State.HANDSHAKE); // from here on, close waits for this thread
       Handshake handshake = new Handshake(new RespClient(opened), replication);
       Session primary = begin(opened);
       Follower follower = replication.newFollower(primary);
       replication.sessions().add(primary);
+      applying = follower;
       try {
+        if (isClosed) {
+          return;
+        }
+        if (replication.history().isOwn()) { // the offset must not move once the primary has it
+          follower.runAlone(replication.history()::follow);
+        }
         follow(introduce(handshake), handshake, follower, primary, opened);
       } finally {
         replication.sessions().remove(primary);
@@ -234,10 +254,7 @@ public final class PrimaryLink implements Runnable {
     boolean worked = false;
     try {
       Handshake.Answer answer = handshake.begin(true);
-      worked = !answer.isFull();
-      if (!worked) {
-        throw new IOException("the replica has not taken over");
-      }
+      worked = true; // also with a full copy, which follows when FORCE has left changes behind
       return answer;
     } finally {
       handsOver = false;
@@ -306,6 +323,9 @@ public final class PrimaryLink implements Runnable {
     enter(State.CONNECTED);
     opened.setReadTimeout(ACK_MILLIS);
     safeOffset = replication.history().offset();
+    syncedOffset = 0; // these may belong to another stream
+    loggedOffset = 0;
+    loggedPosition = 0;
     mustAcknowledge = true;
     byte[] piece = new byte[PIECE];
     while (!isClosed) {
@@ -323,16 +343,29 @@ public final class PrimaryLink implements Runnable {
       if (n > 0) {
         heardMillis = now;
         follower.receive(piece, 0, n);
+        notePlace();
+        unacknowledgedBytes += n;
       } else if (now - heardMillis > timeoutMillis()) {
         throw new SocketTimeoutException("MASTER timeout: no data nor PING received...");
       }
     }
   }
 
+  /** Records how far this server is, if a whole command has been applied since the last call. */
+  private void notePlace() {
+    long offset = replication.history().offset();
+    if (offset != notedOffset) {
+      notedOffset = offset;
+      retryMillis = RETRY_MILLIS_MIN;
+      replication.durability().notePlace();
+    }
+  }
+
   private void acknowledge(Handshake to) throws IOException {
     long now = clock.millis();
-    if (mustAcknowledge || now - acknowledgedMillis >= ACK_MILLIS) {
+    if (mustAcknowledge || unacknowledgedBytes >= ACK_BYTES || now - acknowledgedMillis >= ACK_MILLIS) {
       mustAcknowledge = false;
+      unacknowledgedBytes = 0;
       acknowledgedMillis = now;
       long offset = replication.history().offset();
       to.acknowledge(safe(offset), synced(offset));
@@ -359,6 +392,9 @@ public final class PrimaryLink implements Runnable {
     AppendLog log = replication.environment().journal().log();
     if (log == null) {
       return -1;
+    }
+    if (replication.durability().isIncomplete()) {
+      return 0; // a restart would not find this log yet
     }
     if (log.syncedPosition() >= loggedPosition) {
       syncedOffset = loggedOffset;

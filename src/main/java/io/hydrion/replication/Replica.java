@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import java.util.function.LongConsumer;
 import io.hydrion.replication.Backlog.Piece;
 import io.hydrion.replication.Backlog.Position;
 import io.hydrion.session.Outlet;
@@ -34,6 +35,7 @@ public final class Replica {
   }
 
   private final Session session;
+  private final LongConsumer onSent;
   private final AtomicBoolean isAwake = new AtomicBoolean();
   private volatile State state = State.NEW;
   private volatile String address;
@@ -44,6 +46,8 @@ public final class Replica {
   private volatile boolean wantsFileOnly;
   private volatile boolean wantsFunctionsOnly;
   private volatile boolean isReady;
+  private volatile boolean isDisconnected;
+  private volatile boolean acknowledges = true;
   private volatile long acknowledged;
   private boolean hasAcknowledged; // only used by its connection's thread
   private volatile long synced;
@@ -52,7 +56,11 @@ public final class Replica {
   private volatile @Nullable Backlog backlog;
   private volatile @Nullable Position position;
 
-  Replica(Session session) {
+  /**
+   * @param onSent counts the bytes of the stream that it is sent
+   */
+  Replica(Session session, LongConsumer onSent) {
+    this.onSent = onSent;
     this.session = session;
     String from = session.address();
     address = from.substring(0, Math.max(0, from.lastIndexOf(':')));
@@ -151,6 +159,18 @@ public final class Replica {
     return heardMillis;
   }
 
+  /** Notes that it has used SYNC, whose clients do not acknowledge anything. */
+  void expectNoAcknowledgements() {
+    acknowledges = false;
+  }
+
+  /** Whether it has been silent for too long. While Redis loads a copy, it sends empty lines. */
+  boolean isTimedOut(long nowMillis, long timeoutMillis) {
+    return isOnline()
+        && acknowledges
+        && nowMillis - Math.max(heardMillis, session.lastActiveMillis()) > timeoutMillis;
+  }
+
   /**
    * Notes how far it is.
    *
@@ -160,6 +180,11 @@ public final class Replica {
     acknowledged = Math.max(acknowledged, offset);
     synced = Math.max(synced, syncedOffset);
     heardMillis = nowMillis;
+    Backlog from = backlog;
+    Position at = position;
+    if (from != null && at != null) {
+      from.acknowledge(at, acknowledged);
+    }
     boolean isFirst = isOnline() && !hasAcknowledged;
     hasAcknowledged |= isFirst;
     if (isFirst && !isReady) {
@@ -196,6 +221,12 @@ public final class Replica {
     this.isReady = isReady;
     heardMillis = nowMillis;
     state = State.ONLINE;
+  }
+
+  /** Closes the connection; it gets nothing that is added to the stream from now on. */
+  void disconnect() {
+    isDisconnected = true;
+    session.outlet().close(false);
   }
 
   /** Stops needing the stream. */
@@ -253,13 +284,14 @@ public final class Replica {
     Outlet outlet = session.outlet();
     while (outlet.pendingBytes() < PENDING_MAX) {
       Piece piece = from.read(at);
-      if (piece == null) {
+      if (piece == null || isDisconnected) {
         if (at.isLost()) {
           outlet.close(false);
         }
         return;
       }
       outlet.send(Bytes.copy(piece.bytes(), piece.from(), piece.length()));
+      onSent.accept(piece.length());
     }
     outlet.whenDrained(this::wake);
   }

@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import java.util.HashSet;
 import io.hydrion.config.OutputBufferLimits.Limit;
 import io.hydrion.config.Settings;
 import io.hydrion.durability.Snapshots;
@@ -56,9 +57,13 @@ public final class Replicas {
   private final AtomicLong copied = new AtomicLong();
   private final AtomicLong resumed = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
+  private final AtomicLong sentBytes = new AtomicLong();
 
   /** Nothing more goes into the stream: the server is shutting down. */
   private volatile boolean isEnding;
+
+  /** Until when a shutdown waits for replicas, in ms since the epoch. */
+  private volatile long endMillis;
 
   private volatile Companion companion = Companion.NONE;
   private volatile long pingedMillis;
@@ -107,7 +112,7 @@ public final class Replicas {
 
   /** The replica at the other end of a connection, which says that it is one. */
   public Replica of(Session session) {
-    return bySession.computeIfAbsent(session, Replica::new);
+    return bySession.computeIfAbsent(session, key -> new Replica(key, sentBytes::addAndGet));
   }
 
   /** Called when a connection has ended. */
@@ -115,9 +120,13 @@ public final class Replicas {
     waiting.remove(session);
     Replica replica = bySession.remove(session);
     if (replica != null) {
-      if (replica.isOnline() && replica.port() > 0 && away.size() < AWAY_MAX) {
+      boolean hasRoom = away.size() < AWAY_MAX && settings.number("repl-log-retention") > 0;
+      if (replica.isOnline() && replica.port() > 0 && hasRoom) {
         replica.leave(now());
-        away.put(name(replica), replica);
+        Replica before = away.put(name(replica), replica);
+        if (before != null) {
+          before.free();
+        }
       } else {
         replica.end();
       }
@@ -144,7 +153,8 @@ public final class Replicas {
     away.forEach(
         (name, replica) -> {
           boolean isLate = millisMax > 0 && now - replica.heardMillis() > millisMax;
-          boolean isBack = connected.stream().anyMatch(other -> name(other).equals(name));
+          boolean isBack =
+              connected.stream().anyMatch(other -> other != replica && name(other).equals(name));
           if ((isLate || isBack || replica.isLost()) && away.remove(name, replica)) {
             replica.free();
           }
@@ -174,11 +184,17 @@ public final class Replicas {
     return refused.get();
   }
 
+  /** How many bytes of copies and of the stream have been sent. */
+  public long sentBytes() {
+    return sentBytes.get();
+  }
+
   /** Resets these counts. */
   public void resetCounts() {
     copied.set(0);
     resumed.set(0);
     refused.set(0);
+    sentBytes.set(0);
   }
 
   /** Called when the stream has grown. */
@@ -190,7 +206,7 @@ public final class Replicas {
 
   /** Closes all connections: the replicas have to ask again how to go on. */
   void disconnect() {
-    connected().forEach(replica -> replica.session().outlet().close(false));
+    connected().forEach(Replica::disconnect);
   }
 
   // ---- synchronizing
@@ -202,6 +218,9 @@ public final class Replicas {
    * @return false when it needs a copy of all keys
    */
   public boolean resume(Replica replica, String id, long offset) {
+    if (id.equals("?")) {
+      return false; // it asks for a copy
+    }
     if (!open(replica, id, offset)) {
       LOG.info("Partial resynchronization of {} not accepted", replica.session().address());
       refused.incrementAndGet();
@@ -227,10 +246,13 @@ public final class Replicas {
     Copied copied = new Copied(replica, tellsPlace);
     session.setPeer(Session.Peer.REPLICA);
     replica.enter(Replica.State.WAITING);
+    if (!tellsPlace) {
+      replica.expectNoAcknowledgements();
+    }
     LOG.info("Full resync requested by replica {}", session.address());
     this.copied.incrementAndGet();
     try {
-      snapshots.send(copied);
+      sentBytes.addAndGet(snapshots.send(copied));
       if (!replica.wantsFileOnly()) {
         begin(replica, !copied.findsEnd);
       }
@@ -238,6 +260,9 @@ public final class Replicas {
     } catch (IOException e) {
       LOG.warn("Synchronization with replica {} failed: {}", session.address(), e.toString());
       session.outlet().close(false);
+    }
+    if (!bySession.containsKey(session) && !away.containsValue(replica)) {
+      replica.end(); // it may have disconnected before it had a position to give back
     }
   }
 
@@ -380,14 +405,15 @@ public final class Replicas {
    */
   public long leastOf(Set<String> names) {
     long least = Long.MAX_VALUE;
-    int found = 0;
+    Set<String> missing = new HashSet<>(names); // one may have an old connection and a new one
     for (Replica replica : online) {
-      if (names.contains(replica.address() + ':' + replica.port())) {
+      String name = replica.address() + ':' + replica.port();
+      if (names.contains(name)) {
         least = Math.min(least, replica.acknowledged());
-        found++;
+        missing.remove(name);
       }
     }
-    return found < names.size() ? -1 : least;
+    return missing.isEmpty() ? least : -1;
   }
 
   /**
@@ -429,17 +455,29 @@ public final class Replicas {
     if (online.length == 0) {
       return true;
     }
+    long until = now() + millisMax;
+    endMillis = until;
     isEnding = true;
     journal.tell(GETACK);
     long offset = journal.offset();
-    long until = now() + millisMax;
     while (isEnding && now() < until && count(offset, Replica::acknowledged) < online.length) {
       LockSupport.parkNanos(WAIT_NANOS);
+    }
+    for (Replica replica : online) {
+      long lacking = offset - replica.acknowledged();
+      if (lacking > 0) {
+        LOG.warn("Lagging replica {} lacks {} bytes", replica.session().address(), lacking);
+      }
     }
     int behind = online.length - count(offset, Replica::acknowledged);
     LOG.info(
         "{} of {} replicas are in sync when shutting down.", online.length - behind, online.length);
     return isEnding;
+  }
+
+  /** How much longer {@link #awaitAll} waits at most, in ms; -1: nobody waits there. */
+  public long shutdownMillisLeft() {
+    return isEnding ? Math.max(0, endMillis - now()) : -1;
   }
 
   /**
@@ -486,7 +524,10 @@ public final class Replicas {
 
   // ---- every second
 
-  void check() {
+  /**
+   * @param mayPing false while the stream has to stand still, because another server continues it
+   */
+  void check(boolean mayPing) {
     long now = now();
     List<Replica> all = connected();
     for (Replica replica : all) {
@@ -498,13 +539,13 @@ public final class Replicas {
     if (!all.isEmpty()) {
       if (now - pingedMillis >= settings.number("repl-ping-replica-period") * 1000) {
         pingedMillis = now;
-        if (!isEnding) {
+        if (mayPing && !isEnding) {
           journal.tell(PING);
         }
       }
     } else if (settings.number("repl-backlog-ttl") > 0
         && now - neededMillis > settings.number("repl-backlog-ttl") * 1000) {
-      history.close();
+      history.expire();
     }
     forgetAway(all, now);
     countGood();
@@ -518,8 +559,7 @@ public final class Replicas {
           .session()
           .outlet()
           .send(PAUSE, () -> replica.state() == Replica.State.WAITING); // else it is in the copy
-    } else if (replica.isOnline()
-        && now - replica.heardMillis() > settings.number("repl-timeout") * 1000) {
+    } else if (replica.isTimedOut(now, settings.number("repl-timeout") * 1000)) {
       LOG.warn("Disconnecting timedout replica: {}", replica.session().address());
       replica.session().outlet().close(false);
     } else if (settings.number("repl-log-retention") == 0
@@ -532,10 +572,10 @@ public final class Replicas {
   /** How many replicas have been heard of within min-replicas-max-lag. */
   public int good() {
     long now = now();
-    long lagMillisMax = settings.number("min-replicas-max-lag") * 1000;
+    long lagSecondsMax = settings.number("min-replicas-max-lag");
     int good = 0;
     for (Replica replica : online) {
-      good += now - replica.heardMillis() <= lagMillisMax ? 1 : 0;
+      good += (now - replica.heardMillis()) / 1000 <= lagSecondsMax ? 1 : 0;
     }
     return good;
   }
@@ -545,7 +585,8 @@ public final class Replicas {
     countGood();
   }
 
-  private void countGood() {
+  /** Refuses writes while there are fewer replicas than min-replicas-to-write demands. */
+  void countGood() {
     long wanted = settings.number("min-replicas-to-write");
     boolean isWanted = wanted > 0 && settings.number("min-replicas-max-lag") > 0 && history.isOwn();
     environment.conditions().restrict(Conditions.LACKS_REPLICAS, isWanted && good() < wanted);

@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import java.util.concurrent.atomic.AtomicLong;
 import io.hydrion.config.Settings;
 import io.hydrion.durability.Durability;
 import io.hydrion.durability.Loading;
@@ -43,6 +44,11 @@ public final class Replication implements AutoCloseable {
   private final History history;
   private final Replicas replicas;
   private final Failover failover;
+  private final AtomicLong receivedBytes = new AtomicLong();
+
+  /** Keeps the thread of an old link from overwriting the conditions of a new role. */
+  private final Object conditionsLock = new Object();
+
   private volatile Companion companion = Companion.NONE;
   private final Confirmations confirmations;
   private volatile @Nullable PrimaryLink link;
@@ -87,7 +93,7 @@ public final class Replication implements AutoCloseable {
     snapshots.setPlace(this::place);
     durability.onEnd(() -> history.save(backlogFile()));
     failover = new Failover(this, replicas, pause, environment.clock());
-    timers.every(CHECK_MILLIS, replicas::check);
+    timers.every(CHECK_MILLIS, this::check);
     settings.follow(this::updateConditions, "replica-read-only", "replica-serve-stale-data");
   }
 
@@ -145,6 +151,26 @@ public final class Replication implements AutoCloseable {
   /** The handing over of this server's role to a replica. */
   public Failover failover() {
     return failover;
+  }
+
+  /** How many bytes of copies and of the stream have come from primaries. */
+  public long receivedBytes() {
+    return receivedBytes.get();
+  }
+
+  void countReceived(long bytes) {
+    receivedBytes.addAndGet(bytes);
+  }
+
+  /** Resets the statistics. */
+  public void resetCounts() {
+    receivedBytes.set(0);
+    replicas.resetCounts();
+  }
+
+  /** Does what is due every second. */
+  void check() {
+    replicas.check(link == null && failover.state() == Failover.State.NONE);
   }
 
   private void wakeReplicas() {
@@ -235,9 +261,10 @@ public final class Replication implements AutoCloseable {
       return;
     }
     old.close();
+    replicas.disconnect(); // they go on, but have to learn the new name
     history.lead();
     link = null;
-    replicas.disconnect(); // they go on, but have to learn the new name
+    replicas.countGood();
     settings.update("replicaof", "no one");
     updateConditions();
     LOG.info("MASTER MODE enabled");
@@ -251,6 +278,7 @@ public final class Replication implements AutoCloseable {
 
   /** Applies what the role and the settings demand of every command. */
   void updateConditions() {
+ synchronized (conditionsLock) {
     PrimaryLink current = link;
     Conditions conditions = environment.conditions();
     boolean isReplica = current != null;
@@ -260,6 +288,7 @@ public final class Replication implements AutoCloseable {
     conditions.restrict(
         Conditions.STALE,
         current != null && !current.isUp() && !settings.flag("replica-serve-stale-data"));
+}
   }
 
   /** Tells the primary soon how far this server is, if it is the primary who asks. */

@@ -26,16 +26,18 @@ class HistoryTest {
       Replicas replicas = engine.replication().replicas();
       BacklogFile none = new BacklogFile(new FileDisk(), directory.resolve("none"));
       history.restore(new RdbFileWriter.Replication(0, ID, 5), true, none);
-      replicas.check();
+      replicas.check(true);
       assertThat(history.openFor(ID, 5)).isNotNull();
 
       clock.advanceMillis(TTL_MILLIS);
-      replicas.check();
+      replicas.check(true);
       assertThat(history.isKept()).isTrue();
 
+      String id = history.ids().id();
       clock.advanceMillis(1);
-      replicas.check();
+      replicas.check(true);
       assertThat(history.isKept()).isFalse();
+      assertThat(history.ids().id()).isNotEqualTo(id);
     }
   }
 }

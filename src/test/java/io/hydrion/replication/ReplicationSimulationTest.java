@@ -168,8 +168,8 @@ class ReplicationSimulationTest {
     long before = network.millis();
     network.advanceMillis(millis);
     if (network.millis() / CHECK_MILLIS != before / CHECK_MILLIS) {
-      primary.replication().replicas().check();
-      middle.replication().replicas().check();
+      primary.replication().check();
+      middle.replication().check();
     }
   }
 

@@ -192,7 +192,18 @@ public final class Journal {
     try {
       isFollowing = true;
       offset = at;
+      toldTo = -1;
       database = selected;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** As {@link #follow(long, int)}, for a server that continues this one's stream. */
+  public void follow() {
+    lock.lock();
+    try {
+      isFollowing = true;
     } finally {
       lock.unlock();
     }
@@ -231,6 +242,19 @@ public final class Journal {
     }
   }
 
+  /** Appends a command without effect to the append log only, unless it is empty. */
+  public void note(byte[] command) {
+    lock.lock();
+    try {
+      AppendLog current = log;
+      if (current != null && command.length > 0) {
+        long unused = current.append(command, 0, command.length);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /**
    * Removes the append log after a last record.
    *
@@ -241,11 +265,7 @@ public final class Journal {
   public long endLog(Supplier<byte[]> last) {
     lock.lock();
     try {
-      AppendLog current = log;
-      byte[] a = last.get();
-      if (current != null && a.length > 0) {
-        long unused = current.append(a, 0, a.length);
-      }
+      note(last.get());
       return setLog(null);
     } finally {
       lock.unlock();
