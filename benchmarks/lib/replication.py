@@ -3,15 +3,33 @@
 Each server has a replica of its own make. The primary is pinned to one core; its replica and the load
 share the other, so the primary's CPU per operation counts, not the throughput."""
 import argparse
+import contextlib
+import os
 import pathlib
 import re
+import signal
+import subprocess
+import tempfile
 import threading
 import time
 
-from common import Load, Server, alternate, commands, cores, load, median, need_tools, report, say, spread, table
+from common import Load, Server, alternate, commands, cores, fail, free_port, load, median, need_tools, report, say, spread, table
 
 KEYS = 1_000_000
 CALM = ("--repl-diskless-sync-delay", "0", "--repl-timeout", "600")
+PATIENCE_S = 600
+
+
+def wait_until(condition, what):
+    end_s = time.monotonic() + PATIENCE_S
+    while not condition():
+        if time.monotonic() > end_s:
+            fail(f"gave up waiting until {what}")
+        time.sleep(0.005)
+
+
+def is_up(replica):
+    return replica.info("replication").get("master_link_status") == "up"
 
 
 class Pair:
@@ -31,14 +49,12 @@ class Pair:
         """Makes the replica follow a port, that of its primary by default; returns the seconds until it does."""
         begun_s = time.monotonic()
         self.replica.call("REPLICAOF", "127.0.0.1", port or self.primary.port)
-        while port is None and self.replica.info("replication")["master_link_status"] != "up":
-            time.sleep(0.005)
+        wait_until(lambda: port or is_up(self.replica), "the replica is connected")
         return time.monotonic() - begun_s
 
     def await_same(self):
         offset = lambda server: int(server.info("replication")["master_repl_offset"])
-        while offset(self.replica) < offset(self.primary):
-            time.sleep(0.01)
+        wait_until(lambda: offset(self.replica) >= offset(self.primary), "the replica has caught up")
 
     def __enter__(self):
         return self
@@ -52,25 +68,36 @@ def percentile(values, share):
     return sorted(values)[min(len(values) - 1, int(len(values) * share))]
 
 
-def cpu_us(pair, seconds, ops=400_000):
-    """The primary's CPU time per SET in pipelines of 16."""
-    ops = int(Load(pair.primary, ["-t", "set"], ops, KEYS, 16, core=pair.core).finish().rate * seconds)
-    before = pair.primary.cpu_ns()
-    Load(pair.primary, ["-t", "set"], ops, KEYS, 16, core=pair.core).finish()
-    return (pair.primary.cpu_ns() - before) / ops / 1000
+def sets(pair, seconds):
+    """Starts about so many seconds of SETs in pipelines of 16."""
+    rate = Load(pair.primary, ["-t", "set"], 200_000, KEYS, 16, core=pair.core).finish().rate
+    return Load(pair.primary, ["-t", "set"], int(rate * seconds), KEYS, 16, core=pair.core)
+
+
+def cpu_us(pair, seconds):
+    """The CPU time per SET of the primary and of its replica, until that has them all."""
+    running = sets(pair, seconds)
+    before = {server: server.cpu_ns() for server in (pair.primary, pair.replica)}
+    running.finish()
+    if is_up(pair.replica):
+        pair.await_same()
+    return [(server.cpu_ns() - ns) / running.ops / 1000 for server, ns in before.items()]
 
 
 def cost(pair, rounds, seconds):
-    """The CPU per SET with a replica over that without one."""
-    alone, followed = [], []
-    cpu_us(pair, seconds * 3) # warms up
-    for _ in range(rounds):
+    """The primary's CPU per SET with a replica over that without one; and the replica's over the primary's."""
+    ratios, shares = [], []
+    for length_s in [seconds * 2] + [seconds] * rounds: # the first round warms up
         pair.replica.call("REPLICAOF", "NO", "ONE")
-        alone.append(cpu_us(pair, seconds))
+        pair.primary.call("CONFIG", "SET", "repl-backlog-ttl", 1)
+        wait_until(lambda: pair.primary.info("replication")["repl_backlog_active"] == "0", "the backlog is gone")
+        pair.primary.call("CONFIG", "SET", "repl-backlog-ttl", 3600)
+        alone, _ = cpu_us(pair, length_s)
         pair.follow()
-        pair.await_same()
-        followed.append(cpu_us(pair, seconds))
-    return [f / a for f, a in zip(followed, alone)]
+        primary, replica = cpu_us(pair, length_s)
+        ratios.append(primary / alone)
+        shares.append(replica / primary)
+    return ratios[1:], shares[1:]
 
 
 def waits(pair, count):
@@ -81,22 +108,24 @@ def waits(pair, count):
         pair.primary.call("SET", "waited", i)
         pair.primary.call("WAIT", 1, 0)
         times.append((time.monotonic_ns() - begun_ns) / 1e6)
-    return times[count // 5:]
+    return times[count // 2:]
 
 
 def lags(pair, seconds):
     """How many ms a change needs to the replica while the primary has as much to do as it can."""
-    done = Load(pair.primary, ["-t", "set"], 2_000_000, KEYS, 16, core=pair.core).finish()
+    sets(pair, seconds).finish() # warms up
+    pair.await_same()
     times = []
-    running = Load(pair.primary, ["-t", "set"], int(done.rate * seconds), KEYS, 16)
+    running = sets(pair, seconds)
     i = 0
     while running.process.poll() is None:
         i += 1
         begun_ns = time.monotonic_ns()
         pair.primary.call("SET", "marked", i)
         while int(pair.replica.call("GET", "marked") or 0) < i:
-            pass
+            time.sleep(0.001)
         times.append((time.monotonic_ns() - begun_ns) / 1e6)
+        time.sleep(0.01) # leaves the cores to the servers
     running.finish()
     return times
 
@@ -129,7 +158,7 @@ def under_load(pair, task):
     longest, result = [], []
     worker = threading.Thread(target=lambda: result.append(task()))
     worker.start()
-    while worker.is_alive(): # one client that waits for each reply: what it sees is no queue of its own
+    while worker.is_alive() or not longest: # few clients and no pipelines, so that they do not wait for each other
         done = Load(pair.primary, ["-t", "set"], 50_000, KEYS, clients=4, core=pair.core).finish()
         longest.append(done.max_ms)
     worker.join()
@@ -147,11 +176,12 @@ def background_save(server):
 def away(pair, seconds):
     """Whether a replica that was away during full load gets only what it lacks."""
     before = int(pair.primary.info("stats")["sync_full"])
-    rate = Load(pair.primary, ["-t", "set"], 400_000, KEYS, 16, core=pair.core).finish().rate
     pair.follow(port=1) # where nobody is
-    Load(pair.primary, ["-t", "set"], int(rate * seconds), KEYS, 16, core=pair.core).finish()
-    took_s = pair.follow()
+    sets(pair, seconds).finish()
+    begun_s = time.monotonic()
+    pair.follow()
     pair.await_same()
+    took_s = time.monotonic() - begun_s
     copies = int(pair.primary.info("stats")["sync_full"]) - before
     return "part" if copies == 0 else "full copy", took_s
 
@@ -163,11 +193,37 @@ def synced_share(pair, rounds, seconds):
         rates = []
         for count in (0, 1):
             pair.primary.call("CONFIG", "SET", "min-replicas-sync", count)
-            first = Load(pair.primary, ["-t", "set"], 200_000, KEYS, 16, core=pair.core).finish()
-            rates.append(Load(pair.primary, ["-t", "set"], int(first.rate * seconds), KEYS, 16, core=pair.core).finish().rate)
+            rates.append(sets(pair, seconds).finish().rate)
+            pair.await_same()
         pair.primary.call("CONFIG", "SET", "min-replicas-sync", 0)
         ratios.append(rates[1] / rates[0])
     return ratios
+
+
+def failover_s(name, command, sentinel_command):
+    """The seconds from kill -9 of a primary until the replica that Sentinel names has taken a write."""
+    with contextlib.ExitStack() as stack:
+        primary, *replicas = (stack.enter_context(Server(name, command, args=CALM)) for _ in range(3))
+        for replica in replicas:
+            replica.call("REPLICAOF", "127.0.0.1", primary.port)
+        wait_until(lambda: all(map(is_up, replicas)), "the replicas are connected")
+        port, file = free_port(), pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())) / "sentinel.conf"
+        file.write_text(f"port {port}\nbind 127.0.0.1\nsentinel monitor it 127.0.0.1 {primary.port} 1\n"
+                        "sentinel down-after-milliseconds it 1000\nsentinel failover-timeout it 10000\n")
+        sentinel = stack.enter_context(subprocess.Popen([*sentinel_command, file, "--sentinel"], stdout=subprocess.DEVNULL))
+        stack.callback(sentinel.kill)
+
+        def ask(question):
+            line = ["redis-cli", "-p", str(port), "SENTINEL", question, "it"]
+            return subprocess.run(line, capture_output=True, text=True).stdout.split()
+
+        wait_until(lambda: ask("REPLICAS").count("ok") == len(replicas), "Sentinel knows the replicas")
+        by_port = {str(replica.port): replica for replica in replicas}
+        begun_s = time.monotonic()
+        os.kill(primary.pid, signal.SIGKILL)
+        wait_until(lambda: ask("GET-MASTER-ADDR-BY-NAME")[-1] in by_port, "a replica has taken over")
+        by_port[ask("GET-MASTER-ADDR-BY-NAME")[-1]].call("SET", "after", 1)
+        return time.monotonic() - begun_s
 
 
 def verdict(good):
@@ -182,17 +238,17 @@ def main():
     p.add_argument("--away", type=float, default=15, help="for how many seconds of full load a replica is away (15)")
     p.add_argument("--out", help="write the report there (default: results/replication.md)")
     a = p.parse_args()
-    need_tools("redis-server", "redis-benchmark")
+    need_tools("redis-server", "redis-benchmark", "redis-cli")
     start, begun_s, servers = commands(), time.monotonic(), []
-    costs, waited, lagged, gone, copies, saves, synced = {}, {}, {}, {}, {}, {}, []
+    costs, shares, waited, lagged, gone, copies, saves, synced = {}, {}, {}, {}, {}, {}, {}, []
     for name in start:
         say(f"{name}: a replica under load")
         is_ours = name == "hydrion"
-        args = ("--repl-log-retention", "64gb") if is_ours else ()
+        args = ("--repl-log-retention", "256gb") if is_ours else ()
         with Pair(name, start[name], args) as pair:
             servers.append(pair.primary)
-            costs[name] = cost(pair, a.rounds, a.seconds)
-            waited[name] = waits(pair, 5000)
+            costs[name], shares[name] = cost(pair, a.rounds, a.seconds)
+            waited[name] = waits(pair, int(a.seconds * 15_000))
             if is_ours and "hydrion_version" in pair.primary.server_info:
                 synced = synced_share(pair, a.rounds, a.seconds)
             gone[name] = away(pair, a.away)
@@ -206,12 +262,15 @@ def main():
             saves[name] = under_load(pair, lambda: background_save(pair.primary))
             copies[name] = under_load(pair, pair.follow)
     redis, ours = start
+    say("failovers by Sentinel")
+    failovers = {name: [failover_s(name, start[name], start[redis]) for _ in range(a.rounds)] for name in start}
     ratio = copies[ours][0] / copies[redis][0]
     wait_50 = {name: median(waited[name]) for name in start}
     lag_99 = {name: percentile(lagged[name], 0.99) for name in start}
     rows = [
         ["CPU of the primary per SET -P 16, with a replica over none", *(spread(costs[n]) for n in start), "<= 1.15",
          verdict(median(costs[ours]) <= 1.15)],
+        ["CPU of the replica per SET, over that of its primary", *(spread(shares[n]) for n in start), "", ""],
         ["lag under full load, 2 I/O threads, p99", *(f"{lag_99[n]:.1f} ms" for n in start), "<= 50 ms",
          verdict(lag_99[ours] <= 50)],
         [f"first copy of {a.keys:,} keys under load", *(f"{copies[n][0]:.1f} s" for n in start), "<= 0.6 of Redis's",
@@ -224,6 +283,7 @@ def main():
         [f"a replica that was away for {a.away:g} s of full load gets", *(f"{gone[n][0]}, {gone[n][1]:.1f} s" for n in start),
          "a part", verdict(gone[ours][0] == "part")],
         ["SET and WAIT 1, p50", *(f"{wait_50[n]:.3f} ms" for n in start), "Redis's", verdict(wait_50[ours] <= wait_50[redis])],
+        ["failover by Sentinel with down-after 1 s, seconds", *(spread(failovers[n]) for n in start), "", ""],
     ]
     if synced:
         rows.append(["SET -P 16 with min-replicas-sync 1, over 0: throughput", "", spread(synced), ">= 0.5",

@@ -205,6 +205,7 @@ final class EventCommands {
         case BUSY -> "TRYAGAIN " + text;
         case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + text;
         case READ_ONLY -> "READONLY " + text;
+        case NO_REPLICAS, UNCONFIRMED -> text;
         case CLOSED -> "ERR " + text;
       };
     }

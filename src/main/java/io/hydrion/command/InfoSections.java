@@ -330,7 +330,7 @@ final class InfoSections {
     Loading loading = engine.loading();
     Snapshots snapshots = engine.snapshots();
     line("loading", loading.isRunning() ? 1 : 0);
-    line("async_loading", 0);
+    line("async_loading", engine.loading().isCopying() ? 1 : 0);
     line("current_cow_peak", snapshots.bytesBeforeChanges());
     line("current_cow_size", snapshots.bytesBeforeChanges());
     line("current_cow_size_age", 0);

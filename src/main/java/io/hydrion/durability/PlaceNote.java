@@ -7,9 +7,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A command without effect that says where an append log ends in the replication stream: {@code PING
- * "REPL <id> <offset> <database>"}. It only holds while no record follows. A server writes one when
- * it shuts down, and a replica also after each batch of changes.
+ * A command without effect that says where an append log ends in the replication stream: {@code
+ * PING "REPL <id> <offset> <database>"}. It only holds while no record follows. A server writes one
+ * when it shuts down, and a replica also after each batch of changes.
  */
 final class PlaceNote {
   private static final byte[] BEGIN = Bytes.of("*2\r\n$4\r\nPING\r\n$");

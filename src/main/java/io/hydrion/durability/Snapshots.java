@@ -326,7 +326,8 @@ public final class Snapshots {
     try {
       to.begun(copy.place());
       long patienceNanos = TimeUnit.SECONDS.toNanos(settings.number("repl-timeout"));
-      return copy.sendTo(to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
+      return copy.sendTo(
+          to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
     } finally {
       copy.leave();
     }

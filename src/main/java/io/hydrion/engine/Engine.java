@@ -396,6 +396,9 @@ public final class Engine implements AutoCloseable {
     if (loading.isRunning()) {
       return Errors.LOADING;
     }
+    if (replication.isStale()) {
+      return Errors.STALE;
+    }
     return joined == null || joined.isUp() ? null : Cluster.DOWN;
   }
 

@@ -3,15 +3,19 @@ package io.hydrion.engine;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
+import io.hydrion.event.Appended;
 import io.hydrion.event.Durability;
 import io.hydrion.event.EventStore;
 import io.hydrion.execution.Pause;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.protocol.Errors;
 import io.hydrion.replication.Companion;
 import io.hydrion.replication.Replication;
+import io.hydrion.session.Unconfirmed;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.concurrent.CompletableFuture;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +61,7 @@ public final class EventReplication implements Companion {
     told = store.end();
     store.refuse(this::refusal);
     store.setListener(this::tell);
+    store.confirm(this::confirm);
   }
 
   private @Nullable AppendException refusal() {
@@ -64,12 +69,41 @@ public final class EventReplication implements Companion {
       return new AppendException(
           Reason.READ_ONLY, "You can't write against a read only replica.", -1);
     }
+    if (replication.lacksReplicas()) {
+      return new AppendException(Reason.NO_REPLICAS, Errors.NO_REPLICAS, -1);
+    }
     return pause.mode() == Pause.Mode.OFF
         ? null
         : new AppendException(Reason.BUSY, "writes are paused; try again", -1);
   }
 
   // ---- as a primary
+
+  /**
+   * Makes a write wait for replicas if the settings demand it; also a duplicate, which is a retry.
+   */
+  private CompletableFuture<Appended> confirm(CompletableFuture<Appended> written) {
+    return replication.confirmations().isWanted()
+        ? written.thenCompose(this::whenConfirmed)
+        : written;
+  }
+
+  private CompletableFuture<Appended> whenConfirmed(Appended where) {
+    CompletableFuture<Appended> result = new CompletableFuture<>();
+    replication
+        .confirmations()
+        .awaitEvents(
+            journal.changedOffset(),
+            isConfirmed -> {
+              if (isConfirmed && replication.link() == null) {
+                result.complete(where);
+              } else {
+                result.completeExceptionally(
+                    new AppendException(Reason.UNCONFIRMED, Unconfirmed.ERROR, -1));
+              }
+            });
+    return result;
+  }
 
   private synchronized void tell(long end, byte[] a, int off, int len) {
     if (journal.hasReaders() && replication.link() == null && replication.replicas().takeEvents()) {
@@ -82,7 +116,7 @@ public final class EventReplication implements Companion {
       Bytes.putLong(command, at, told);
       System.arraycopy(a, off, command, at + Long.BYTES, len);
       int unused = putLineEnd(command, at + size);
-      journal.tell(command);
+      journal.tellChange(command);
     }
     told = end;
   }
@@ -119,6 +153,11 @@ public final class EventReplication implements Companion {
   }
 
   // ---- as a replica
+
+  /** See {@link Replication#isStale}. */
+  public boolean isStale() {
+    return replication.isStale();
+  }
 
   /**
    * Appends what the primary has told of.

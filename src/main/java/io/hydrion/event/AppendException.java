@@ -25,6 +25,10 @@ public final class AppendException extends RuntimeException {
     CLOSED,
     /** The store is a copy of another one, to which events are appended. */
     READ_ONLY,
+    /** The server has too few replicas. Nothing was appended. */
+    NO_REPLICAS,
+    /** It was appended, but replicas have not confirmed it in time: a failover may lose it. */
+    UNCONFIRMED,
     /** What the original has does not follow the last event here: only in copies. */
     DIVERGED
   }

@@ -18,6 +18,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,6 +66,8 @@ final class Appender {
   private volatile Supplier<@Nullable AppendException> refusal = () -> null;
   private volatile boolean isClosing;
   private volatile boolean isClosed;
+  private volatile UnaryOperator<CompletableFuture<Appended>> confirmation =
+      UnaryOperator.identity();
 
   /** The position behind the last event that readers may see. */
   private volatile long end;
@@ -106,6 +109,10 @@ final class Appender {
     return end;
   }
 
+  void confirm(UnaryOperator<CompletableFuture<Appended>> value) {
+    confirmation = value;
+  }
+
   void setListener(EventStore.RecordListener value) {
     listener = value;
   }
@@ -130,7 +137,7 @@ final class Appender {
     } else {
       LockSupport.unpark(parked);
     }
-    return request.future;
+    return confirmation.apply(request.future);
   }
 
   private void refuseAll() {

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -348,6 +349,14 @@ public final class EventStore implements Closeable {
   /** Sets who is told of what is appended, in order and before those who have asked for it. */
   public void setListener(RecordListener listener) {
     appender.setListener(listener);
+  }
+
+  /**
+   * Sets what else a write waits for, such as copies of the store. The function gets the result of
+   * each write, and returns the one for its caller.
+   */
+  public void confirm(UnaryOperator<CompletableFuture<Appended>> confirmation) {
+    appender.confirm(confirmation);
   }
 
   /**

@@ -3,7 +3,6 @@ package io.hydrion.execution;
 import io.hydrion.model.Flags;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
-import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Heap;
 import java.io.IOException;

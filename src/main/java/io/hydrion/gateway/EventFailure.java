@@ -33,7 +33,7 @@ record EventFailure(
         case STREAM_EXISTS -> new EventFailure(409, GrpcStatus.ALREADY_EXISTS, text, refusal);
         case STREAM_NOT_FOUND -> new EventFailure(404, GrpcStatus.NOT_FOUND, text, refusal);
         case BUSY -> new EventFailure(503, GrpcStatus.RESOURCE_EXHAUSTED, text, refusal);
-        case NOT_WRITTEN, FAILED, CLOSED, READ_ONLY, DIVERGED ->
+        case NOT_WRITTEN, FAILED, CLOSED, READ_ONLY, NO_REPLICAS, UNCONFIRMED, DIVERGED ->
             new EventFailure(503, GrpcStatus.UNAVAILABLE, text, refusal);
       };
     }

@@ -63,6 +63,7 @@ final class EventGrpc implements Routes {
       return;
     }
     Access.refuseLimited(context);
+    EventRoutes.refuseStale(events);
     GrpcServer made = server;
     if (made == null) {
       made = server(context.vertx());

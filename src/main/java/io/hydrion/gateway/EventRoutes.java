@@ -10,6 +10,7 @@ import io.hydrion.event.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.protocol.Errors;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
@@ -51,6 +52,7 @@ final class EventRoutes implements Routes {
           .handler(
               context -> {
                 Access.refuseLimited(context);
+                refuseStale(events);
                 context.next();
               });
     }
@@ -345,5 +347,12 @@ final class EventRoutes implements Routes {
       out.add(",\"deleted\":true");
     }
     out.add(isLive ? "}\n\n" : "}\n");
+  }
+
+  /** Refuses a request to a replica that must not serve its data without its primary. */
+  static void refuseStale(Events events) {
+    if (events.replication().isStale()) {
+      throw new HttpException(503, Errors.STALE);
+    }
   }
 }

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -37,14 +38,14 @@ public final class Confirmations {
     void ended(boolean isConfirmed);
   }
 
-  /** Not a record: each is another one. */
+  /** Not a record: waits are compared by identity. */
   private static final class Wait {
-    final Unconfirmed replies;
+    final BooleanSupplier isConfirmed;
     final long untilNanos;
     final Listener listener;
 
-    Wait(Unconfirmed replies, long untilNanos, Listener listener) {
-      this.replies = replies;
+    Wait(BooleanSupplier isConfirmed, long untilNanos, Listener listener) {
+      this.isConfirmed = isConfirmed;
       this.untilNanos = untilNanos;
       this.listener = listener;
     }
@@ -77,15 +78,19 @@ public final class Confirmations {
 
   /** Tells a listener once, perhaps before this method returns. */
   public void await(Unconfirmed replies, Listener listener) {
-    if (isConfirmed(replies)) {
+    await(replies.offset(), () -> isConfirmed(replies), listener);
+  }
+
+  private void await(long offset, BooleanSupplier isConfirmed, Listener listener) {
+    if (isConfirmed.getAsBoolean()) {
       listener.ended(true);
       return;
     }
     long nanosMax = TimeUnit.MILLISECONDS.toNanos(settings.number("min-replicas-sync-timeout"));
-    Wait wait = new Wait(replies, clock.nanos() + nanosMax, listener);
+    Wait wait = new Wait(isConfirmed, clock.nanos() + nanosMax, listener);
     waits.add(wait);
-    replicas.askFor(replies.offset());
-    if (isConfirmed(replies)) { // in between
+    replicas.askFor(offset);
+    if (isConfirmed.getAsBoolean()) { // in between
       end(wait, true);
     }
     planCheck();
@@ -104,6 +109,26 @@ public final class Confirmations {
     }
   }
 
+  /** Whether the settings make writes wait for replicas. */
+  public boolean isWanted() {
+    return settings.number("min-replicas-sync") > 0 || needsAll();
+  }
+
+  private boolean needsAll() {
+    return settings.clusterEnabled() && settings.text("cluster-acks").equals("in-sync");
+  }
+
+  /** Waits for so many bytes of the stream, counting only replicas that have an event store. */
+  public void awaitEvents(long offset, Listener listener) {
+    await(
+        offset,
+        () ->
+            (!needsAll() || inSync.getAsLong() >= offset)
+                && replicas.count(offset, r -> r.knowsEvents() ? r.acknowledged() : -1)
+                    >= settings.number("min-replicas-sync"),
+        listener);
+  }
+
   private void end(Wait wait, boolean isConfirmed) {
     if (waits.remove(wait)) {
       wait.listener.ended(isConfirmed);
@@ -113,7 +138,7 @@ public final class Confirmations {
   /** Called when a replica has told how far it is, and when other replicas count. */
   public void check() {
     for (Wait wait : waits) {
-      if (isConfirmed(wait.replies)) {
+      if (wait.isConfirmed.getAsBoolean()) {
         end(wait, true);
       }
     }

@@ -1,7 +1,7 @@
 package io.hydrion.replication;
 
-import io.hydrion.store.Keyspace;
 import io.hydrion.execution.Pause;
+import io.hydrion.store.Keyspace;
 import io.hydrion.util.Clock;
 import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
@@ -154,7 +154,9 @@ public final class Failover {
     return null;
   }
 
-  /** Whether the failover of this thread still waits; after an abort, another one may have begun. */
+  /**
+   * Whether the failover of this thread still waits; after an abort, another one may have begun.
+   */
   private synchronized boolean isWaiting() {
     return state == State.WAITING && Thread.currentThread().equals(latest);
   }

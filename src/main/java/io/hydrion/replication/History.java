@@ -149,8 +149,8 @@ public final class History {
   }
 
   /**
-   * Stops keeping the stream: there have been no replicas for long. Its bytes are no longer counted,
-   * so it loses its name.
+   * Stops keeping the stream: there have been no replicas for long. Its bytes are no longer
+   * counted, so it loses its name.
    */
   synchronized void expire() {
     close();

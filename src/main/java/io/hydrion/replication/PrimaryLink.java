@@ -35,7 +35,7 @@ public final class PrimaryLink implements Runnable {
   private static final long RETRY_MILLIS_MIN = 50;
 
   private static final long RETRY_MILLIS_MAX = 1000;
-  private static final long CLOSE_STEP_MILLIS = 10;
+  private static final long POLL_MILLIS = 10;
 
   /** How often the primary is told how far this server is, even if it sends nothing. */
   private static final int ACK_MILLIS = 1000;
@@ -161,7 +161,7 @@ public final class PrimaryLink implements Runnable {
     boolean isInterrupted = false;
     while (thread.isAlive() && state != State.CONNECTING) { // connecting cannot be interrupted
       try {
-        thread.join(CLOSE_STEP_MILLIS);
+        thread.join(POLL_MILLIS);
       } catch (InterruptedException e) {
         isInterrupted = true;
       }
@@ -292,6 +292,7 @@ public final class PrimaryLink implements Runnable {
     Disk.Input stream = handshake.stream();
     if (answer.isFull()) {
       enter(State.SYNC);
+      retryMillis = RETRY_MILLIS_MAX; // copies are expensive
       Handshake.Transfer transfer = handshake.transfer();
       copyBytes = transfer.size();
       LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
@@ -301,6 +302,7 @@ public final class PrimaryLink implements Runnable {
         stream = transfer.end(copy.rest());
         replication.replaceKeys(follower, copy, answer);
         primary.selectDatabase(copy.database());
+        retryMillis = RETRY_MILLIS_MIN;
       } finally {
         replication.environment().keyspace().dropLoaded(); // or what has been replaced
         replication.companion().drop();
@@ -341,13 +343,24 @@ public final class PrimaryLink implements Runnable {
       }
       long now = clock.millis();
       if (n > 0) {
-        heardMillis = now;
+        awaitUnpaused(to);
+        heardMillis = clock.millis();
         follower.receive(piece, 0, n);
         notePlace();
         unacknowledgedBytes += n;
       } else if (now - heardMillis > timeoutMillis()) {
         throw new SocketTimeoutException("MASTER timeout: no data nor PING received...");
       }
+    }
+  }
+
+  private void awaitUnpaused(Handshake to) throws IOException {
+    while (replication.isPaused()) {
+      if (isClosed) {
+        throw new IOException("replication has been stopped");
+      }
+      acknowledge(to);
+      clock.park(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
     }
   }
 
@@ -363,7 +376,9 @@ public final class PrimaryLink implements Runnable {
 
   private void acknowledge(Handshake to) throws IOException {
     long now = clock.millis();
-    if (mustAcknowledge || unacknowledgedBytes >= ACK_BYTES || now - acknowledgedMillis >= ACK_MILLIS) {
+    if (mustAcknowledge
+        || unacknowledgedBytes >= ACK_BYTES
+        || now - acknowledgedMillis >= ACK_MILLIS) {
       mustAcknowledge = false;
       unacknowledgedBytes = 0;
       acknowledgedMillis = now;

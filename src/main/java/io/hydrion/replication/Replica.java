@@ -1,12 +1,12 @@
 package io.hydrion.replication;
 
-import java.util.function.LongConsumer;
 import io.hydrion.replication.Backlog.Piece;
 import io.hydrion.replication.Backlog.Position;
 import io.hydrion.session.Outlet;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** A server that receives this one's changes, or is about to. Thread-safe. */

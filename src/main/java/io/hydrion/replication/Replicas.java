@@ -1,6 +1,5 @@
 package io.hydrion.replication;
 
-import java.util.HashSet;
 import io.hydrion.config.OutputBufferLimits.Limit;
 import io.hydrion.config.Settings;
 import io.hydrion.durability.Snapshots;
@@ -14,6 +13,7 @@ import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

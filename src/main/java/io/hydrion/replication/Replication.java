@@ -1,6 +1,5 @@
 package io.hydrion.replication;
 
-import java.util.concurrent.atomic.AtomicLong;
 import io.hydrion.config.Settings;
 import io.hydrion.durability.Durability;
 import io.hydrion.durability.Loading;
@@ -18,6 +17,7 @@ import io.hydrion.session.Sessions;
 import io.hydrion.util.Disk;
 import io.hydrion.util.Network;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
@@ -197,6 +197,7 @@ public final class Replication implements AutoCloseable {
 
   /** Continues the stream of the files that have been loaded, before any key changes. */
   public void restore() {
+    updateConditions();
     RdbFileWriter.Replication place = loading.place();
     if (!place.id().isEmpty()) {
       history.restore(place, settings.text("replicaof").isEmpty(), backlogFile());
@@ -278,17 +279,35 @@ public final class Replication implements AutoCloseable {
 
   /** Applies what the role and the settings demand of every command. */
   void updateConditions() {
- synchronized (conditionsLock) {
-    PrimaryLink current = link;
-    Conditions conditions = environment.conditions();
-    boolean isReplica = current != null;
-    onRole.accept(isReplica);
-    conditions.restrict(Conditions.REPLICA, isReplica);
-    conditions.restrict(Conditions.READ_ONLY, isReplica && settings.flag("replica-read-only"));
-    conditions.restrict(
-        Conditions.STALE,
-        current != null && !current.isUp() && !settings.flag("replica-serve-stale-data"));
-}
+    synchronized (conditionsLock) {
+      PrimaryLink current = link;
+      Conditions conditions = environment.conditions();
+      // At startup the link comes last, but no key may expire or change before.
+      boolean isReplica = current != null || !settings.text("replicaof").isEmpty();
+      onRole.accept(isReplica);
+      conditions.restrict(Conditions.REPLICA, isReplica);
+      conditions.restrict(Conditions.READ_ONLY, isReplica && settings.flag("replica-read-only"));
+      conditions.restrict(
+          Conditions.STALE,
+          isReplica
+              && (current == null || !current.isUp())
+              && !settings.flag("replica-serve-stale-data"));
+    }
+  }
+
+  /** Whether writes are refused because of min-replicas-to-write. */
+  public boolean lacksReplicas() {
+    return (environment.conditions().restrictions() & Conditions.LACKS_REPLICAS) != 0;
+  }
+
+  /** Whether reads are refused because of replica-serve-stale-data. */
+  public boolean isStale() {
+    return (environment.conditions().restrictions() & Conditions.STALE) != 0;
+  }
+
+  /** Whether the keys must not change for now, as CLIENT PAUSE demands. */
+  boolean isPaused() {
+    return (environment.conditions().restrictions() & Conditions.PAUSED) != 0;
   }
 
   /** Tells the primary soon how far this server is, if it is the primary who asks. */

@@ -1,15 +1,16 @@
 package io.hydrion.command;
 
+import static io.hydrion.command.ReplicationTest.soon;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.RealRedis;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Effort;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -18,8 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Replicas have the events of their primary, in the same order and at the same positions. */
 class EventReplicationTest {
-  private static final Duration PATIENCE = Duration.ofSeconds(20);
-
   @TempDir Path directory;
   private final List<AutoCloseable> servers = new ArrayList<>();
 
@@ -47,9 +46,7 @@ class EventReplicationTest {
   }
 
   private static void awaitLink(Hydrion replica) {
-    await()
-        .atMost(PATIENCE)
-        .until(() -> run(replica, "INFO", "replication").contains("master_link_status:up"));
+    soon().until(() -> run(replica, "INFO", "replication").contains("master_link_status:up"));
   }
 
   private static String copies(Hydrion primary) {
@@ -72,9 +69,7 @@ class EventReplicationTest {
   }
 
   private static void awaitSame(Hydrion primary, Hydrion replica) {
-    await()
-        .atMost(PATIENCE)
-        .untilAsserted(() -> assertThat(events(replica)).isEqualTo(events(primary)));
+    soon().untilAsserted(() -> assertThat(events(replica)).isEqualTo(events(primary)));
   }
 
   @Test
@@ -83,14 +78,15 @@ class EventReplicationTest {
     Hydrion replica = start("replica");
     Hydrion last = start("last");
     append(replica, "of its own", 0, 5); // which the copy replaces
-    append(primary, "a", 0, 2000);
+    int count = Effort.times(200);
+    append(primary, "a", 0, count);
     append(primary, "gone", 0, 10);
     run(primary, "EVENT.DELETE", "gone");
     run(primary, "EVENT.SNAPSHOT", "SAVE", "a", "7", "state");
     follow(replica, primary);
     awaitSame(primary, replica);
     follow(last, replica);
-    append(primary, "a", 2000, 2100);
+    append(primary, "a", count, count + 20);
     append(primary, "gone", 10, 12);
     run(primary, "EVENT.SNAPSHOT", "SAVE", "a", "9", "other state");
     awaitSame(primary, replica);
@@ -184,13 +180,53 @@ class EventReplicationTest {
             "redis-server", own, port, "--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
     try (RawSocket redis = new RawSocket(port)) {
       redis.call("REPLICAOF", "127.0.0.1", "" + primary.port());
-      await()
-          .atMost(PATIENCE)
-          .until(() -> redis.call("INFO", "replication").contains("master_link_status:up"));
+      soon().until(() -> redis.call("INFO", "replication").contains("master_link_status:up"));
       append(primary, "a", 10, 20);
       run(primary, "SET", "key", "value");
-      await().atMost(PATIENCE).until(() -> redis.call("GET", "key").contains("value"));
+      soon().until(() -> redis.call("GET", "key").contains("value"));
       assertThat(redis.call("INFO", "stats")).contains("unexpected_error_replies:0");
+    }
+  }
+
+  @Test
+  void writes_waitForReplicasThatHaveEvents() throws Exception {
+    Hydrion primary = start("primary", "min-replicas-sync", "1", "min-replicas-sync-timeout", "1");
+    try (FakeReplica withoutEvents = FakeReplica.connected(primary.port())) {
+      withoutEvents.acknowledge("1000000");
+      assertThat(run(primary, "EVENT.APPEND", "a", "x", "ID", "1")).startsWith("-UNCONFIRMED");
+      assertThat(run(primary, "EVENT.APPEND", "a", "x", "ID", "1")).startsWith("-UNCONFIRMED");
+      assertThat(run(primary, "EVENT.SNAPSHOT", "SAVE", "a", "0", "s")).startsWith("-UNCONFIRMED");
+    }
+    Hydrion replica = start("replica");
+    follow(replica, primary);
+    run(primary, "CONFIG", "SET", "min-replicas-sync-timeout", "20000");
+    append(primary, "a", 2, 5);
+    assertThat(events(replica)).isEqualTo(events(primary));
+  }
+
+  @Test
+  void http_isRefusedLikeCommands() throws Exception {
+    Hydrion server =
+        start(
+            "server",
+            "http-port",
+            "" + RealRedis.freePort(),
+            "min-replicas-to-write",
+            "1",
+            "replica-serve-stale-data",
+            "no");
+    assertThat(http(server, "DELETE", "/streams/a")).contains(" 503 ", "NOREPLICAS");
+    run(server, "REPLICAOF", "127.0.0.1", "" + RealRedis.freePort());
+    assertThat(http(server, "GET", "/streams/a")).contains(" 503 ", "MASTERDOWN");
+    assertThat(http(server, "GET", "/ready")).contains(" 503 ", "MASTERDOWN");
+  }
+
+  private static String http(Hydrion server, String method, String path) throws Exception {
+    try (RawSocket socket = new RawSocket(server.httpPort())) {
+      socket.send(
+          Bytes.of(
+              method + " " + path + " HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n"));
+      return socket.rest();
     }
   }
 }

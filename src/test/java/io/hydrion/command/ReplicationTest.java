@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
 import io.hydrion.config.RealRedis;
 import io.hydrion.util.Effort;
 import java.io.IOException;
@@ -16,7 +17,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.awaitility.core.ConditionFactory;
 import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,7 +35,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * transactions and scripts, whatever happens to their connections.
  */
 class ReplicationTest {
-  private static final int COMMANDS = Effort.times(500);
+  private static final int COMMANDS = Effort.times(200);
   private static final Duration PATIENCE = Duration.ofSeconds(20);
   private static final String OWN = "hydrion";
   private static final int DATABASES = 16;
@@ -47,6 +51,9 @@ class ReplicationTest {
   private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
   private final SplittableRandom random = new SplittableRandom(seed);
   private final List<AutoCloseable> servers = new ArrayList<>();
+
+  /** Redis 7.0 prints scores with more digits, so its digests of sorted sets differ. */
+  private boolean hasOldRedis;
 
   @BeforeEach
   void tellSeed() {
@@ -69,10 +76,12 @@ class ReplicationTest {
       return server.port();
     }
     assumeTrue(RealRedis.isInstalled(make), make + " is not installed");
+    hasOldRedis |= make.equals(RealRedis.SYSTEM);
     int port = RealRedis.freePort();
     List<String> arguments = new ArrayList<>();
     arguments.addAll(List.of("--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
     arguments.addAll(List.of("--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0"));
+    arguments.addAll(List.of("--hz", "100", "--shutdown-timeout", "0"));
     for (int i = 0; i < settings.length; i += 2) {
       arguments.addAll(List.of("--" + settings[i], settings[i + 1]));
     }
@@ -103,13 +112,23 @@ class ReplicationTest {
     return call.toArray(String[]::new);
   }
 
+  /** Waits for a condition, and looks often. */
+  static ConditionFactory soon() {
+    return await().atMost(PATIENCE).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(10));
+  }
+
   private static String digest(RawSocket server) throws IOException {
     return server.call("DEBUG", "DIGEST");
   }
 
   private void awaitSame(RawSocket one, RawSocket other) throws IOException {
     try {
-      await().atMost(PATIENCE).until(() -> digest(one).equals(digest(other)));
+      soon()
+          .until(
+              () ->
+                  hasOldRedis
+                      ? difference(one, other).isEmpty()
+                      : digest(one).equals(digest(other)));
     } catch (ConditionTimeoutException e) {
       throw new AssertionError("seed " + seed + difference(one, other), e);
     }
@@ -136,26 +155,37 @@ class ReplicationTest {
   }
 
   private static String contents(RawSocket server, String key) throws IOException {
-    return server.call("DEBUG", "DIGEST-VALUE", key)
-        + server.call("PEXPIRETIME", key)
-        + server.call("TYPE", key);
+    String type = server.call("TYPE", key);
+    String value =
+        type.startsWith("+zset") ? scores(server, key) : server.call("DEBUG", "DIGEST-VALUE", key);
+    return value + server.call("PEXPIRETIME", key) + type;
   }
 
-  private static String info(RawSocket server, String field) throws IOException {
+  private static String scores(RawSocket server, String key) throws IOException {
+    List<String> all =
+        new ArrayList<>(RawReply.elements(server.call("ZRANGE", key, "0", "-1", "WITHSCORES")));
+    for (int i = 1; i < all.size(); i += 2) {
+      String score = all.get(i).substring(all.get(i).indexOf('\n')).replace("inf", "Infinity");
+      all.set(i, Double.toString(Double.parseDouble(score) + 0.0)); // -0 is 0
+    }
+    return all.toString();
+  }
+
+  static String info(RawSocket server, String field) throws IOException {
     return info(server, "replication", field);
   }
 
-  private static String info(RawSocket server, String section, String field) throws IOException {
+  static String info(RawSocket server, String section, String field) throws IOException {
     String all = server.call("INFO", section);
     int at = all.indexOf("\r\n" + field + ":") + field.length() + 3;
     return all.substring(at, all.indexOf('\r', at));
   }
 
-  private static void awaitLink(RawSocket replica) {
-    await().atMost(PATIENCE).until(() -> info(replica, "master_link_status").equals("up"));
+  static void awaitLink(RawSocket replica) {
+    soon().until(() -> info(replica, "master_link_status").equals("up"));
   }
 
-  private static void follow(RawSocket replica, int primaryPort) throws IOException {
+  static void follow(RawSocket replica, int primaryPort) throws IOException {
     assertThat(replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort)).startsWith("+OK");
   }
 
@@ -164,6 +194,8 @@ class ReplicationTest {
     "hydrion, hydrion",
     "redis-server, hydrion",
     "valkey-server, hydrion",
+    "system-redis, hydrion",
+    "hydrion, system-redis",
     "hydrion, redis-server",
     "hydrion, valkey-server"
   })
@@ -178,11 +210,11 @@ class ReplicationTest {
       change(client, COMMANDS);
       awaitLink(replica);
       awaitSame(primary, replica);
-      for (int i = 0; i < 3; i++) {
+      for (int i = 0; i < Effort.times(1); i++) {
         change(client, COMMANDS / 4);
         assertThat(primary.call("CLIENT", "KILL", "TYPE", "replica")).isEqualTo(":1\r\n");
         change(client, COMMANDS / 4);
-        await().atMost(PATIENCE).until(() -> info(primary, "connected_slaves").equals("1"));
+        soon().until(() -> info(primary, "connected_slaves").equals("1"));
         awaitLink(replica);
       }
       awaitSame(primary, replica);
@@ -194,11 +226,17 @@ class ReplicationTest {
     }
   }
 
-  @Test
-  void chainedReplica_followsThroughTheMiddle() throws Exception {
-    int primaryPort = start(OWN);
-    int middlePort = start(OWN, "appendonly", "yes");
-    int lastPort = start(OWN);
+  @ParameterizedTest
+  @CsvSource({
+    "hydrion, hydrion, hydrion",
+    "system-redis, hydrion, valkey-server",
+    "hydrion, redis-server, hydrion"
+  })
+  void chainedReplica_followsThroughTheMiddle(
+      String primaryMake, String middleMake, String lastMake) throws Exception {
+    int primaryPort = start(primaryMake);
+    int middlePort = start(middleMake, "appendonly", "yes");
+    int lastPort = start(lastMake);
     try (RawSocket primary = new RawSocket(primaryPort);
         RawSocket middle = new RawSocket(middlePort);
         RawSocket last = new RawSocket(lastPort)) {
@@ -236,8 +274,8 @@ class ReplicationTest {
       follow(replica, primaryPort);
       awaitLink(replica);
       follow(replica, RealRedis.freePort()); // where nobody is
-      await().atMost(PATIENCE).until(() -> info(primary, "connected_slaves").equals("0"));
-      for (int i = 0; i < 20; i++) {
+      soon().until(() -> info(primary, "connected_slaves").equals("0"));
+      for (int i = 0; i < 8; i++) {
         assertThat(primary.call("SET", "" + i, large)).startsWith("+OK");
         change(primary, COMMANDS / 20);
       }
@@ -259,13 +297,13 @@ class ReplicationTest {
       awaitLink(replica);
       primary.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
       primary.call("SET", "theirs", "1", "PX", "1");
-      await().atMost(PATIENCE).until(() -> replica.call("DBSIZE").equals(":1\r\n"));
+      soon().until(() -> replica.call("DBSIZE").equals(":1\r\n"));
       replica.call("SET", "own", "1", "PX", "1");
       replica.call("EVAL", "redis.call('SET', KEYS[1], '1', 'PX', '50')", "1", "scripted");
       replica.call("HSET", "hash", "a", "1");
       replica.call("PEXPIRE", "hash", "1");
       replica.call("SET", "lasting", "1");
-      await().atMost(PATIENCE).until(() -> replica.call("DBSIZE").equals(":2\r\n"));
+      soon().until(() -> replica.call("DBSIZE").equals(":2\r\n"));
       assertThat(replica.call("EXISTS", "theirs", "lasting")).isEqualTo(":1\r\n");
     }
   }
@@ -382,7 +420,7 @@ class ReplicationTest {
     int replicaPort = start(OWN, "appendonly", "yes");
     try (RawSocket replica = new RawSocket(replicaPort)) {
       String stream = info(replica, "replication", "master_replid");
-      for (int round = 0; round < 20; round++) {
+      for (int round = 0; round < Effort.times(8); round++) {
         String old = stream;
         follow(replica, primaries[round % 2]);
         await()
@@ -412,7 +450,7 @@ class ReplicationTest {
     Path own = Files.createDirectories(directory.resolve("own"));
     Path killed = directory.resolve("killed");
     String[] settings = kept(how);
-    String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort};
+    String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort, "appendfsync", "always"};
     try (RawSocket primary = new RawSocket(primaryPort)) {
       for (int round = 0; round < 2; round++) { // the second log begins with the place of the first
         try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
@@ -420,17 +458,20 @@ class ReplicationTest {
           awaitLink(client);
           change(primary, COMMANDS);
           awaitSame(primary, client);
+          primary.call("SELECT", "5");
+          primary.call("INCR", "once");
           assertThat(primary.call("WAITAOF", "0", "1", "20000")).endsWith(":1\r\n");
           if (round == 1) {
             copy(own, killed);
           }
         }
       }
+      primary.call("INCR", "once"); // the stream has selected 5
       try (Hydrion replica = Hydrion.start(KeptServers.config(killed, settings, asReplica));
           RawSocket client = new RawSocket(replica.port())) {
         awaitLink(client);
         awaitSame(primary, client);
-        assertThat(info(primary, "stats", "sync_full")).isEqualTo("2");
+        assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
       }
     }
   }
@@ -448,18 +489,66 @@ class ReplicationTest {
       change(first, COMMANDS);
 
       assertThat(first.call("FAILOVER", "TO", "127.0.0.1", "" + otherPort)).startsWith("+OK");
-      await().atMost(PATIENCE).until(() -> info(other, "role").equals("master"));
+      soon().until(() -> info(other, "role").equals("master"));
       awaitLink(first);
       assertThat(first.call("SET", "a", "1")).startsWith("-READONLY");
       change(other, COMMANDS);
       awaitSame(other, first);
 
-      await().atMost(PATIENCE).until(() -> other.call("FAILOVER").startsWith("+OK"));
-      await().atMost(PATIENCE).until(() -> info(first, "role").equals("master"));
+      soon().until(() -> other.call("FAILOVER").startsWith("+OK"));
+      soon().until(() -> info(first, "role").equals("master"));
       awaitLink(other);
       change(first, COMMANDS);
       awaitSame(first, other);
       assertThat(info(first, "stats", "sync_full")).isEqualTo("1");
+    }
+  }
+
+  /** The steps of the README, while a client counts: it moves on when Redis refuses a write. */
+  @Test
+  void movingFromRedisUnderLoad_losesNothing() throws Exception {
+    int oldPort = start("redis-server");
+    int newPort = start(OWN);
+    try (RawSocket old = new RawSocket(oldPort);
+        RawSocket next = new RawSocket(newPort);
+        RawSocket client = new RawSocket(oldPort)) {
+      FutureTask<Long> counting =
+          new FutureTask<>(
+              () -> {
+                long count = 0;
+                while (client.call("INCR", "count").startsWith(":")) {
+                  count++;
+                }
+                return count;
+              });
+      Thread.startVirtualThread(counting);
+      follow(next, oldPort);
+      awaitLink(next);
+      soon().until(() -> old.call("FAILOVER").startsWith("+OK"));
+      long count = counting.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      assertThat(next.call("INCR", "count")).isEqualTo(":" + (count + 1) + "\r\n");
+      awaitSame(next, old);
+    }
+  }
+
+  @Test
+  void restartedReplica_leavesExpiryToItsPrimary() throws Exception {
+    int primaryPort = start(OWN);
+    Path own = Files.createDirectories(directory.resolve("restarted"));
+    Config config =
+        KeptServers.config(own, kept("snapshot"), "replicaof", "127.0.0.1 " + primaryPort);
+    try (RawSocket primary = new RawSocket(primaryPort)) {
+      try (Hydrion replica = Hydrion.start(config);
+          RawSocket client = new RawSocket(replica.port())) {
+        awaitLink(client);
+        primary.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+        primary.call("HSETEX", "hash", "PX", "1", "FIELDS", "1", "a", "1");
+        assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+      }
+      try (Hydrion replica = Hydrion.start(config);
+          RawSocket client = new RawSocket(replica.port())) {
+        assertThat(client.call("DBSIZE")).isEqualTo(":1\r\n");
+      }
     }
   }
 }

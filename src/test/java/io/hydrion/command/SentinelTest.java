@@ -6,16 +6,26 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.RealRedis;
+import io.lettuce.core.ReadFrom;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.sync.RedisCommands;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.masterreplica.MasterReplica;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.RedisSentinelClient;
 
 /**
  * Redis's Sentinel finds the replicas of a primary, replaces it, and takes it back as a replica.
+ * Jedis and Lettuce follow it.
  */
 class SentinelTest {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
@@ -37,8 +47,7 @@ class SentinelTest {
     return Hydrion.start(KeptServers.config(directory, new String[] {"port", "" + port}, primary));
   }
 
-  private RealRedis watch(int port) throws Exception {
-    int own = RealRedis.freePort();
+  private RealRedis watch(int port, int own) throws Exception {
     Path file = directory.resolve("sentinel.conf");
     Files.writeString(
         file,
@@ -49,7 +58,10 @@ class SentinelTest {
             "sentinel monitor ours 127.0.0.1 " + port + " 1",
             "sentinel down-after-milliseconds ours 1000",
             "sentinel failover-timeout ours 10000"));
-    return RealRedis.start(directory, own, file.toString(), "--sentinel");
+    RealRedis sentinel = RealRedis.start(directory, own, file.toString(), "--sentinel");
+    assertThat(sentinel.call("SENTINEL", "DEBUG", "INFO-PERIOD", "500", "PUBLISH-PERIOD", "100"))
+        .containsExactly("OK");
+    return sentinel;
   }
 
   @Test
@@ -61,10 +73,24 @@ class SentinelTest {
     try (Hydrion one = start(RealRedis.freePort(), following);
         Hydrion other = start(RealRedis.freePort(), following)) {
       await().atMost(PATIENCE).until(() -> follows(one, port) && follows(other, port));
-      try (RealRedis sentinel = watch(port)) {
+      int sentinelPort = RealRedis.freePort();
+      RedisURI uri = RedisURI.Builder.sentinel("127.0.0.1", sentinelPort, "ours").build();
+      try (RealRedis sentinel = watch(port, sentinelPort);
+          RedisClient lettuce = RedisClient.create();
+          RedisSentinelClient jedis =
+              RedisSentinelClient.builder()
+                  .masterName("ours")
+                  .sentinels(Set.of(new HostAndPort("127.0.0.1", sentinelPort)))
+                  .build()) {
         await().atMost(PATIENCE).until(() -> replicas(sentinel) == 2);
-        assertThat(call(primary, "SET", "a", "1")).isEqualTo("+OK\r\n");
+        assertThat(jedis.set("a", "1")).isEqualTo("OK");
         assertThat(call(primary, "WAIT", "2", "0")).isEqualTo(":2\r\n");
+        RedisCommands<String, String> writer = lettuce.connect(uri).sync();
+        await()
+            .atMost(PATIENCE)
+            .ignoreExceptions()
+            .until(() -> readFromReplica(lettuce, uri, "a").equals("1"));
+        assertThat(call(primary, "INFO", "commandstats")).doesNotContain("cmdstat_get:");
         primary.close();
 
         List<Integer> left = List.of(one.port(), other.port());
@@ -72,7 +98,9 @@ class SentinelTest {
         Hydrion next = master(sentinel) == one.port() ? one : other;
         Hydrion last = next == one ? other : one;
         await().atMost(PATIENCE).until(() -> follows(last, next.port()));
-        assertThat(call(next, "INCR", "a")).isEqualTo(":2\r\n");
+        assertThat(writer.incr("a")).isEqualTo(2);
+        await().atMost(PATIENCE).ignoreExceptions().until(() -> jedis.set("b", "1").equals("OK"));
+        assertThat(call(next, "EXISTS", "b")).isEqualTo(":1\r\n");
 
         try (Hydrion old = start(port)) {
           await().atMost(PATIENCE).until(() -> follows(old, next.port()));
@@ -81,6 +109,13 @@ class SentinelTest {
       }
     } finally {
       primary.close();
+    }
+  }
+
+  private static String readFromReplica(RedisClient lettuce, RedisURI uri, String key) {
+    try (var connection = MasterReplica.connect(lettuce, StringCodec.UTF8, uri)) {
+      connection.setReadFrom(ReadFrom.REPLICA);
+      return connection.sync().get(key);
     }
   }
 

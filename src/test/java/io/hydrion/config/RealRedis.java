@@ -31,6 +31,9 @@ public final class RealRedis implements AutoCloseable {
   /** The name of the program of Valkey. */
   public static final String VALKEY = "valkey-server";
 
+  /** Names the redis-server on the PATH instead of the reference: 7.0.15 on Debian 12. */
+  public static final String SYSTEM = "system-redis";
+
   /** What Hydrion answers as; other versions are no measure of single replies. */
   private static final String REFERENCE_VERSION = "8.0.";
 
@@ -64,7 +67,13 @@ public final class RealRedis implements AutoCloseable {
     Stream<Path> installed =
         Arrays.stream(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator))
             .map(Path::of);
-    return Stream.concat(Stream.of(referenceFolder().resolve("bin")), installed)
+    return name.equals(SYSTEM)
+        ? find(PROGRAM, installed)
+        : find(name, Stream.concat(Stream.of(referenceFolder().resolve("bin")), installed));
+  }
+
+  private static Optional<Path> find(String name, Stream<Path> directories) {
+    return directories
         .map(directory -> directory.resolve(name))
         .filter(Files::isExecutable)
         .findFirst();

@@ -100,12 +100,27 @@ class BacklogTest {
 
   @Test
   void positionTooFarBehind_isLost() {
-    backlog.limit(1);
     backlog.diskLimit(LENGTH / 2);
     Backlog.Position position = backlog.open(0);
     write(2);
     assertThat(position.isLost()).isTrue();
     assertThat(backlog.read(position)).isNull();
+  }
+
+  @Test
+  void bytesThatWereSent_stayUntilTheyAreAcknowledged() {
+    backlog.diskLimit(LENGTH);
+    Backlog.Position position = backlog.open(0);
+    backlog.acknowledge(position, 0);
+    for (int at = 0; at < LENGTH; at += Backlog.BLOCK) {
+      backlog.take(bytes, at, Backlog.BLOCK, at + Backlog.BLOCK);
+      assertThat(backlog.read(position)).isNotNull();
+    }
+    assertThat(backlog.first()).isZero();
+    assertThat(files).hasValue(0);
+
+    backlog.acknowledge(position, LENGTH / 2);
+    assertThat(backlog.first()).isEqualTo(LENGTH / 2);
   }
 
   @Test

@@ -242,6 +242,18 @@ public final class Journal {
     }
   }
 
+  /** As {@link #tell}, for a change to something besides keys: it moves {@link #changedOffset}. */
+  public void tellChange(byte[] command) {
+    lock.lock();
+    try {
+      if (!isFollowing) {
+        show(command, 0, command.length);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Appends a command without effect to the append log only, unless it is empty. */
   public void note(byte[] command) {
     lock.lock();
