@@ -402,6 +402,9 @@ public final class Engine implements AutoCloseable {
     if (loading.isRunning()) {
       return Errors.LOADING;
     }
+    if (replication.isStale()) {
+      return Errors.STALE;
+    }
     return joined == null || joined.isUp() ? null : Cluster.DOWN;
   }
 
@@ -560,7 +563,7 @@ public final class Engine implements AutoCloseable {
     eviction.resetCount();
     clientMemory().resetCount();
     expiry.resetCounts();
-    replication.replicas().resetCounts();
+    replication.resetCounts();
     metrics.reset();
   }
 

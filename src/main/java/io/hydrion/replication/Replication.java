@@ -17,6 +17,7 @@ import io.hydrion.session.Sessions;
 import io.hydrion.util.Disk;
 import io.hydrion.util.Network;
 import java.io.IOException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
@@ -43,6 +44,11 @@ public final class Replication implements AutoCloseable {
   private final History history;
   private final Replicas replicas;
   private final Failover failover;
+  private final AtomicLong receivedBytes = new AtomicLong();
+
+  /** Keeps the thread of an old link from overwriting the conditions of a new role. */
+  private final Object conditionsLock = new Object();
+
   private volatile Companion companion = Companion.NONE;
   private final Confirmations confirmations;
   private volatile @Nullable PrimaryLink link;
@@ -87,7 +93,7 @@ public final class Replication implements AutoCloseable {
     snapshots.setPlace(this::place);
     durability.onEnd(() -> history.save(backlogFile()));
     failover = new Failover(this, replicas, pause, environment.clock());
-    timers.every(CHECK_MILLIS, replicas::check);
+    timers.every(CHECK_MILLIS, this::check);
     settings.follow(this::updateConditions, "replica-read-only", "replica-serve-stale-data");
   }
 
@@ -147,6 +153,26 @@ public final class Replication implements AutoCloseable {
     return failover;
   }
 
+  /** How many bytes of copies and of the stream have come from primaries. */
+  public long receivedBytes() {
+    return receivedBytes.get();
+  }
+
+  void countReceived(long bytes) {
+    receivedBytes.addAndGet(bytes);
+  }
+
+  /** Resets the statistics. */
+  public void resetCounts() {
+    receivedBytes.set(0);
+    replicas.resetCounts();
+  }
+
+  /** Does what is due every second. */
+  void check() {
+    replicas.check(link == null && failover.state() == Failover.State.NONE);
+  }
+
   private void wakeReplicas() {
     replicas.wake();
   }
@@ -171,6 +197,7 @@ public final class Replication implements AutoCloseable {
 
   /** Continues the stream of the files that have been loaded, before any key changes. */
   public void restore() {
+    updateConditions();
     RdbFileWriter.Replication place = loading.place();
     if (!place.id().isEmpty()) {
       history.restore(place, settings.text("replicaof").isEmpty(), backlogFile());
@@ -235,9 +262,10 @@ public final class Replication implements AutoCloseable {
       return;
     }
     old.close();
+    replicas.disconnect(); // they go on, but have to learn the new name
     history.lead();
     link = null;
-    replicas.disconnect(); // they go on, but have to learn the new name
+    replicas.countGood();
     settings.update("replicaof", "no one");
     updateConditions();
     LOG.info("MASTER MODE enabled");
@@ -251,15 +279,35 @@ public final class Replication implements AutoCloseable {
 
   /** Applies what the role and the settings demand of every command. */
   void updateConditions() {
-    PrimaryLink current = link;
-    Conditions conditions = environment.conditions();
-    boolean isReplica = current != null;
-    onRole.accept(isReplica);
-    conditions.restrict(Conditions.REPLICA, isReplica);
-    conditions.restrict(Conditions.READ_ONLY, isReplica && settings.flag("replica-read-only"));
-    conditions.restrict(
-        Conditions.STALE,
-        current != null && !current.isUp() && !settings.flag("replica-serve-stale-data"));
+    synchronized (conditionsLock) {
+      PrimaryLink current = link;
+      Conditions conditions = environment.conditions();
+      // At startup the link comes last, but no key may expire or change before.
+      boolean isReplica = current != null || !settings.text("replicaof").isEmpty();
+      onRole.accept(isReplica);
+      conditions.restrict(Conditions.REPLICA, isReplica);
+      conditions.restrict(Conditions.READ_ONLY, isReplica && settings.flag("replica-read-only"));
+      conditions.restrict(
+          Conditions.STALE,
+          isReplica
+              && (current == null || !current.isUp())
+              && !settings.flag("replica-serve-stale-data"));
+    }
+  }
+
+  /** Whether writes are refused because of min-replicas-to-write. */
+  public boolean lacksReplicas() {
+    return (environment.conditions().restrictions() & Conditions.LACKS_REPLICAS) != 0;
+  }
+
+  /** Whether reads are refused because of replica-serve-stale-data. */
+  public boolean isStale() {
+    return (environment.conditions().restrictions() & Conditions.STALE) != 0;
+  }
+
+  /** Whether the keys must not change for now, as CLIENT PAUSE demands. */
+  boolean isPaused() {
+    return (environment.conditions().restrictions() & Conditions.PAUSED) != 0;
   }
 
   /** Tells the primary soon how far this server is, if it is the primary who asks. */
