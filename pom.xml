@@ -83,7 +83,7 @@
       --add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED
       --add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED
       --add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED
-      -jar target/format/google-java-format.jar
+      -XX:TieredStopAtLevel=1 -XX:+UseParallelGC -jar target/format/google-java-format.jar
     </format.command>
   </properties>
 
@@ -493,6 +493,9 @@
             <arg>-Xlint:all,-classfile,-options,-processing,-serial,-this-escape</arg>
             <!-- Else the JVM makes a class for each kind of concatenation when it is first needed. -->
             <arg>-XDstringConcat=inline</arg>
+            <!-- The compiler ends before optimizing it would pay. -->
+            <arg>-J-XX:TieredStopAtLevel=1</arg>
+            <arg>-J-XX:+UseSerialGC</arg>
           </compilerArgs>
         </configuration>
         <executions>
@@ -641,8 +644,8 @@
   </build>
 
   <profiles>
-    <!-- Every build but those with -Dquick: Error Prone and NullAway, the check of the format, and
-         the coverage report. Error Prone 2.50.0's BadImport fails on the components of records. -->
+    <!-- Every build but those with -Dquick: Error Prone and NullAway, and the check of the format.
+         Error Prone 2.50.0's BadImport fails on the components of records. -->
     <profile>
       <id>checks</id>
       <activation>
@@ -793,6 +796,15 @@
               </execution>
             </executions>
           </plugin>
+        </plugins>
+      </build>
+    </profile>
+
+    <!-- mvn -Pcoverage verify: a report in target/site/jacoco. -->
+    <profile>
+      <id>coverage</id>
+      <build>
+        <plugins>
           <plugin>
             <groupId>org.jacoco</groupId>
             <artifactId>jacoco-maven-plugin</artifactId>

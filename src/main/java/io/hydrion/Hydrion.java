@@ -76,6 +76,7 @@ public final class Hydrion implements AutoCloseable {
     this.engine = engine;
     this.server = server;
     this.isProcess = isProcess;
+    engine.shutdown().onPrepared(server::closeListeners);
     engine.shutdown().onStop(stopRequested::countDown);
   }
 

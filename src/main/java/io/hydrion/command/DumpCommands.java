@@ -195,7 +195,7 @@ final class DumpCommands {
     if (expireAt != 0 && q.isPast(expireAt)) {
       if (e.exists()) {
         q.db().delete(e, "del");
-        q.deletionEffect(1, false);
+        q.deletionEffect(1, q.settings().lazyfreeLazyServerDel());
       }
       return;
     }

@@ -286,7 +286,7 @@ final class SetCommands {
     } else if (count >= size) {
       replyAll(set, out);
       q.db().removedElements(e, set, "spop");
-      q.deletionEffect(1, false);
+      q.deletionEffect(1, q.settings().lazyfreeLazyServerDel());
     } else if ((size - count) * KEPT_PART > count) {
       out.set(count);
       for (long i = 0; i < count; i++) {

@@ -563,6 +563,7 @@ public final class Engine implements AutoCloseable {
     eviction.resetCount();
     clientMemory().resetCount();
     expiry.resetCounts();
+    scripts.resetCount();
     replication.resetCounts();
     metrics.reset();
   }

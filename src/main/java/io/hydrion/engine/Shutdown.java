@@ -26,6 +26,7 @@ public final class Shutdown {
   private final Pause pause;
   private final Replicas replicas;
   private final Scripts scripts;
+  private volatile Runnable prepared = () -> {};
   private volatile Runnable stop = () -> {};
   private boolean isPrepared;
   private volatile long aborts;
@@ -45,6 +46,11 @@ public final class Shutdown {
     this.loading = loading;
     this.saving = saving;
     this.rewriting = rewriting;
+  }
+
+  /** Sets a task to run once the shutdown is certain, before its client is disconnected. */
+  public void onPrepared(Runnable task) {
+    prepared = task;
   }
 
   /** Sets the task that stops the server. */
@@ -91,6 +97,7 @@ public final class Shutdown {
     if (loading.isRunning() || (isLogWhole(isForced) && isSaved(options, isForced))) {
       isPrepared = true;
       saving.settle();
+      prepared.run();
     } else {
       LOG.warn("Errors trying to shut down the server. Check the logs for more information.");
     }

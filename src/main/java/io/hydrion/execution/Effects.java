@@ -8,7 +8,9 @@ import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.util.Bytes;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * The effects of one thread's commands on keys, as deterministic commands that can be replayed at
@@ -32,7 +34,18 @@ public final class Effects {
   private final boolean isRenaming;
   private boolean never;
   private boolean isKept;
-  private boolean isSkipped;
+
+  /**
+   * Who gets the effects in {@link #bytes}: {@link Journal#LOG}, {@link Journal#READERS}, or both.
+   */
+  private int targets = Journal.ALL;
+
+  /** The earlier effects of this record, if their targets have changed in between. */
+  private final List<Part> parts = new ArrayList<>();
+
+  private record Part(
+      byte[] bytes, int commands, int firstDatabase, int lastDatabase, int targets) {}
+
   private byte[] bytes = new byte[1024];
   private int length = Journal.HEAD;
   private int commands;
@@ -71,13 +84,25 @@ public final class Effects {
   void begin() {
     isNamed = false;
     // Replicas of a replica get the source; only an append log needs the effects.
-    isKept = !never && !isSkipped && (hasSource() ? journal.log() != null : journal.isRead());
+    isKept = !never && targets != 0 && (hasSource() ? journal.log() != null : journal.isRead());
   }
 
-  /** Stops or resumes logging of what commands change, as scripts may request. */
-  public void setSkipped(boolean value) {
-    isSkipped = value;
-    isKept = !never && !value && journal.isRead();
+  /** Chooses who gets the following effects, as scripts may: bits of {@link Journal#ALL}. */
+  public void setTargets(int value) {
+    if (value != targets) {
+      endPart();
+      targets = value;
+    }
+    isKept = !never && targets != 0 && journal.isRead();
+  }
+
+  private void endPart() {
+    if (commands > 0) {
+      byte[] copy = Arrays.copyOfRange(bytes, Journal.HEAD, length);
+      parts.add(new Part(copy, commands, firstDatabase, database, targets));
+      commands = 0;
+      length = Journal.HEAD;
+    }
   }
 
   /** Drops these and all later effects: the server is closing amid a command. */
@@ -158,7 +183,15 @@ public final class Effects {
 
   /** Tells replicas of a command that changes no key, and thus is not logged. */
   void tell(Request q) {
-    if (journal.hasReaders()) {
+    if (!journal.hasReaders()) {
+      return;
+    }
+    if (q.worker().isNested()) { // it keeps its place among the changes around it
+      int before = targets;
+      setTargets(before & Journal.READERS);
+      Effects unused = begin(q.db().index(), q.argc()).name(q).arguments(q, 1, q.argc());
+      setTargets(before);
+    } else {
       RespWriter command = new RespWriter();
       command.array(q.argc());
       for (int i = 0; i < q.argc(); i++) {
@@ -174,13 +207,7 @@ public final class Effects {
   Effects begin(int inDatabase, int argc) {
     if (isKept) {
       assert missing == 0 : missing + " arguments missing";
-      if (commands == 0) {
-        firstDatabase = inDatabase;
-      } else if (database != inDatabase) {
-        database = inDatabase;
-        begin(inDatabase, 2).word("SELECT").number(inDatabase);
-      }
-      database = inDatabase;
+      select(inDatabase);
       commands++;
       missing = argc;
       commandStart = length;
@@ -188,6 +215,16 @@ public final class Effects {
       putCount('*', argc);
     }
     return this;
+  }
+
+  private void select(int inDatabase) {
+    if (commands == 0) {
+      firstDatabase = inDatabase;
+    } else if (database != inDatabase) {
+      database = inDatabase;
+      begin(inDatabase, 2).word("SELECT").number(inDatabase);
+    }
+    database = inDatabase;
   }
 
   /**
@@ -317,8 +354,14 @@ public final class Effects {
 
   /** Appends the effects as one record, under the locks of their keys: they are atomic. */
   void append() {
-    if (commands > 0) {
-      append(commands > 1);
+    if (!parts.isEmpty()) {
+      endPart();
+      appendParts(Journal.READERS);
+      appendParts(Journal.LOG);
+      forget();
+    } else if (commands > 0) {
+      append(commands > 1, Journal.ALL);
+      forget();
     } else {
       isAwaited = false;
     }
@@ -327,22 +370,42 @@ public final class Effects {
   /** Appends the effects as separate records. */
   void appendEach() {
     if (commands > 0) {
-      append(false);
+      append(false, Journal.ALL);
+      forget();
     }
   }
 
-  private void append(boolean isGroup) {
+  /** Appends the parts that are meant for a target as one record. */
+  private void appendParts(int target) {
+    commands = 0;
+    length = Journal.HEAD;
+    for (Part part : parts) {
+      if ((part.targets & target) != 0) {
+        select(part.firstDatabase);
+        reserve(part.bytes.length);
+        System.arraycopy(part.bytes, 0, bytes, length, part.bytes.length);
+        length += part.bytes.length;
+        commands += part.commands;
+        database = part.lastDatabase;
+      }
+    }
+    if (commands > 0) {
+      append(commands > 1, target);
+    }
+  }
+
+  private void append(boolean isGroup, int to) {
     assert missing == 0 : missing + " arguments missing";
     int from = Journal.HEAD;
-    long end = journal.append(bytes, from, length - from, isGroup, firstDatabase, database);
-    if (isAwaited) {
+    long end = journal.append(bytes, from, length - from, isGroup, firstDatabase, database, to);
+    if (isAwaited && (to & Journal.LOG) != 0) {
       position = end;
     }
-    forget();
   }
 
   /** Drops what has not been appended. */
   void forget() {
+    parts.clear();
     commands = 0;
     missing = 0;
     length = Journal.HEAD;

@@ -92,10 +92,10 @@ final class Gate {
               + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in"
               + " this context");
     }
-    if ((conditions.restrictions() & Conditions.STALE) != 0 && !command.has(Flags.STALE)) {
+    if ((conditions.restrictions() & Conditions.STALE) != 0 && !q.does(Flags.STALE)) {
       return reject(s, w, command, Errors.STALE);
     }
-    if ((conditions.restrictions() & Conditions.LOADING) != 0 && !command.has(Flags.LOADING)) {
+    if ((conditions.restrictions() & Conditions.LOADING) != 0 && !q.does(Flags.LOADING)) {
       return reject(s, w, command, Errors.LOADING);
     }
     if ((conditions.restrictions() & Conditions.BUSY) != 0 && !command.has(Flags.ALLOW_BUSY)) {

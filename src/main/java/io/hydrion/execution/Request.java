@@ -151,7 +151,7 @@ public final class Request implements Arguments {
       known = command.flags(this);
       Transaction t = session.transaction();
       if (t != null && command.has(Flags.LOCKS_QUEUED)) {
-        known |= t.flags();
+        known = t.flagsOfExec(known);
       }
       flags = known;
     }

@@ -1,6 +1,7 @@
 package io.hydrion.lua;
 
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Heap;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +16,11 @@ public final class LuaString implements Comparable<LuaString> {
       SINGLE[i] = new LuaString(new byte[] {(byte) i});
     }
   }
+
+  /** Messages are copied several times, and on no program's account. */
+  private static final int TEXT_MAX = 256 * 1024;
+
+  private static final int UNCHECKED_MAX = 1024;
 
   private final byte[] bytes;
   private int hash;
@@ -33,8 +39,15 @@ public final class LuaString implements Comparable<LuaString> {
     return len > 1 ? new LuaString(Bytes.copy(a, off, len)) : small(a, off, len);
   }
 
-  /** The string of an ASCII or Latin-1 text, one byte a character. */
+  /**
+   * The string of an ASCII or Latin-1 text, one byte a character.
+   *
+   * @throws LuaError "not enough memory"
+   */
   public static LuaString of(String text) {
+    if (text.length() > UNCHECKED_MAX && !Heap.hasRoomFor(text.length())) {
+      throw LuaError.outOfMemory();
+    }
     return of(Bytes.of(text));
   }
 
@@ -98,9 +111,9 @@ public final class LuaString implements Comparable<LuaString> {
     return h;
   }
 
-  /** The text with one character a byte. */
+  /** The text for names and messages, one character a byte; at most its first 256 KiB. */
   @Override
   public String toString() {
-    return Bytes.string(bytes);
+    return Bytes.string(bytes, 0, Math.min(bytes.length, TEXT_MAX));
   }
 }

@@ -183,6 +183,7 @@ public final class Replication implements AutoCloseable {
     long offset =
         environment.journal().takenOffset(); // first: the stream may select another database
     int database = current == null ? environment.journal().database() : current.database();
+    environment.journal().selectAgain(); // tools skip the snapshot, and the database that it names
     return history.isKept()
         ? new RdbFileWriter.Replication(database, history.ids().id(), offset)
         : RdbFileWriter.Replication.NONE;

@@ -73,7 +73,7 @@ final class CommandCaller {
   void end() {
     Worker w = worker;
     assert w != null;
-    w.effects().setSkipped(false);
+    w.effects().setTargets(RedisLibrary.REPL_ALL);
     w.endNested();
     worker = null;
     request = null;
@@ -99,11 +99,11 @@ final class CommandCaller {
     out.setResp3(value);
   }
 
-  /** Whether what commands change is kept out of the append log. */
-  void setUnlogged(boolean value) {
+  /** Chooses whether the append log and replicas get what commands change. */
+  void setTargets(int targets) {
     Worker w = worker;
     assert w != null;
-    w.effects().setSkipped(value);
+    w.effects().setTargets(targets);
   }
 
   /**
@@ -165,6 +165,10 @@ final class CommandCaller {
     } else if (command.has(Flags.NOSCRIPT) && !environment.conditions().letsScriptsCallAll()) {
       return "ERR This Redis command is not allowed from script";
     }
+    Conditions conditions = environment.conditions();
+    if ((conditions.restrictions() & Conditions.STALE) != 0 && !command.has(Flags.STALE)) {
+      return "ERR Can not execute the command on a stale replica";
+    }
     Denial denial = Authorization.check(current.session, q, AccessLog.Context.LUA);
     if (denial != null) {
       return "ERR ACL failure in script: " + Authorization.describe(denial, current.session, q);
@@ -173,7 +177,6 @@ final class CommandCaller {
     } else if (!command.has(Flags.WRITE) || current.hasWritten) {
       return null;
     }
-    Conditions conditions = environment.conditions();
     if ((conditions.restrictions() & Conditions.LACKS_REPLICAS) != 0) {
       return Errors.NO_REPLICAS;
     }

@@ -99,7 +99,7 @@ final class LuaHost {
     try {
       LuaTable names = arguments(q, HEAD, HEAD + keys);
       Object result = LuaFunction.first(program.run(names, arguments(q, HEAD + keys, q.argc())));
-      new ReplyWriter(out, caller.isResp3()).write(result);
+      new ReplyWriter(out, caller.isResp3(), lua.heldBytes()).write(result);
     } catch (LuaError e) {
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
       out.error(ScriptErrors.describe(e, run.name), isNew);

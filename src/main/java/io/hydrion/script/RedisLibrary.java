@@ -29,11 +29,9 @@ final class RedisLibrary {
   /** Longer messages are cut, because thousands of them may wait to be written. */
   private static final int LOGGED_MAX = 4096;
 
-  private static final int REPL_AOF = 1;
-  private static final int REPL_ALL = 3;
+  static final int REPL_ALL = 3;
   private static final Map<String, Integer> REPLICATION =
-      Map.of(
-          "REPL_NONE", 0, "REPL_AOF", REPL_AOF, "REPL_SLAVE", 2, "REPL_REPLICA", 2, "REPL_ALL", 3);
+      Map.of("REPL_NONE", 0, "REPL_AOF", 1, "REPL_SLAVE", 2, "REPL_REPLICA", 2, "REPL_ALL", 3);
 
   private final LuaState lua;
   private final CommandCaller caller;
@@ -140,7 +138,7 @@ final class RedisLibrary {
     if ((bits & ~REPL_ALL) != 0) {
       throw error("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
     }
-    caller.setUnlogged((bits & REPL_AOF) == 0);
+    caller.setTargets(bits);
     return LuaFunction.NONE;
   }
 

@@ -4,7 +4,9 @@ import static io.hydrion.script.ReplyReader.*;
 
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Heap;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.jspecify.annotations.Nullable;
@@ -18,8 +20,19 @@ final class ReplyWriter {
    */
   private static final int DEPTH_MAX = 2000;
 
+  /** A table may occur many times in a value, so that a few tables make an endless reply. */
+  private static final long REPEATED_ELEMENTS_MAX = 1 << 22;
+
+  /**
+   * A reply is copied on its way from another thread; from this size on, room for that is checked.
+   */
+  private static final int LARGE = 256 * 1024;
+
+  private static final int COPIES = 3;
+
   private final RespWriter out;
   private final boolean isResp3;
+  private long elementsLeft;
 
   /** The tables that have begun; scripts may nest them deeper than the stack is. */
   private final Deque<Open> open = new ArrayDeque<>();
@@ -66,21 +79,31 @@ final class ReplyWriter {
 
   /**
    * @param isResp3 whether the script has chosen RESP3, in which there are truth values
+   * @param heldBytes what the script holds, which bounds the number of distinct elements
    */
-  ReplyWriter(RespWriter out, boolean isResp3) {
+  ReplyWriter(RespWriter out, boolean isResp3, long heldBytes) {
+    elementsLeft = REPEATED_ELEMENTS_MAX + heldBytes;
     this.out = out;
     this.isResp3 = isResp3;
   }
 
+  /** Writes the reply, or throws {@link ReplyTooLargeException}. */
   void write(@Nullable Object value) {
+    long end = out.drained() + out.length() + Sandbox.MEMORY_MAX;
     writeOne(value);
     while (!open.isEmpty()) {
+      if (elementsLeft < 0 || out.drained() + out.length() > end) {
+        throw new ReplyTooLargeException();
+      }
       Open last = open.getLast();
       if (last.isWhole()) {
         open.removeLast();
       } else {
         writeOne(last.next());
       }
+    }
+    if (out.length() > LARGE && !Heap.hasRoomFor((long) COPIES * out.length())) {
+      throw new ReplyTooLargeException();
     }
   }
 
@@ -141,19 +164,24 @@ final class ReplyWriter {
     } else if (table.get(MAP) instanceof LuaTable map) {
       int count = count(map);
       out.map(count);
-      open.addLast(new Open(map, Form.MAP, 2 * count));
+      begin(map, Form.MAP, 2 * count);
     } else if (table.get(SET) instanceof LuaTable set) {
       int count = count(set);
       out.set(count);
-      open.addLast(new Open(set, Form.SET, count));
+      begin(set, Form.SET, count);
     } else {
       int count = 0;
       while (table.get(count + 1) != null) {
         count++;
       }
       out.array(count);
-      open.addLast(new Open(table, Form.ARRAY, count));
+      begin(table, Form.ARRAY, count);
     }
+  }
+
+  private void begin(LuaTable table, Form form, int count) {
+    elementsLeft -= count;
+    open.addLast(new Open(table, form, count));
   }
 
   private static int count(LuaTable table) {

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Sandbox {
   /** How much of the heap one program may take: a quarter. */
-  private static final long MEMORY_MAX = Runtime.getRuntime().maxMemory() / 4;
+  static final long MEMORY_MAX = Runtime.getRuntime().maxMemory() / 4;
 
   private static final List<String> DEPRECATED = List.of("newproxy", "setfenv", "getfenv");
   private static final LuaString INDEX = LuaString.of("__index");

@@ -119,6 +119,10 @@ final class ScriptCache {
     return evicted.get();
   }
 
+  void resetCount() {
+    evicted.set(0);
+  }
+
   /** What the texts and the compiled code take, in bytes. */
   long codeBytes() {
     return codeBytes;

@@ -1,5 +1,6 @@
 package io.hydrion.script;
 
+import io.hydrion.execution.Conditions;
 import io.hydrion.execution.Environment;
 import io.hydrion.execution.Eviction;
 import io.hydrion.execution.Execution;
@@ -199,6 +200,10 @@ public final class Scripts {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
       return false;
     }
+    if (flags == null && (environment.conditions().restrictions() & Conditions.STALE) != 0) {
+      out.error(Errors.STALE);
+      return false;
+    }
     if (flags == null || flags.contains(ScriptFlag.NO_WRITES)) {
       return true;
     }
@@ -281,6 +286,10 @@ public final class Scripts {
   /** How many scripts have made room for others. */
   public long evicted() {
     return cache.evicted();
+  }
+
+  public void resetCount() {
+    cache.resetCount();
   }
 
   /** What scripts take, compiled and as texts, in bytes. */

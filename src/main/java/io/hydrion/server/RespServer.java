@@ -151,7 +151,8 @@ public final class RespServer implements AutoCloseable {
     }
   }
 
-  private synchronized void closeListeners() {
+  /** Stops accepting TCP connections. */
+  public synchronized void closeListeners() {
     for (Channel listener : listeners) {
       listener.close().awaitUninterruptibly();
     }

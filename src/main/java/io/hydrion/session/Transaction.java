@@ -1,5 +1,6 @@
 package io.hydrion.session;
 
+import io.hydrion.model.Flags;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -8,6 +9,10 @@ public final class Transaction {
   private final List<QueuedCommand> commands = new ArrayList<>();
   private boolean failed;
   private int flags;
+
+  /** The permissions that at least one queued command lacks. */
+  private int lacking;
+
   private volatile long memory;
   private volatile int size;
 
@@ -15,6 +20,7 @@ public final class Transaction {
   public void add(QueuedCommand command) {
     commands.add(command);
     flags |= command.flags();
+    lacking |= ~command.flags() & (Flags.STALE | Flags.LOADING);
     memory += command.memory();
     size = commands.size();
   }
@@ -44,8 +50,11 @@ public final class Transaction {
     return failed;
   }
 
-  /** The {@link io.hydrion.model.Flags} of all queued commands together. */
-  public int flags() {
-    return flags;
+  /**
+   * The {@link Flags} of the EXEC that runs this transaction: it does what any queued command does,
+   * and may run on stale or loading data only if all of them may.
+   */
+  public int flagsOfExec(int own) {
+    return (own | flags) & ~lacking;
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.util.Effort;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -63,7 +64,7 @@ class SetsTest extends CommandTest {
   @Test
   void algebra_agreesWithJava() {
     System.out.println("SetsTest seed " + seed);
-    for (int round = 0; round < 60; round++) {
+    for (int round = 0; round < Effort.times(20); round++) {
       List<Set<String>> models = new ArrayList<>();
       List<String> keys = new ArrayList<>();
       int range = 1 << 3 + random.nextInt(11);
@@ -207,7 +208,7 @@ class SetsTest extends CommandTest {
   @Test
   void random_ofAnyCount_isUniformAndWithoutRepetition() {
     System.out.println("SetsTest seed " + seed);
-    for (int size : new int[] {10, 100, 1_000}) {
+    for (int size : new int[] {10, 100, Effort.times(200)}) {
       fill("k", numbered("m", size));
       for (int count : new int[] {1, size / 10, size / 2, size - 1}) {
         Map<String, Integer> drawn = new HashMap<>();

@@ -180,4 +180,20 @@ class SlowScriptsTest {
     assertThat(other.call("FCALL", "f", "0")).isEqualTo(":1\r\n");
     assertThat(other.call("FCALL", "f", "0")).contains("cannot resume dead coroutine");
   }
+
+  @Test
+  void script_withAnEndlessReply_losesItsClientOnly() throws IOException {
+    String script =
+        "redis.call('set', 'a', 1) local t = {} for i = 1, 60 do t = {t, t} end return t";
+    slow.send("EVAL", script, "0");
+    await()
+        .atMost(Duration.ofMillis(WAIT_MILLIS))
+        .until(() -> other.call("EXISTS", "a").equals(":1\r\n"));
+  }
+
+  @Test
+  void script_withAHugeError_hasItCut() throws IOException {
+    assertThat(other.call("EVAL", "return #redis.error_reply(('a '):rep(1e6)).err", "0"))
+        .isEqualTo(":" + 256 * 1024 + "\r\n");
+  }
 }

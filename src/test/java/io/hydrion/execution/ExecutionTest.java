@@ -187,8 +187,8 @@ class ExecutionTest {
     client.call("GET", "f");
     assertThat(records)
         .containsExactly(
-            "SELECT 0 MULTI DECRBY a 5 INCRBY b 5 EXEC",
-            "SELECT 1 MULTI DECRBY c 6 INCRBY d 6 SET e 7 EXEC",
+            "MULTI SELECT 0 DECRBY a 5 INCRBY b 5 EXEC",
+            "MULTI SELECT 1 DECRBY c 6 INCRBY d 6 SET e 7 EXEC",
             "SET f 8");
   }
 

@@ -33,6 +33,15 @@ public final class Journal {
   /** How much free space a record needs after its commands, in bytes. */
   public static final int TAIL = EXEC.length;
 
+  /**
+   * The targets of a record, numbered as in {@code redis.set_repl}: the append log, the other
+   * readers.
+   */
+  public static final int LOG = 1;
+
+  public static final int READERS = 2;
+  public static final int ALL = LOG | READERS;
+
   /** Receives the records in order. */
   @FunctionalInterface
   public interface Reader {
@@ -161,10 +170,20 @@ public final class Journal {
     try {
       reader.begin(offset);
       readers.add(reader);
+      selectAgain();
+      update();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Makes this server's next own record select its database, for those who start reading there. */
+  public void selectAgain() {
+    lock.lock();
+    try {
       if (!isFollowing) {
         database = -1;
       }
-      update();
     } finally {
       lock.unlock();
     }
@@ -319,35 +338,47 @@ public final class Journal {
    * @param isGroup whether there are several commands, which need MULTI and EXEC around them
    * @param firstDatabase the database of the first command
    * @param lastDatabase the database of the last command
+   * @param targets who gets them: {@link #LOG}, {@link #READERS} or {@link #ALL}
    * @return the position of the append log that a reply has to wait for; 0 without one
    */
   public long append(
-      byte[] a, int off, int len, boolean isGroup, int firstDatabase, int lastDatabase) {
-    int from = off;
+      byte[] a,
+      int off,
+      int len,
+      boolean isGroup,
+      int firstDatabase,
+      int lastDatabase,
+      int targets) {
     int to = off + len;
     if (isGroup) {
-      from -= MULTI.length;
-      System.arraycopy(MULTI, 0, a, from, MULTI.length);
       System.arraycopy(EXEC, 0, a, to, EXEC.length);
       to += EXEC.length;
     }
     lock.lock();
     try {
-      if (!isFollowing) {
-        int start = firstDatabase == database ? from : putSelect(a, from, firstDatabase);
+      if (!isFollowing && (targets & READERS) != 0) {
+        int first = firstDatabase == database ? off : putSelect(a, off, firstDatabase);
+        int start = isGroup ? putMulti(a, first) : first;
         database = lastDatabase;
         show(a, start, to - start);
       }
       AppendLog current = log;
-      if (current == null) {
+      if (current == null || (targets & LOG) == 0) {
         return 0;
       }
+      int from = isGroup ? putMulti(a, off) : off;
       return current.keepsRecordsWhole()
           ? current.append(a, off, len, firstDatabase, lastDatabase)
           : current.append(a, from, to - from, firstDatabase, lastDatabase);
     } finally {
       lock.unlock();
     }
+  }
+
+  /** Writes a MULTI command that ends at an index; returns where it begins. */
+  private static int putMulti(byte[] a, int before) {
+    System.arraycopy(MULTI, 0, a, before - MULTI.length, MULTI.length);
+    return before - MULTI.length;
   }
 
   /** Writes a SELECT command that ends at an index; returns where it begins. */
