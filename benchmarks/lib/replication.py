@@ -209,7 +209,7 @@ def failover_s(name, command, sentinel_command):
         wait_until(lambda: all(map(is_up, replicas)), "the replicas are connected")
         port, file = free_port(), pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())) / "sentinel.conf"
         file.write_text(f"port {port}\nbind 127.0.0.1\nsentinel monitor it 127.0.0.1 {primary.port} 1\n"
-                        "sentinel down-after-milliseconds it 1000\nsentinel failover-timeout it 10000\n")
+                        "sentinel down-after-milliseconds it 2000\nsentinel failover-timeout it 10000\n")
         sentinel = stack.enter_context(subprocess.Popen([*sentinel_command, file, "--sentinel"], stdout=subprocess.DEVNULL))
         stack.callback(sentinel.kill)
 
@@ -283,7 +283,7 @@ def main():
         [f"a replica that was away for {a.away:g} s of full load gets", *(f"{gone[n][0]}, {gone[n][1]:.1f} s" for n in start),
          "a part", verdict(gone[ours][0] == "part")],
         ["SET and WAIT 1, p50", *(f"{wait_50[n]:.3f} ms" for n in start), "Redis's", verdict(wait_50[ours] <= wait_50[redis])],
-        ["failover by Sentinel with down-after 1 s, seconds", *(spread(failovers[n]) for n in start), "", ""],
+        ["failover by Sentinel with down-after 2 s, seconds", *(spread(failovers[n]) for n in start), "", ""],
     ]
     if synced:
         rows.append(["SET -P 16 with min-replicas-sync 1, over 0: throughput", "", spread(synced), ">= 0.5",

@@ -220,18 +220,25 @@ final class InfoSections {
     return !wanted.equals("auto") ? wanted : linux ? "epoll" : "nio";
   }
 
+  private static boolean awaitsShutdown(Session s) {
+    Command last = s.lastCommand();
+    return s.backgroundThread() != null && last != null && last.name().equals("shutdown");
+  }
+
   private void clients() {
     long input = 0;
     long output = 0;
     int blocked = engine.pause().postponedCount();
+    int clients = 0;
     int watching = 0;
     for (Session s : engine.sessions().all()) {
       input = Math.max(input, s.queryCapacity);
       output = Math.max(output, s.outputBytesMax);
-      blocked += s.isBlocked() ? 1 : 0;
+      clients += s.peer() == Session.Peer.REPLICA ? 0 : 1;
+      blocked += s.isBlocked() || awaitsShutdown(s) ? 1 : 0;
       watching += s.watchedKeys() > 0 ? 1 : 0;
     }
-    line("connected_clients", engine.sessions().size());
+    line("connected_clients", clients);
     zero("cluster_connections");
     line("maxclients", settings.maxclients());
     line("client_recent_max_input_buffer", input);

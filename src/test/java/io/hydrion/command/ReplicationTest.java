@@ -551,4 +551,24 @@ class ReplicationTest {
       }
     }
   }
+
+  @Test
+  void changesForAnAbsentReplica_areKeptForALimitedTime() throws Exception {
+    int primaryPort = start(OWN, "repl-backlog-size", "16kb");
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket absent = new RawSocket(start(OWN));
+        RawSocket present = new RawSocket(start(OWN))) {
+      follow(absent, primaryPort);
+      follow(present, primaryPort);
+      assertThat(primary.call("WAIT", "2", "0")).isEqualTo(":2\r\n");
+      follow(absent, RealRedis.freePort()); // where nobody is
+      soon().until(() -> info(primary, "connected_slaves").equals("1"));
+      primary.call("SET", "a", "x".repeat(100_000));
+      assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+      assertThat(Long.parseLong(info(primary, "repl_backlog_histlen"))).isGreaterThan(100_000);
+
+      primary.call("CONFIG", "SET", "repl-backlog-ttl", "1");
+      soon().until(() -> info(primary, "repl_backlog_histlen").equals("16384"));
+    }
+  }
 }

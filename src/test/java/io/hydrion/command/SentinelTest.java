@@ -56,7 +56,7 @@ class SentinelTest {
             "port " + own,
             "bind 127.0.0.1",
             "sentinel monitor ours 127.0.0.1 " + port + " 1",
-            "sentinel down-after-milliseconds ours 1000",
+            "sentinel down-after-milliseconds ours 60000",
             "sentinel failover-timeout ours 10000"));
     RealRedis sentinel = RealRedis.start(directory, own, file.toString(), "--sentinel");
     assertThat(sentinel.call("SENTINEL", "DEBUG", "INFO-PERIOD", "500", "PUBLISH-PERIOD", "100"))
@@ -92,9 +92,11 @@ class SentinelTest {
             .until(() -> readFromReplica(lettuce, uri, "a").equals("1"));
         assertThat(call(primary, "INFO", "commandstats")).doesNotContain("cmdstat_get:");
         primary.close();
+        setDownAfter(sentinel, 2000); // more than the second that Sentinel takes to reconnect
 
         List<Integer> left = List.of(one.port(), other.port());
         await().atMost(PATIENCE).until(() -> left.contains(master(sentinel)));
+        setDownAfter(sentinel, 60_000); // a busy machine must not cause another failover
         Hydrion next = master(sentinel) == one.port() ? one : other;
         Hydrion last = next == one ? other : one;
         await().atMost(PATIENCE).until(() -> follows(last, next.port()));
@@ -110,6 +112,11 @@ class SentinelTest {
     } finally {
       primary.close();
     }
+  }
+
+  private static void setDownAfter(RealRedis sentinel, int millis) throws IOException {
+    assertThat(sentinel.call("SENTINEL", "SET", "ours", "down-after-milliseconds", "" + millis))
+        .containsExactly("OK");
   }
 
   private static String readFromReplica(RedisClient lettuce, RedisURI uri, String key) {
