@@ -197,7 +197,7 @@ final class EventCommands {
     Throwable why =
         thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
     if (why instanceof AppendException refusal) {
-      String text = refusal.getMessage();
+      String text = String.valueOf(refusal.getMessage());
       return switch (refusal.reason()) {
         case WRONG_VERSION -> "WRONGVERSION " + withVersion(refusal);
         case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);

@@ -171,6 +171,8 @@ final class CommandCaller {
       return "ERR Write commands are not allowed from read-only scripts.";
     } else if (!command.has(Flags.WRITE) || current.hasWritten) {
       return null;
+    } else if (q.isReplaying() || current.session.isPrimary()) {
+      return null; // the script has already run elsewhere
     }
     Conditions conditions = environment.conditions();
     if ((conditions.restrictions() & Conditions.LACKS_REPLICAS) != 0) {

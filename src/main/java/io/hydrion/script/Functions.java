@@ -238,7 +238,7 @@ public final class Functions {
       return;
     }
     int keys = Scripts.keys(q, "ERR Bad number of keys provided", out);
-    if (keys >= 0 && scripts.mayRun(function.flags(), isReadOnly, out)) {
+    if (keys >= 0 && scripts.mayRun(q, function.flags(), isReadOnly, out)) {
       ScriptRun run = scripts.newRun(function.name(), true, q, function.flags(), isReadOnly);
       scripts.running().begin(run);
       try {

@@ -130,7 +130,7 @@ public final class Scripts {
       return;
     }
     int keys = keys(q, Errors.NOT_INTEGER, out);
-    if (keys >= 0 && mayRun(script.flags, isReadOnly, out)) {
+    if (keys >= 0 && mayRun(q, script.flags, isReadOnly, out)) {
       ScriptRun run = newRun(script.sha, false, q, script.flags, isReadOnly);
       if (script.traits.isBrief()) {
         eval(run, script, keys, out); // nobody needs to know of it
@@ -193,14 +193,14 @@ public final class Scripts {
   }
 
   /** Whether a script may run that has these flags; replies an error if not. */
-  boolean mayRun(@Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
+  boolean mayRun(Request q, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
     if (flags != null
         && flags.contains(ScriptFlag.NO_CLUSTER)
         && environment.settings().clusterEnabled()) {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
       return false;
     }
-    if (flags == null || flags.contains(ScriptFlag.NO_WRITES)) {
+    if (flags == null || flags.contains(ScriptFlag.NO_WRITES) || q.isReplaying()) {
       return true;
     }
     String error = environment.conditions().writeError();
