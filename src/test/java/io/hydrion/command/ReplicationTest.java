@@ -526,6 +526,7 @@ class ReplicationTest {
       awaitLink(next);
       soon().until(() -> old.call("FAILOVER").startsWith("+OK"));
       long count = counting.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      soon().until(() -> info(next, "role").equals("master"));
       assertThat(next.call("INCR", "count")).isEqualTo(":" + (count + 1) + "\r\n");
       awaitSame(next, old);
     }
