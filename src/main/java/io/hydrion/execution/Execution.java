@@ -12,6 +12,8 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.session.Waiter;
 import io.hydrion.store.StoreFullException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Heap;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.concurrent.TimeUnit;
@@ -321,7 +323,13 @@ public final class Execution {
       awaitAllowed(w, q);
       w.timer().calling(q.command());
       invoke(w, q, handlers[q.command().id()], w.out());
-      return w.out().toBytes();
+      byte[] reply = Heap.tryBytes(w.out().length());
+      if (reply == null) {
+        q.session().outlet().close(true);
+        return Bytes.EMPTY;
+      }
+      System.arraycopy(w.out().bytes(), 0, reply, 0, reply.length);
+      return reply;
     } finally {
       w.locks().release();
     }

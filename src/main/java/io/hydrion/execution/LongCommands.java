@@ -4,6 +4,7 @@ import io.hydrion.model.Flags;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.session.Unconfirmed;
+import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,6 +33,9 @@ final class LongCommands {
 
   /** How long a reply may wait for those to the client's next commands. */
   private static final long REPLY_DELAY_NS = 200_000;
+
+  /** Larger replies are sent by themselves, which saves two copies. */
+  private static final int JOINED_MAX = 64 * 1024;
 
   private final Environment environment;
   private final Execution execution;
@@ -110,6 +114,13 @@ final class LongCommands {
         break;
       }
       byte[] reply = run(w, session, command);
+      if (reply.length > JOINED_MAX) {
+        Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
+        replies.reset();
+        unconfirmed = null;
+        Blocking.reply(session, reply, w.effects().takePosition(), w.takeUnconfirmed());
+        reply = Bytes.EMPTY;
+      }
       position = Math.max(position, w.effects().takePosition());
       unconfirmed = Unconfirmed.join(unconfirmed, w.takeUnconfirmed(), replies.size());
       replies.writeBytes(reply);

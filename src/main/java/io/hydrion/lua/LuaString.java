@@ -18,7 +18,7 @@ public final class LuaString implements Comparable<LuaString> {
   }
 
   /** Messages are copied several times, and on no program's account. */
-  private static final int TEXT_MAX = 256 * 1024;
+  private static final int TEXT_MAX = 32 * 1024;
 
   private static final int UNCHECKED_MAX = 1024;
 
@@ -111,7 +111,7 @@ public final class LuaString implements Comparable<LuaString> {
     return h;
   }
 
-  /** The text for names and messages, one character a byte; at most its first 256 KiB. */
+  /** The text for names and messages, one character a byte; at most its first 32 KiB. */
   @Override
   public String toString() {
     return Bytes.string(bytes, 0, Math.min(bytes.length, TEXT_MAX));

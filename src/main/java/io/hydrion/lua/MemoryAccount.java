@@ -4,6 +4,7 @@ import io.hydrion.util.Heap;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Estimates and limits the memory that a program holds. For every {@link #STEP} bytes that it
@@ -23,6 +24,9 @@ final class MemoryAccount {
   /** A program that catches the error and frees nothing causes at most this many collections. */
   private static final int FUTILE_COLLECTIONS_MAX = 3;
 
+  /** What all running programs hold or are about to allocate, the small ones aside. */
+  private static final AtomicLong CLAIMED = new AtomicLong();
+
   private final long limit;
   private final long slack;
   private final List<Sample> samples = new ArrayList<>();
@@ -35,6 +39,9 @@ final class MemoryAccount {
 
   private long reviewed;
   private int futileCollections;
+
+  /** This account's part of {@link #CLAIMED}. */
+  private long claimed;
 
   private static final class Sample extends WeakReference<Object> {
     final long bytes;
@@ -55,6 +62,7 @@ final class MemoryAccount {
     if (sampled >= SMALL) {
       Heap.givenUp(sampled);
     }
+    claim(0);
     samples.clear();
     sampled = 0;
     reviewed = 0;
@@ -62,6 +70,7 @@ final class MemoryAccount {
 
   /** A program has ended, so a collection may free something again. */
   void endRun() {
+    claim(0);
     futileCollections = 0;
   }
 
@@ -104,8 +113,28 @@ final class MemoryAccount {
       checkHeld(sampled + bytes);
       futileCollections = 0;
     }
-    if (sampled + bytes >= SMALL && !Heap.hasRoomFor(bytes)) {
-      throw LuaError.outOfMemory();
+    if (sampled + bytes >= SMALL && !fitsInHeap(bytes)) {
+      review(); // the heap has just been collected
+      if (!fitsInHeap(bytes)) {
+        claim(sampled);
+        throw LuaError.outOfMemory();
+      }
+    }
+  }
+
+  /**
+   * Programs leave as much free as they hold together. The JVM's figure of free memory includes the
+   * gaps between large strings, and what other threads are just about to allocate.
+   */
+  private boolean fitsInHeap(long bytes) {
+    claim(sampled + bytes);
+    return Heap.hasRoomFor(CLAIMED.get());
+  }
+
+  private void claim(long bytes) {
+    if (bytes != claimed) {
+      CLAIMED.addAndGet(bytes - claimed);
+      claimed = bytes;
     }
   }
 

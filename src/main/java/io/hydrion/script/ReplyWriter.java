@@ -6,7 +6,6 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.util.Heap;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.jspecify.annotations.Nullable;
@@ -22,13 +21,6 @@ final class ReplyWriter {
 
   /** A table may occur many times in a value, so that a few tables make an endless reply. */
   private static final long REPEATED_ELEMENTS_MAX = 1 << 22;
-
-  /**
-   * A reply is copied on its way from another thread; from this size on, room for that is checked.
-   */
-  private static final int LARGE = 256 * 1024;
-
-  private static final int COPIES = 3;
 
   private final RespWriter out;
   private final boolean isResp3;
@@ -101,9 +93,6 @@ final class ReplyWriter {
       } else {
         writeOne(last.next());
       }
-    }
-    if (out.length() > LARGE && !Heap.hasRoomFor((long) COPIES * out.length())) {
-      throw new ReplyTooLargeException();
     }
   }
 

@@ -194,6 +194,6 @@ class SlowScriptsTest {
   @Test
   void script_withAHugeError_hasItCut() throws IOException {
     assertThat(other.call("EVAL", "return #redis.error_reply(('a '):rep(1e6)).err", "0"))
-        .isEqualTo(":" + 256 * 1024 + "\r\n");
+        .isEqualTo(":" + 32 * 1024 + "\r\n");
   }
 }
