@@ -10,9 +10,11 @@ import io.hydrion.table.gpu.GpuEngine;
 import io.hydrion.table.gpu.GpuEngine.Choice;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.table.sql.Sql;
 import io.hydrion.util.Clock;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
@@ -61,17 +63,20 @@ public final class GpuBenchmark {
   }
 
   private Map<String, Plan> cases() {
-    Relation t = new Relation(new Scan("t", facts));
-    Relation d = new Relation(new Scan("d", dimension)).select("id AS other", "v");
     Map<String, Plan> cases = new LinkedHashMap<>();
-    cases.put("filter half, sum", t.where("a < 500000").group("", "SUM(b) AS s").plan());
-    cases.put("group by, 16 groups", t.group("k", "SUM(b) AS s").sort("k").plan());
+    cases.put("filter half, sum", plan("SELECT SUM(b) FROM t WHERE a < 500000"));
+    cases.put("group by, 16 groups", plan("SELECT k, SUM(b) FROM t GROUP BY k ORDER BY k"));
     cases.put(
         "group by, 1 M groups",
-        t.group("id", "SUM(b) AS s").group("", "COUNT(*) AS n", "MAX(s) AS s").plan());
-    cases.put("join, 1 M keys", t.join(d, "id other").group("", "SUM(v) AS s").plan());
-    cases.put("first 100 of a sort", t.select("a", "id").sort("-a", "id").limit(100).plan());
+        plan("SELECT COUNT(*), MAX(s) FROM (SELECT SUM(b) AS s FROM t GROUP BY id)"));
+    cases.put("join, 1 M keys", plan("SELECT SUM(v) FROM t JOIN d ON t.id = d.id"));
+    cases.put("first 100 of a sort", plan("SELECT a, id FROM t ORDER BY a DESC, id LIMIT 100"));
     return cases;
+  }
+
+  private Plan plan(String sql) {
+    return Sql.plan(
+        sql, List.of(new Scan("t", facts), new Scan("d", dimension)), List.of(), () -> {});
   }
 
   public static void main(String[] args) {

@@ -81,7 +81,7 @@ public final class TableServerBenchmark {
     byte[] stream = arrow();
     double[] rates = new double[rounds];
     // The first rounds warm up: they are not counted.
-    for (int round = -3; round < rounds; round++) {
+    for (int round = -20; round < rounds; round++) {
       run("DEL t");
       long start = System.nanoTime();
       run("TABLE.LOAD", Bytes.utf8("t"), Bytes.utf8("FORMAT"), Bytes.utf8("ARROW"), stream);
