@@ -16,6 +16,7 @@ import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.cpu.TableUpdates;
 import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.ExpressionParser;
@@ -26,12 +27,9 @@ import io.hydrion.table.format.TableLog;
 import io.hydrion.table.format.TableLog.Definition;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.util.Bytes;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -90,6 +88,24 @@ final class TableChanges {
     byte[] part = TableLog.insertion(rows);
     TableLog.follow(part, head, 0, head.length);
     return Bytes.concat(head, part);
+  }
+
+  /**
+   * Refuses to overwrite a table that has changed since a query read it.
+   *
+   * @param source the table as the query read it; null if it did not
+   */
+  static void checkUnchanged(Request q, int key, Tables.@Nullable Stored source) {
+    if (source == null) {
+      return;
+    }
+    Entry e = q.key(key);
+    if (!q.db().write(e)
+        || !e.isString()
+        || e.valueLength() != source.length()
+        || !source.begins(e.bytes(), e.valueOffset(), e.valueLength())) {
+      throw TableException.invalid("the destination changed while the query was reading it");
+    }
   }
 
   /** Stores a new table at the key at an argument, whatever that holds. */
@@ -153,7 +169,7 @@ final class TableChanges {
   }
 
   /** Rows that have been read from a file. */
-  private record Loaded(Schema schema, int rows, byte[] part) {}
+  private record Loaded(Schema schema, long rows, byte[] part) {}
 
   void load(Request q, RespWriter out) {
     boolean isArrow = q.is(3, "arrow");
@@ -182,23 +198,19 @@ final class TableChanges {
         engine.tables(),
         q,
         query,
-        () -> isArrow ? readArrow(data, schema, query) : readCsv(data, schema, query),
+        () -> read(data, isArrow, schema, query),
         (again, to, loaded) -> finishLoad(again, to, loaded, schema == null, replaces));
   }
 
-  private static Loaded readArrow(byte[] data, @Nullable Schema schema, Query query)
-      throws IOException {
-    Schema columns =
-        schema == null ? ArrowReader.readSchema(new ByteArrayInputStream(data)) : schema;
-    return loaded(ArrowReader.read(new ByteArrayInputStream(data), columns, query.memory()));
-  }
-
-  private static Loaded readCsv(byte[] data, @Nullable Schema schema, Query query) {
-    return loaded(CsvReader.read(data, Objects.requireNonNull(schema), query.memory()));
-  }
-
-  private static Loaded loaded(Rows rows) {
-    return new Loaded(rows.schema(), rows.size(), TableLog.insertion(rows));
+  private static Loaded read(byte[] data, boolean isArrow, @Nullable Schema schema, Query query) {
+    Schema columns = schema == null ? ArrowReader.readSchema(data) : schema;
+    TableLog.Insertion insertion = new TableLog.Insertion(query);
+    if (isArrow) {
+      ArrowReader.read(data, columns, query.memory(), insertion::add);
+    } else {
+      CsvReader.read(data, columns, query.memory(), insertion::add);
+    }
+    return new Loaded(columns, insertion.rows(), insertion.finish());
   }
 
   private static void finishLoad(

@@ -68,6 +68,11 @@ public final class Rows {
     return this;
   }
 
+  /** Removes all rows and reuses their memory, so earlier views of the columns become invalid. */
+  public void clear() {
+    columns.forEach(ColumnBuilder::clear);
+  }
+
   private TableException width(int values) {
     return TableException.invalid("a row has %d values, not %d", columns.size(), values);
   }
@@ -94,14 +99,20 @@ public final class Rows {
   private static void checkRange(Column column, Vector values) {
     Type type = column.type();
     long[] longs = values.longs();
-    for (int i = 0; i < longs.length && i < values.size(); i++) {
-      if (!type.holds(longs[i]) && !values.isNull(i)) {
+    long min = type.min();
+    long max = type.max();
+    int count = Math.min(longs.length, values.size());
+    for (int i = 0; i < count; i++) {
+      if ((longs[i] < min || longs[i] > max) && !values.isNull(i)) {
         throw TableException.value(
             "%d in column '%s' is out of range for %s", longs[i], column.name(), type);
       }
     }
     Pool pool = values.pool();
-    for (int i = 0; type.kind() == Type.Kind.TEXT && i < values.size(); i++) {
+    if (type.kind() != Type.Kind.TEXT || Utf8.isAscii(pool.bytes(), 0, pool.start(pool.size()))) {
+      return;
+    }
+    for (int i = 0; i < values.size(); i++) {
       if (!Utf8.isValid(pool.bytes(), pool.start(i), pool.length(i))) {
         throw TableException.value("column '%s' must be UTF-8", column.name());
       }

@@ -10,6 +10,7 @@ import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.format.ArrowReader;
 import io.hydrion.table.format.ArrowWriter;
+import io.hydrion.table.format.TableLog;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
@@ -47,7 +48,7 @@ class ArrowTest {
 
   private static List<List<Object>> read(byte[] stream, Schema schema) throws IOException {
     Table table = new Table(schema);
-    table.insert(ArrowReader.read(new ByteArrayInputStream(stream), schema, Memory.unlimited()));
+    ArrowReader.read(stream, schema, Memory.unlimited(), table::insert);
     return TableTest.all(table);
   }
 
@@ -71,7 +72,7 @@ class ArrowTest {
           .isEqualTo(TableTest.all(table));
     }
     Table table = random(seed, 5);
-    Schema seen = ArrowReader.readSchema(new ByteArrayInputStream(write(table)));
+    Schema seen = ArrowReader.readSchema(write(table));
     assertThat(seen).isEqualTo(table.schema());
   }
 
@@ -152,7 +153,7 @@ class ArrowTest {
         }
       }
     }
-    Schema schema = ArrowReader.readSchema(new ByteArrayInputStream(out.toByteArray()));
+    Schema schema = ArrowReader.readSchema(out.toByteArray());
     List<List<Object>> rows = read(out.toByteArray(), schema);
     assertThat(rows.get(0))
         .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
@@ -197,5 +198,29 @@ class ArrowTest {
         throw new AssertionError("seed " + seed + ", change " + i, e);
       }
     }
+  }
+
+  @Test
+  void columnsWithoutNulls_areEncodedOneRowGroupAtATime() throws IOException {
+    Schema schema =
+        Schema.builder()
+            .column("a", Type.I64)
+            .column("b", Type.I32)
+            .column("c", Type.F64)
+            .column("d", Type.TEXT)
+            .build();
+    Table table = new Table(schema);
+    Rows rows = new Rows(schema);
+    for (long i = 0; i <= RowGroup.ROWS; i++) {
+      rows.add(i << 20, -i, i / 8.0, Bytes.utf8("é" + i % 1000));
+    }
+    table.insert(rows);
+    TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
+    ArrowReader.read(write(table), schema, Memory.unlimited(), insertion::add);
+    byte[] head = TableLog.create(new TableLog.Definition(schema));
+    byte[] part = insertion.finish();
+    TableLog.follow(part, head, 0, head.length);
+    Table copy = TableLog.read(Bytes.concat(head, part), () -> {}).table();
+    assertThat(TableTest.all(copy)).isEqualTo(TableTest.all(table));
   }
 }

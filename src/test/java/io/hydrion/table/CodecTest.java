@@ -6,10 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.table.data.Memory;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.Codec;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.Random;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -78,5 +82,14 @@ class CodecTest {
     byte[] encoded = codec.encode(longs((int) MAX / 8 + 1, i -> 7));
     assertThat(encoded.length).isLessThan(20_000);
     assertThatThrownBy(() -> decode(codec, encoded)).isInstanceOf(TableException.class);
+  }
+
+  /** The file was written by {@code lz4 -BD -B4 -BX --content-size}. */
+  @Test
+  void lz4_readsLinkedBlocks_andSeveralFrames() throws IOException {
+    try (InputStream file = CodecTest.class.getResourceAsStream("/table/linked.lz4")) {
+      byte[] frames = Bytes.concat(file.readAllBytes(), Codec.LZ4.encode(Bytes.utf8("end")));
+      assertThat(decode(Codec.LZ4, frames)).isEqualTo(Bytes.utf8("abcdefg".repeat(40_000) + "end"));
+    }
   }
 }

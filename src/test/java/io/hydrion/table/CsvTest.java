@@ -24,7 +24,7 @@ class CsvTest {
 
   private static List<List<Object>> read(String csv) {
     Table table = new Table(SCHEMA);
-    table.insert(CsvReader.read(Bytes.utf8(csv), SCHEMA, Memory.unlimited()));
+    CsvReader.read(Bytes.utf8(csv), SCHEMA, Memory.unlimited(), table::insert);
     return TableTest.all(table);
   }
 
@@ -64,7 +64,20 @@ class CsvTest {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     CsvWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
     Table copy = new Table(table.schema());
-    copy.insert(CsvReader.read(out.toByteArray(), table.schema(), Memory.unlimited()));
+    CsvReader.read(out.toByteArray(), table.schema(), Memory.unlimited(), copy::insert);
     assertThat(TableTest.all(copy)).as("seed %d", seed).isEqualTo(TableTest.all(table));
+  }
+
+  @Test
+  void read_skipsAByteOrderMark_andAcceptsAZeroFraction() {
+    assertThat(read("\ufeffa,b\r\n-1.00,x\r\n")).containsExactly(row(-1L, "x"));
+    assertThatThrownBy(() -> read("a\n1.50\n")).hasMessageContaining("not a valid I32");
+  }
+
+  @Test
+  void read_startsEachRowGroupEmpty() {
+    List<List<Object>> rows = read("a,b\n" + ",\n".repeat(RowGroup.ROWS) + "1,x\n");
+    assertThat(rows).hasSize(RowGroup.ROWS + 1);
+    assertThat(rows.getLast()).isEqualTo(row(1L, "x"));
   }
 }

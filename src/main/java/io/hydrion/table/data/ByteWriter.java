@@ -50,32 +50,46 @@ public final class ByteWriter {
   }
 
   public void write(long[] values) throws IOException {
-    for (long value : values) {
-      write(value);
-    }
+    write(
+        values.length, Long.BYTES, (from, count) -> buffer.asLongBuffer().put(values, from, count));
   }
 
   public void write(int[] values, int n) throws IOException {
-    for (int i = 0; i < n; i++) {
-      write(values[i]);
-    }
+    write(n, Integer.BYTES, (from, count) -> buffer.asIntBuffer().put(values, from, count));
   }
 
   public void write(char[] values) throws IOException {
-    for (char value : values) {
-      room(2).putChar(value);
-    }
+    write(
+        values.length,
+        Character.BYTES,
+        (from, count) -> buffer.asCharBuffer().put(values, from, count));
   }
 
   public void write(double[] values) throws IOException {
-    for (double value : values) {
-      room(8).putDouble(value);
-    }
+    write(
+        values.length,
+        Double.BYTES,
+        (from, count) -> buffer.asDoubleBuffer().put(values, from, count));
   }
 
   public void write(float[] values) throws IOException {
-    for (float value : values) {
-      room(4).putFloat(value);
+    write(
+        values.length,
+        Float.BYTES,
+        (from, count) -> buffer.asFloatBuffer().put(values, from, count));
+  }
+
+  /** Copies a range of an array to the buffer's position. */
+  private interface Copy {
+    void run(int from, int count);
+  }
+
+  private void write(int length, int elementBytes, Copy copy) throws IOException {
+    for (int from = 0; from < length; ) {
+      int count = Math.min(length - from, room(elementBytes).remaining() / elementBytes);
+      copy.run(from, count);
+      buffer.position(buffer.position() + count * elementBytes);
+      from += count;
     }
   }
 }

@@ -1,5 +1,9 @@
 package io.hydrion.table.data;
 
+import java.nio.ByteBuffer;
+import java.nio.DoubleBuffer;
+import java.nio.IntBuffer;
+import java.nio.LongBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -103,6 +107,52 @@ public final class ColumnBuilder {
     size += n;
   }
 
+  /** Adds a range of a buffer's values. */
+  public void append(LongBuffer from, int start, int n) {
+    reserve(n);
+    from.get(start, longs, size, n);
+    size += n;
+  }
+
+  /** Adds a range of a buffer's values. */
+  public void append(IntBuffer from, int start, int n) {
+    reserve(n);
+    for (int i = 0; i < n; i++) {
+      longs[size + i] = from.get(start + i);
+    }
+    size += n;
+  }
+
+  /** Adds a range of a buffer's values. */
+  public void append(DoubleBuffer from, int start, int n) {
+    reserve(n);
+    from.get(start, doubles, size, n);
+    size += n;
+  }
+
+  /**
+   * Adds a range of adjacent strings: string {@code i} lies between bounds {@code i} and {@code i +
+   * 1}.
+   *
+   * @throws TableException if the bounds decrease or lie outside of the buffer
+   */
+  public void append(ByteBuffer from, IntBuffer bounds, int start, int n) {
+    reserve(n);
+    int first = bounds.get(start);
+    int last = first;
+    int shift = offsets[size] - first;
+    bounds.get(start + 1, offsets, size + 1, n);
+    for (int i = size + 1; i <= size + n; i++) {
+      SegmentCodec.check(offsets[i] >= last, "strings overlap");
+      last = offsets[i];
+      offsets[i] = last + shift;
+    }
+    SegmentCodec.check(first >= 0 && last <= from.limit(), "a string lies outside of its buffer");
+    reserveBytes(last - first);
+    from.get(first, bytes, offsets[size], last - first);
+    size += n;
+  }
+
   private void appendStrings(Vector from, int start, int n) {
     Pool pool = from.pool();
     long total = 0;
@@ -129,6 +179,13 @@ public final class ColumnBuilder {
       case DOUBLE -> Vector.ofDoubles(type, size, doubles, nulls);
       case BYTES -> Vector.ofStrings(type, size, new Pool(bytes, offsets, size), null, nulls);
     };
+  }
+
+  /** Removes all rows and reuses the arrays, so earlier views become invalid. */
+  public void clear() {
+    memory.give(nulls == null ? 0 : nulls.length);
+    nulls = null;
+    size = 0;
   }
 
   /** What the arrays take. */
@@ -197,7 +254,7 @@ public final class ColumnBuilder {
     if (needed > MAX) {
       throw new TableException(
           TableException.Reason.MEMORY,
-          "a column of a query can't hold more than 2 GiB of text" + " or 2^31 rows");
+          "a column of a query can't hold more than 2 GiB of text or 2^31 rows");
     }
     return (int) Math.min(MAX, Math.max(FIRST, Math.max(needed, old + (old >> 1) + 1L)));
   }

@@ -1,5 +1,6 @@
 package io.hydrion.table.data;
 
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +22,10 @@ record DoubleSegment(
   static DoubleSegment of(Vector from, long[] nulls) {
     int n = from.size();
     double[] values = from.doubles();
+    boolean single = from.type().kind() == Type.Kind.F32;
+    if (!single && nulls.length == 0 && isVaried(values, n)) {
+      return of(from.type(), NO_BITS, Arrays.copyOf(values, n), new float[0], nulls, n);
+    }
     long[] raw = new long[n];
     long last = 0;
     for (int i = 0; i < n; i++) {
@@ -31,7 +36,6 @@ record DoubleSegment(
     if (bits instanceof Longs.Runs || bits instanceof Longs.Indexed) {
       return of(from.type(), bits, new double[0], new float[0], nulls, n);
     }
-    boolean single = from.type().kind() == Type.Kind.F32;
     double[] doubles = new double[single ? 0 : n];
     float[] floats = new float[single ? n : 0];
     for (int i = 0; i < n; i++) {
@@ -43,6 +47,18 @@ record DoubleSegment(
       }
     }
     return of(from.type(), NO_BITS, doubles, floats, nulls, n);
+  }
+
+  /** Whether a sample of adjacent pairs shows too many values for runs or a table to pay off. */
+  private static boolean isVaried(double[] values, int n) {
+    if (n < Scratch.ROWS) {
+      return false;
+    }
+    double[] sample = new double[2 * Longs.TABLE_MAX];
+    for (int i = 0; i < Longs.TABLE_MAX; i++) {
+      System.arraycopy(values, i * (n / Longs.TABLE_MAX), sample, 2 * i, 2);
+    }
+    return Arrays.stream(sample).distinct().count() > sample.length * 3 / 4;
   }
 
   /** Encoded values, whose bounds are computed. */

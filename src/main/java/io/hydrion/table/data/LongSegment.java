@@ -35,13 +35,16 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
   static LongSegment of(Type type, Longs values, long[] nulls) {
     long low = Long.MAX_VALUE;
     long high = Long.MIN_VALUE;
+    long min = type.min();
+    long max = type.max();
     long[] batch = new long[Scratch.ROWS];
     for (int from = 0; from < values.size(); from += Scratch.ROWS) {
       int n = Math.min(Scratch.ROWS, values.size() - from);
       values.read(from, n, batch);
       for (int i = 0; i < n; i++) {
         // What a NULL hides is looked at too: conditions rely on 0 and 1.
-        SegmentCodec.check(type.holds(batch[i]), "a value is out of range for its type");
+        SegmentCodec.check(
+            batch[i] >= min && batch[i] <= max, "a value is out of range for its type");
         if (!NullBits.get(nulls, from + i)) {
           low = Math.min(low, batch[i]);
           high = Math.max(high, batch[i]);

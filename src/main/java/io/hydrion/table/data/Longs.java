@@ -116,7 +116,6 @@ public sealed interface Longs
   private static @Nullable Longs indexed(long[] values, int n) {
     long[] table = new long[TABLE_MAX];
     int known = 0;
-    byte[] codes = new byte[n];
     for (int i = 0; i < n; i++) {
       int at = Arrays.binarySearch(table, 0, known, values[i]);
       if (at < 0) {
@@ -128,6 +127,7 @@ public sealed interface Longs
         table[at] = values[i];
       }
     }
+    byte[] codes = new byte[n];
     for (int i = 0; i < n; i++) {
       codes[i] = (byte) Arrays.binarySearch(table, 0, known, values[i]);
     }

@@ -13,14 +13,18 @@ record Packed(int size, long base, int bits, long[] words) implements Longs {
 
   static Packed of(long[] values, int n, long base, int bits) {
     long[] words = new long[words(n, bits)];
-    for (int i = 0; i < n; i++) {
-      long distance = values[i] - base;
-      int bit = (i % Scratch.ROWS) / LANES * bits;
-      int word = word(i, bit, bits);
+    for (int from = 0; from < n; from += LANES) {
+      int bit = (from % Scratch.ROWS) / LANES * bits;
+      int word = word(from, bit, bits);
       int shift = bit & 63;
-      words[word] |= distance << shift;
+      int lanes = Math.min(LANES, n - from);
+      for (int i = 0; i < lanes; i++) {
+        words[word + i] |= (values[from + i] - base) << shift;
+      }
       if (shift + bits > 64) {
-        words[word + LANES] |= distance >>> (64 - shift);
+        for (int i = 0; i < lanes; i++) {
+          words[word + LANES + i] |= (values[from + i] - base) >>> (64 - shift);
+        }
       }
     }
     return new Packed(n, base, bits, words);

@@ -12,6 +12,9 @@ public final class Scratch {
   /** The most rows of a batch. */
   public static final int ROWS = 2048;
 
+  /** Arrays of one kind beyond this number count as memory until the query ends. */
+  private static final int UNCOUNTED = 128;
+
   private final int rows;
   private final Stack<long[]> longs;
   private final Stack<double[]> doubles;
@@ -24,7 +27,7 @@ public final class Scratch {
   }
 
   /**
-   * @param memory what counts the texts that are made, whose length no one knows before
+   * @param memory counts computed texts, and the arrays of very large expressions
    */
   public Scratch(Memory memory) {
     this(memory, ROWS);
@@ -33,10 +36,10 @@ public final class Scratch {
   /** Shorter arrays, for batches that have no more rows than these. */
   public Scratch(Memory memory, int rows) {
     this.rows = rows;
-    longs = new Stack<>(() -> new long[rows]);
-    doubles = new Stack<>(() -> new double[rows]);
-    ints = new Stack<>(() -> new int[rows]);
-    flags = new Stack<>(() -> new boolean[rows]);
+    longs = new Stack<>(() -> new long[rows], 8L * rows, memory);
+    doubles = new Stack<>(() -> new double[rows], 8L * rows, memory);
+    ints = new Stack<>(() -> new int[rows], 4L * rows, memory);
+    flags = new Stack<>(() -> new boolean[rows], rows, memory);
     texts = Memory.of(memory);
   }
 
@@ -49,14 +52,21 @@ public final class Scratch {
   private static final class Stack<T> {
     private final List<T> arrays = new ArrayList<>();
     private final Supplier<T> maker;
+    private final long arrayBytes;
+    private final Memory memory;
     private int used;
 
-    Stack(Supplier<T> maker) {
+    Stack(Supplier<T> maker, long arrayBytes, Memory memory) {
+      this.arrayBytes = arrayBytes;
+      this.memory = memory;
       this.maker = maker;
     }
 
     T take() {
       if (used == arrays.size()) {
+        if (used >= UNCOUNTED) {
+          memory.take(arrayBytes);
+        }
         arrays.add(maker.get());
       }
       return arrays.get(used++);

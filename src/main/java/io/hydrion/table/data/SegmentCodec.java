@@ -123,9 +123,22 @@ public final class SegmentCodec {
       }
       case BYTES -> {
         Longs codes = encoding == NONE ? StringSegment.NO_CODES : readLongs(encoding, size, in);
-        yield StringSegment.of(type, readPool(type, in), codes, nulls, size);
+        Pool pool = readPool(type, in);
+        checkCodes(codes, Math.max(1, pool.size()));
+        yield StringSegment.of(type, pool, codes, nulls, size);
       }
     };
+  }
+
+  private static void checkCodes(Longs codes, int strings) {
+    long[] batch = new long[Scratch.ROWS];
+    for (int from = 0; from < codes.size(); from += Scratch.ROWS) {
+      int n = Math.min(Scratch.ROWS, codes.size() - from);
+      codes.read(from, n, batch);
+      for (int i = 0; i < n; i++) {
+        check(batch[i] >= 0 && batch[i] < strings, "a code has no string");
+      }
+    }
   }
 
   private static Longs readLongs(int encoding, int size, ByteReader in) throws IOException {

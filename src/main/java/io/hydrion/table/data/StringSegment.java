@@ -37,14 +37,9 @@ record StringSegment(
     return of(from.type(), pool.trimmed(), repeats ? Longs.encode(codes, n) : NO_CODES, nulls, n);
   }
 
-  /** Strings and codes, which must fit together; the bounds are computed. */
+  /** Computes the bounds of strings whose codes are known to be valid. */
   static StringSegment of(Type type, Pool pool, Longs codes, long[] nulls, int size) {
     boolean coded = codes.size() > 0;
-    for (int i = 0; i < codes.size(); i++) {
-      long code = codes.get(i);
-      boolean known = code >= 0 && code < Math.max(1, pool.size());
-      SegmentCodec.check(known, "a code has no string");
-    }
     SegmentCodec.check(coded || pool.size() == size, "a column has too few or too many strings");
     int lowest = -1;
     int highest = -1;

@@ -1,5 +1,6 @@
 package io.hydrion.table.data;
 
+import io.hydrion.util.Bytes;
 import java.time.DateTimeException;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
@@ -37,11 +38,14 @@ public final class Times {
   }
 
   /**
-   * Reads a date, and after a blank or a T a time of day {@code hh:mm[:ss[.ffffff]]} with or
-   * without a Z.
+   * Reads a date, and after a blank or a T a time of day {@code hh:mm[:ss[.ffffff]]} with an
+   * optional Z or offset from UTC.
    */
   static long parseTimestamp(byte[] a, int off, int len) {
-    int end = off + len - (len > 10 && a[off + len - 1] == 'Z' ? 1 : 0);
+    int end = off + Math.min(len, 16);
+    while (end < off + len && a[end] != 'Z' && a[end] != '+' && a[end] != '-') {
+      end++;
+    }
     if (len < 10) {
       throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
     }
@@ -69,7 +73,18 @@ public final class Times {
       throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
     }
     long micros = fraction ? (long) part * FRACTION[length - 20] : 0;
-    return us + ((hour * 60L + minute) * 60 + second) * 1_000_000 + micros;
+    us += ((hour * 60L + minute) * 60 + second) * 1_000_000 + micros;
+    if (length < len) {
+      try {
+        us -= ZoneOffset.of(Bytes.string(a, end, len - length)).getTotalSeconds() * 1_000_000L;
+      } catch (DateTimeException e) {
+        throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
+      }
+    }
+    if (!Type.TIMESTAMP.holds(us)) {
+      throw ValueText.unreadable(a, off, len, Type.TIMESTAMP);
+    }
+    return us;
   }
 
   private static int digits(byte[] a, int off, int n) {

@@ -113,14 +113,30 @@ public record Type(Kind kind, int precision, int scale) {
 
   /** Whether a stored integer is a value of the type. */
   public boolean holds(long value) {
+    return value >= min() && value <= max();
+  }
+
+  /** The smallest stored integer that is a value of the type. */
+  public long min() {
     return switch (kind) {
-      case BOOL -> value == 0 || value == 1;
-      case I32 -> value == (int) value;
-      case DECIMAL -> value < Decimals.power(precision) && value > -Decimals.power(precision);
-      case DATE -> value >= Times.FIRST_DAY && value <= Times.LAST_DAY;
-      case TIMESTAMP ->
-          value >= Times.FIRST_DAY * Times.DAY_US && value < (Times.LAST_DAY + 1) * Times.DAY_US;
-      case I64, F32, F64, TEXT, BYTES -> true;
+      case BOOL -> 0;
+      case I32 -> Integer.MIN_VALUE;
+      case DECIMAL -> 1 - Decimals.power(precision);
+      case DATE -> Times.FIRST_DAY;
+      case TIMESTAMP -> Times.FIRST_DAY * Times.DAY_US;
+      case I64, F32, F64, TEXT, BYTES -> Long.MIN_VALUE;
+    };
+  }
+
+  /** The largest stored integer that is a value of the type. */
+  public long max() {
+    return switch (kind) {
+      case BOOL -> 1;
+      case I32 -> Integer.MAX_VALUE;
+      case DECIMAL -> Decimals.power(precision) - 1;
+      case DATE -> Times.LAST_DAY;
+      case TIMESTAMP -> (Times.LAST_DAY + 1) * Times.DAY_US - 1;
+      case I64, F32, F64, TEXT, BYTES -> Long.MAX_VALUE;
     };
   }
 

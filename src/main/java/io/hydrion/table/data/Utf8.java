@@ -11,7 +11,7 @@ public final class Utf8 {
 
   private Utf8() {}
 
-  static boolean isAscii(byte[] a, int off, int len) {
+  public static boolean isAscii(byte[] a, int off, int len) {
     int i = off;
     int end = off + len;
     for (; i + 8 <= end; i += 8) {

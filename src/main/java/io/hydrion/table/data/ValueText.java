@@ -3,10 +3,14 @@ package io.hydrion.table.data;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
+import java.util.regex.Pattern;
 
 /** Values as text: what clients send, what CSV holds, and what casts to and from TEXT do. */
 public final class ValueText {
   private static final int SHOWN_MAX = 60;
+
+  /** pandas writes the integers of a column with NULLs as {@code 1.0}. */
+  private static final Pattern ZERO_FRACTION = Pattern.compile("\\.0++\\z");
 
   private ValueText() {}
 
@@ -49,7 +53,7 @@ public final class ValueText {
       value = Bytes.parseLong(a, off, len);
     } else {
       try {
-        value = Long.parseLong(Bytes.string(a, off, len));
+        value = Long.parseLong(ZERO_FRACTION.matcher(Bytes.string(a, off, len)).replaceFirst(""));
       } catch (NumberFormatException e) {
         throw unreadable(a, off, len, type);
       }
@@ -80,7 +84,12 @@ public final class ValueText {
           }
         }
         try {
-          return type.kind() == Type.Kind.F32 ? Float.parseFloat(text) : Double.parseDouble(text);
+          double value =
+              type.kind() == Type.Kind.F32 ? Float.parseFloat(text) : Double.parseDouble(text);
+          if (Double.isInfinite(value)) {
+            throw unreadable(a, off, len, type);
+          }
+          return value;
         } catch (NumberFormatException e) {
           throw unreadable(a, off, len, type);
         }

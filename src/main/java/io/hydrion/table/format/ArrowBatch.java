@@ -4,10 +4,14 @@ import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
 import java.nio.ByteBuffer;
+import java.nio.IntBuffer;
 import org.apache.arrow.flatbuf.RecordBatch;
 
-/** The columns of one record batch, which are read one after the other. */
+/** The columns of one record batch, which must be opened in their order. */
 final class ArrowBatch {
+  /** A column that has only NULLs. */
+  static final Values NULLS = byRow(ByteBuffer.allocate(0), (row, to) -> to.appendNull());
+
   private static final int VIEW_BYTES = 16;
   private static final int SHORT_VIEW = 12;
 
@@ -49,84 +53,97 @@ final class ArrowBatch {
     if (of.length() != size) {
       throw TableException.format("an Arrow column has %d rows, not %d", of.length(), size);
     }
-    return next(of.nullCount() == 0 ? 0 : (size + 7L) / 8);
+    return of.nullCount() == 0 ? next(0).slice(0, 0) : next((size + 7L) / 8);
   }
 
   private static boolean isSet(ByteBuffer bits, int row) {
     return bits.capacity() == 0 || (bits.get(row / 8) >> row % 8 & 1) != 0;
   }
 
-  void readValues(ArrowColumn column, ColumnBuilder to) {
+  /** Reads ranges of one column's rows. */
+  interface Values {
+    void read(int start, int n, ColumnBuilder to);
+  }
+
+  /** Opens the next column. */
+  Values values(ArrowColumn column) {
     if (column.layout() == ArrowColumn.Layout.NOTHING) {
       node++;
-      // Rows of this kind take no bytes, so their number is believed only in part.
+      // These rows take no bytes, so the length of the stream does not limit their number.
       if (size > Math.max(body.capacity(), 1 << 20)) {
         throw TableException.format("an Arrow batch of %d rows without values", size);
       }
-      for (int i = 0; i < size; i++) {
-        to.appendNull();
-      }
-      return;
+      return NULLS;
     }
     ByteBuffer valid = validity();
-    long bytes = (long) column.bytes() * size;
-    switch (column.layout()) {
+    long width = column.bytes();
+    return switch (column.layout()) {
       case NOTHING -> throw new IllegalStateException();
       case BITS -> {
         ByteBuffer bits = next((size + 7L) / 8);
-        append(to, valid, row -> to.append((long) (bits.get(row / 8) >> row % 8 & 1)));
+        yield byRow(valid, (row, to) -> to.append((long) (bits.get(row / 8) >> row % 8 & 1)));
       }
-      case INTEGERS -> {
-        ByteBuffer from = next(bytes);
-        append(to, valid, row -> to.append(column.convert(integer(from, column, row))));
-      }
-      case FLOATS -> {
-        ByteBuffer from = next(bytes);
-        append(
-            to,
-            valid,
-            row ->
-                to.append(
-                    column.bytes() == 8
-                        ? from.getDouble(8 * row)
-                        : column.bytes() == 4
-                            ? (double) from.getFloat(4 * row)
-                            : (double) Float.float16ToFloat(from.getShort(2 * row))));
-      }
+      case INTEGERS -> integers(column, valid, next(width * size));
+      case FLOATS -> floats(column, valid, next(width * size));
       case STRINGS -> {
-        ByteBuffer ends = next(size == 0 ? 0 : 4 * (size + 1L));
+        IntBuffer ends = next(size == 0 ? 0 : 4 * (size + 1L)).asIntBuffer();
         ByteBuffer from = next(0);
-        append(to, valid, row -> append(from, ends.getInt(4 * row), ends.getInt(4 * row + 4), to));
+        yield valid.capacity() == 0 && size > 0
+            ? (start, n, to) -> to.append(from, ends, start, n)
+            : byRow(valid, (row, to) -> append(from, ends.get(row), ends.get(row + 1), to));
       }
       case LARGE_STRINGS -> {
         ByteBuffer ends = next(size == 0 ? 0 : 8 * (size + 1L));
         ByteBuffer from = next(0);
-        append(
-            to, valid, row -> append(from, ends.getLong(8 * row), ends.getLong(8 * row + 8), to));
+        yield byRow(
+            valid, (row, to) -> append(from, ends.getLong(8 * row), ends.getLong(8 * row + 8), to));
       }
-      case VIEWS -> readViews(valid, to);
+      case VIEWS -> views(valid);
       case FIXED_STRINGS -> {
-        ByteBuffer from = next(bytes);
-        append(
-            to,
-            valid,
-            row -> append(from, (long) row * column.bytes(), (row + 1L) * column.bytes(), to));
+        ByteBuffer from = next(width * size);
+        yield byRow(valid, (row, to) -> append(from, row * width, (row + 1) * width, to));
       }
+    };
+  }
+
+  private static Values integers(ArrowColumn column, ByteBuffer valid, ByteBuffer from) {
+    boolean isPlain = valid.capacity() == 0 && column.isSigned() && !column.isScaled();
+    if (isPlain && column.bytes() == Long.BYTES) {
+      return (start, n, to) -> to.append(from.asLongBuffer(), start, n);
     }
+    if (isPlain && column.bytes() == Integer.BYTES) {
+      return (start, n, to) -> to.append(from.asIntBuffer(), start, n);
+    }
+    return byRow(valid, (row, to) -> to.append(column.convert(integer(from, column, row))));
+  }
+
+  private static Values floats(ArrowColumn column, ByteBuffer valid, ByteBuffer from) {
+    if (valid.capacity() == 0 && column.bytes() == Double.BYTES) {
+      return (start, n, to) -> to.append(from.asDoubleBuffer(), start, n);
+    }
+    return byRow(
+        valid,
+        switch (column.bytes()) {
+          case Double.BYTES -> (row, to) -> to.append(from.getDouble(8 * row));
+          case Float.BYTES -> (row, to) -> to.append(from.getFloat(4 * row));
+          default -> (row, to) -> to.append(Float.float16ToFloat(from.getShort(2 * row)));
+        });
   }
 
   private interface RowReader {
-    void read(int row);
+    void read(int row, ColumnBuilder to);
   }
 
-  private void append(ColumnBuilder to, ByteBuffer valid, RowReader reader) {
-    for (int row = 0; row < size; row++) {
-      if (isSet(valid, row)) {
-        reader.read(row);
-      } else {
-        to.appendNull();
+  private static Values byRow(ByteBuffer valid, RowReader reader) {
+    return (start, n, to) -> {
+      for (int row = start; row < start + n; row++) {
+        if (isSet(valid, row)) {
+          reader.read(row, to);
+        } else {
+          to.appendNull();
+        }
       }
-    }
+    };
   }
 
   private static void append(ByteBuffer from, long start, long end, ColumnBuilder to) {
@@ -158,7 +175,7 @@ final class ArrowBatch {
     }
   }
 
-  private void readViews(ByteBuffer valid, ColumnBuilder to) {
+  private Values views(ByteBuffer valid) {
     ByteBuffer from = next((long) VIEW_BYTES * size);
     long count = batch.variadicBufferCounts(views++);
     if (count < 0 || count > batch.buffersLength() - buffer) {
@@ -168,10 +185,9 @@ final class ArrowBatch {
     for (int i = 0; i < data.length; i++) {
       data[i] = next(0);
     }
-    append(
-        to,
+    return byRow(
         valid,
-        row -> {
+        (row, to) -> {
           int at = VIEW_BYTES * row;
           int length = from.getInt(at);
           if (length <= SHORT_VIEW) {
@@ -183,15 +199,14 @@ final class ArrowBatch {
         });
   }
 
-  /** Reads codes, and puts the values of a dictionary in their places. */
-  void readCodes(ArrowColumn column, Vector dictionary, ColumnBuilder to) {
+  /** Opens the next column, which holds codes of the values in a dictionary. */
+  Values codes(ArrowColumn column, Vector dictionary) {
     ByteBuffer valid = validity();
     int bytes = column.codeBytes();
     ByteBuffer from = next((long) bytes * size);
-    append(
-        to,
+    return byRow(
         valid,
-        row -> {
+        (row, to) -> {
           long code =
               bytes == 1
                   ? from.get(row) & 0xff

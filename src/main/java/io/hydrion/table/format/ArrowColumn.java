@@ -146,8 +146,16 @@ final class ArrowColumn {
     return signed;
   }
 
+  /** Whether stored numbers have another unit than our type. */
+  boolean isScaled() {
+    return factor != 1 || divisor != 1;
+  }
+
   /** A stored number in the unit of our type. */
   long convert(long stored) {
+    if (!isScaled()) {
+      return stored;
+    }
     long product = stored * factor;
     if (Math.multiplyHigh(stored, factor) != product >> 63) {
       throw TableException.value("%d in column '%s' is out of range", stored, name);

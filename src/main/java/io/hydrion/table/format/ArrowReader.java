@@ -1,5 +1,6 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.Casts;
@@ -9,14 +10,15 @@ import io.hydrion.table.data.OpenSegment;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
-import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.apache.arrow.flatbuf.DictionaryBatch;
 import org.apache.arrow.flatbuf.Endianness;
 import org.apache.arrow.flatbuf.Message;
@@ -32,19 +34,19 @@ public final class ArrowReader {
   private static final int CONTINUATION = -1;
   private static final int METADATA_MAX = 64 << 20;
 
-  private final InputStream in;
+  private final ByteBuffer in;
   private final Memory memory;
   private final List<ArrowColumn> columns = new ArrayList<>();
   private final Map<Long, ColumnBuilder> dictionaries = new HashMap<>();
 
-  private ArrowReader(InputStream in, Memory memory) {
-    this.in = in;
+  private ArrowReader(byte[] stream, Memory memory) {
+    this.in = ByteBuffer.wrap(stream);
     this.memory = memory;
   }
 
   /** The columns of a stream, as a table may have them. */
-  public static Schema readSchema(InputStream in) throws IOException {
-    ArrowReader reader = new ArrowReader(in, Memory.unlimited());
+  public static Schema readSchema(byte[] stream) {
+    ArrowReader reader = new ArrowReader(stream, Memory.unlimited());
     reader.open();
     Schema.Builder schema = Schema.builder();
     for (ArrowColumn column : reader.columns) {
@@ -57,25 +59,27 @@ public final class ArrowReader {
    * Reads all rows of a stream for a table. Columns are found by their names and converted; those
    * that the stream lacks are NULL.
    *
+   * @param to receives one row group at a time, which is valid only during the call
    * @throws TableException for bytes that are no such stream, unknown columns, and values that
    *     don't fit
    */
-  public static Rows read(InputStream in, Schema schema, Memory memory) throws IOException {
-    ArrowReader reader = new ArrowReader(in, memory);
+  public static void read(byte[] stream, Schema schema, Memory memory, Consumer<Rows> to) {
+    ArrowReader reader = new ArrowReader(stream, memory);
     reader.open();
     int[] targets =
         reader.columns.stream().mapToInt(column -> schema.indexOf(column.name())).toArray();
     Rows rows = new Rows(schema, memory);
-    while (reader.next(rows, targets)) {}
-    return rows;
+    while (reader.next(rows, targets, to)) {}
+    if (rows.size() > 0) {
+      to.accept(rows);
+    }
   }
 
   /** A message's metadata, or null at the end of the stream. */
-  private @Nullable Message readMessage() throws IOException {
-    byte[] word = in.readNBytes(4);
-    int length = word.length < 4 ? 0 : littleEndian(word).getInt();
+  private @Nullable Message readMessage() {
+    int length = in.hasRemaining() ? readBytes(4).getInt() : 0;
     if (length == CONTINUATION) {
-      length = littleEndian(readBytes(4)).getInt();
+      length = readBytes(4).getInt();
     }
     if (length == 0) {
       return null;
@@ -83,25 +87,19 @@ public final class ArrowReader {
     if (length < 0 || length > METADATA_MAX) {
       throw TableException.format("not an Arrow stream");
     }
-    return Message.getRootAsMessage(littleEndian(readBytes(length)));
+    return Message.getRootAsMessage(readBytes(length));
   }
 
-  private byte[] readBytes(long n) throws IOException {
-    if (n < 0 || n > Integer.MAX_VALUE - 8) {
-      throw TableException.format("an Arrow message of %d bytes", n);
-    }
-    byte[] bytes = in.readNBytes((int) n);
-    if (bytes.length < n) {
+  private ByteBuffer readBytes(long n) {
+    if (n < 0 || n > in.remaining()) {
       throw TableException.format("the Arrow stream ends too early");
     }
+    ByteBuffer bytes = in.slice(in.position(), (int) n).order(ByteOrder.LITTLE_ENDIAN);
+    in.position(in.position() + (int) n);
     return bytes;
   }
 
-  private static ByteBuffer littleEndian(byte[] bytes) {
-    return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
-  }
-
-  private void open() throws IOException {
+  private void open() {
     guarded(
         () -> {
           Message message = readMessage();
@@ -121,28 +119,24 @@ public final class ArrowReader {
         });
   }
 
-  private interface Step {
-    boolean run() throws IOException;
-  }
-
   /** Metadata are only looked at where they are used; wrong ones point outside of the message. */
-  private static boolean guarded(Step step) throws IOException {
+  private static boolean guarded(BooleanSupplier step) {
     try {
-      return step.run();
+      return step.getAsBoolean();
     } catch (IndexOutOfBoundsException | IllegalArgumentException | NullPointerException e) {
       throw TableException.format("the Arrow stream is damaged");
     }
   }
 
   /** Reads the next message; false at the end. */
-  private boolean next(Rows rows, int[] targets) throws IOException {
+  private boolean next(Rows rows, int[] targets, Consumer<Rows> to) {
     return guarded(
         () -> {
           Message message = readMessage();
           if (message == null) {
             return false;
           }
-          ByteBuffer body = littleEndian(readBytes(message.bodyLength()));
+          ByteBuffer body = readBytes(message.bodyLength());
           if (message.headerType() == MessageHeader.DictionaryBatch) {
             var batch = new DictionaryBatch();
             message.header(batch);
@@ -150,7 +144,7 @@ public final class ArrowReader {
           } else if (message.headerType() == MessageHeader.RecordBatch) {
             var batch = new RecordBatch();
             message.header(batch);
-            readRows(batch, body, rows, targets);
+            readRows(batch, body, rows, targets, to);
           } else {
             throw TableException.format("an Arrow message of kind %d", message.headerType());
           }
@@ -164,7 +158,11 @@ public final class ArrowReader {
         ColumnBuilder old = dictionaries.get(batch.id());
         ColumnBuilder values =
             batch.isDelta() && old != null ? old : new ColumnBuilder(column.type(), memory);
-        new ArrowBatch(batch.data(), body).readValues(column, values);
+        ArrowBatch from = new ArrowBatch(batch.data(), body);
+        from.values(column).read(0, from.size(), values);
+        if (old != null && !batch.isDelta()) {
+          old.release();
+        }
         dictionaries.put(batch.id(), values);
         return;
       }
@@ -172,34 +170,53 @@ public final class ArrowReader {
     throw TableException.format("an Arrow dictionary that no column has");
   }
 
-  private void readRows(RecordBatch batch, ByteBuffer body, Rows rows, int[] targets) {
+  private void readRows(
+      RecordBatch batch, ByteBuffer body, Rows rows, int[] targets, Consumer<Rows> to) {
     ArrowBatch from = new ArrowBatch(batch, body);
-    int size = from.size();
-    boolean[] filled = new boolean[rows.schema().columns().size()];
+    ArrowBatch.@Nullable Values[] readers = new ArrowBatch.Values[rows.schema().columns().size()];
     for (int i = 0; i < targets.length; i++) {
       ArrowColumn column = columns.get(i);
-      ColumnBuilder values = new ColumnBuilder(column.type(), memory);
-      if (column.dictionary() == ArrowColumn.NO_DICTIONARY) {
-        from.readValues(column, values);
-      } else {
-        ColumnBuilder dictionary = dictionaries.get(column.dictionary());
-        if (dictionary == null) {
-          throw TableException.format("an Arrow column without its dictionary");
-        }
-        from.readCodes(column, dictionary.view(), values);
-      }
-      if (filled[targets[i]]) {
+      if (readers[targets[i]] != null) {
         throw TableException.format("the Arrow stream has column '%s' twice", column.name());
       }
-      filled[targets[i]] = true;
-      convert(values, rows.column(targets[i]));
-      values.release();
+      ArrowBatch.Values values = values(from, column);
+      boolean isSameType = column.type().equals(rows.column(targets[i]).type());
+      readers[targets[i]] = isSameType ? values : converting(values, column);
     }
-    for (int i = 0; i < filled.length; i++) {
-      for (int row = 0; !filled[i] && row < size; row++) {
-        rows.column(i).appendNull();
+    for (int start = 0; start < from.size(); ) {
+      int n = Math.min(from.size() - start, RowGroup.ROWS - rows.size());
+      for (int i = 0; i < readers.length; i++) {
+        Objects.requireNonNullElse(readers[i], ArrowBatch.NULLS).read(start, n, rows.column(i));
+      }
+      start += n;
+      if (rows.size() == RowGroup.ROWS) {
+        to.accept(rows);
+        rows.clear();
       }
     }
+  }
+
+  private ArrowBatch.Values values(ArrowBatch from, ArrowColumn column) {
+    if (column.dictionary() == ArrowColumn.NO_DICTIONARY) {
+      return from.values(column);
+    }
+    ColumnBuilder dictionary = dictionaries.get(column.dictionary());
+    if (dictionary == null) {
+      throw TableException.format("an Arrow column without its dictionary");
+    }
+    return from.codes(column, dictionary.view());
+  }
+
+  private ArrowBatch.Values converting(ArrowBatch.Values values, ArrowColumn column) {
+    if (column.layout() == ArrowColumn.Layout.NOTHING) {
+      return values;
+    }
+    return (start, n, to) -> {
+      ColumnBuilder original = new ColumnBuilder(column.type(), memory);
+      values.read(start, n, original);
+      convert(original, to);
+      original.release();
+    };
   }
 
   private static void convert(ColumnBuilder from, ColumnBuilder to) {

@@ -22,7 +22,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import net.jpountz.lz4.LZ4FrameInputStream;
 import net.jpountz.lz4.LZ4FrameOutputStream;
 
 /**
@@ -40,7 +39,7 @@ public enum Codec {
 
     @Override
     void decode(byte[] from, Output to) throws IOException {
-      to.copy(new LZ4FrameInputStream(new ByteArrayInputStream(from)));
+      Lz4Frames.decode(from, to);
     }
   },
   ZSTD {
@@ -116,8 +115,8 @@ public enum Codec {
 
   abstract void decode(byte[] from, Output to) throws IOException;
 
-  /** Data that come to light: no more than allowed, whatever a header promises. */
-  private static final class Output {
+  /** Collects decoded data up to a limit, whatever size a header announces. */
+  static final class Output {
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     private final long max;
     private final Memory memory;
@@ -129,21 +128,21 @@ public enum Codec {
       this.check = check;
     }
 
-    void write(byte[] from, int n) {
+    void write(byte[] from, int start, int n) {
       check.run();
       if (bytes.size() + (long) n > max) {
         throw new TableException(
             TableException.Reason.MEMORY, "the data are longer than the %d bytes of a string", max);
       }
       memory.take(2L * n); // as the array grows, there are two
-      bytes.write(from, 0, n);
+      bytes.write(from, start, n);
     }
 
     void copy(InputStream stream) throws IOException {
       try (InputStream in = stream) {
         byte[] buffer = new byte[BUFFER];
         for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-          write(buffer, n);
+          write(buffer, 0, n);
         }
       }
     }
@@ -224,7 +223,7 @@ public enum Codec {
         batch[i] = last;
       }
       ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().put(batch, 0, n);
-      to.write(bytes, Long.BYTES * n);
+      to.write(bytes, 0, Long.BYTES * n);
       scratch.release(mark);
     }
   }

@@ -1,5 +1,6 @@
 package io.hydrion.table.format;
 
+import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.ColumnBuilder;
@@ -8,14 +9,18 @@ import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.ValueText;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.Consumer;
 
 /**
  * Reads CSV (RFC 4180, lines ended by LF too) whose first line names the columns. A field that is
  * empty and has no quotes is NULL.
  */
 public final class CsvReader {
+  private static final byte[] BYTE_ORDER_MARK = {(byte) 0xef, (byte) 0xbb, (byte) 0xbf};
+
   private final byte[] text;
   private int at;
 
@@ -31,14 +36,17 @@ public final class CsvReader {
   private CsvReader(byte[] text) {
     this.text = text;
     this.field = text;
+    boolean hasByteOrderMark = text.length >= 3 && Arrays.equals(text, 0, 3, BYTE_ORDER_MARK, 0, 3);
+    at = hasByteOrderMark ? 3 : 0;
   }
 
   /**
    * Reads all rows for a table; columns that the text lacks are NULL.
    *
+   * @param to receives one row group at a time, which is valid only during the call
    * @throws TableException for unknown columns, values that don't fit, and lines of other lengths
    */
-  public static Rows read(byte[] text, Schema schema, Memory memory) {
+  public static void read(byte[] text, Schema schema, Memory memory, Consumer<Rows> to) {
     CsvReader in = new CsvReader(text);
     Rows rows = new Rows(schema, memory);
     List<ColumnBuilder> columns = new ArrayList<>();
@@ -57,8 +65,11 @@ public final class CsvReader {
     while (in.at < text.length) {
       in.readRow(columns);
       missing.stream().forEach(column -> rows.column(column).appendNull());
+      if (rows.size() == RowGroup.ROWS || in.at >= text.length) {
+        to.accept(rows);
+        rows.clear();
+      }
     }
-    return rows;
   }
 
   private void readRow(List<ColumnBuilder> columns) {

@@ -4,6 +4,7 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.TableVersion;
+import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.ByteReader;
 import io.hydrion.table.data.ByteWriter;
 import io.hydrion.table.data.ColumnBuilder;
@@ -19,6 +20,8 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -107,9 +110,13 @@ public final class TableLog {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    int end = bytes.size();
     bytes.writeBytes(new byte[SEAL]);
-    byte[] part = bytes.toByteArray();
+    return framed(bytes.toByteArray());
+  }
+
+  /** Fills in the length and the digest of a part's body. */
+  private static byte[] framed(byte[] part) {
+    int end = part.length - SEAL;
     Bytes.putInt(part, 0, end - 4);
     System.arraycopy(digest(part, 4, end - 4), 0, part, end + 4, DIGEST);
     return part;
@@ -180,19 +187,78 @@ public final class TableLog {
           writeRanges(deleted, out);
           out.write((rows.size() + RowGroup.ROWS - 1) / RowGroup.ROWS);
           for (int from = 0; from < rows.size(); from += RowGroup.ROWS) {
-            int size = Math.min(RowGroup.ROWS, rows.size() - from);
-            out.write(size);
-            for (int i = 0; i < rows.schema().columns().size(); i++) {
-              Vector values = rows.column(i).view();
-              if (size < rows.size()) {
-                ColumnBuilder some = new ColumnBuilder(values.type(), Memory.unlimited());
-                some.append(values, from, size);
-                values = some.view();
-              }
-              SegmentCodec.write(Segment.encode(values), out);
-            }
+            writeGroup(rows, from, out);
           }
         });
+  }
+
+  private static void writeGroup(Rows rows, int from, ByteWriter out) throws IOException {
+    int size = Math.min(RowGroup.ROWS, rows.size() - from);
+    out.write(size);
+    for (int i = 0; i < rows.schema().columns().size(); i++) {
+      Vector values = rows.column(i).view();
+      if (size < rows.size()) {
+        ColumnBuilder some = new ColumnBuilder(values.type(), Memory.unlimited());
+        some.append(values, from, size);
+        values = some.view();
+      }
+      SegmentCodec.write(Segment.encode(values), out);
+    }
+  }
+
+  /** Builds a part that inserts rows, one row group at a time, and keeps only the encoded form. */
+  public static final class Insertion {
+    private static final int LENGTH_MAX = Integer.MAX_VALUE - 64;
+
+    private final Query query;
+    private final List<byte[]> groups = new ArrayList<>();
+    private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    private final ByteWriter out = new ByteWriter(bytes);
+    private long length = FRAME + 3 * Integer.BYTES;
+    private long rows;
+
+    /** The query limits time and memory. */
+    public Insertion(Query query) {
+      this.query = query;
+    }
+
+    /**
+     * Adds 1 to {@link RowGroup#ROWS} rows.
+     *
+     * @throws TableException for rows that don't fit their schema, or if a limit is exceeded
+     */
+    public void add(Rows group) {
+      query.check();
+      group.check();
+      bytes.reset();
+      try {
+        writeGroup(group, 0, out);
+        out.flush();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      length += bytes.size();
+      if (length > LENGTH_MAX) {
+        throw TableException.invalid("the rows are too large for a table");
+      }
+      query.memory().take(2L * bytes.size()); // finish() copies them
+      groups.add(bytes.toByteArray());
+      rows += group.size();
+    }
+
+    public long rows() {
+      return rows;
+    }
+
+    /** The part, to be completed by {@link TableLog#follow}. */
+    public byte[] finish() {
+      byte[] part = new byte[(int) length];
+      ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN).position(4);
+      int deletedRanges = 0;
+      body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
+      groups.forEach(body::put);
+      return framed(part);
+    }
   }
 
   private static void writeRanges(long[] rows, ByteWriter out) throws IOException {
