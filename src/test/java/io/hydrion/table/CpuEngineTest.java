@@ -75,10 +75,11 @@ class CpuEngineTest {
     List<Plan> plans =
         List.of(
             scan(),
+            where(scan(), "id + id >= id AND ".repeat(500) + "id < part"),
             new Distinct(scan()),
             where(scan(), "length(replace('" + "x".repeat(2000) + "', 'x', cast(id AS TEXT))) < 0"),
             new Sort(scan(), List.of(SortKey.ascending(scan().column("id")))),
-            Join.on(where(scan(), "id < 5"), scan(), JoinKind.LEFT, List.of("id"), List.of("id")));
+            Join.on(scan(), scan(), JoinKind.ANTI, List.of("id"), List.of("id")));
     for (Plan plan : plans) {
       assertThat(reasonOf(plan, query(1 << 20, Long.MAX_VALUE, Clock.system())))
           .isEqualTo(Reason.MEMORY);
@@ -206,13 +207,44 @@ class CpuEngineTest {
     assertThat(Explain.explain(Optimizer.optimize(plan)))
         .isEqualTo(
             """
-            Aggregate COUNT(*) AS n by kind (about 3686 rows)
-              Project kind (about 36864 rows)
-                Join INNER on other = id (about 36864 rows)
-                  Project id AS other, part AS kind (about 36864 rows)
-                    Scan t where part < 2 (about 36864 rows)
-                  Project id (about 9216 rows)
-                    Scan t where part = 3 (about 9216 rows)
+            Aggregate COUNT(*) AS n by kind (about 10 rows)
+              Project kind (about 3732 rows)
+                Join INNER on other = id (about 3732 rows)
+                  Project id AS other, part AS kind (about 36900 rows)
+                    Scan t where part < 2 (about 36900 rows)
+                  Project id (about 18450 rows)
+                    Scan t where part = 3 (about 18450 rows)
             """);
+  }
+
+  @Test
+  void smallSideOfAJoin_filtersTheLargeOne() {
+    Plan groups =
+        new Plan.Aggregate(scan(), List.of(scan().column("id")), List.of(), List.of("id"));
+    for (JoinKind kind : JoinKind.values()) {
+      Plan join = Join.on(where(scan(), "id < 5"), groups, kind, List.of("id"), List.of("id"));
+      assertThat(CpuEngine.execute(join, query(1 << 20, Long.MAX_VALUE, Clock.system())).rows())
+          .isEqualTo(kind == JoinKind.ANTI ? 0 : 5);
+    }
+  }
+
+  /** In the written order, the first join would have 3.4 billion rows. */
+  @Test
+  void joinOnFewValues_isNotComputedFirst() {
+    Plan b = new Plan.Project(scan(), scan().columns(), List.of("b", "bPart"));
+    Plan c = new Plan.Project(scan(), scan().columns(), List.of("c", "cPart"));
+    Plan pairs = Join.on(scan(), b, JoinKind.INNER, List.of("part"), List.of("bPart"));
+    Plan all = Join.on(pairs, c, JoinKind.INNER, List.of("id", "b"), List.of("c", "c"));
+    assertThat(Explain.explain(Optimizer.optimize(all))).doesNotContainPattern("about [0-9]{7}");
+    assertThat(CpuEngine.execute(all, Query.unlimited()).rows()).isEqualTo(3L * RowGroup.ROWS);
+  }
+
+  @Test
+  void nestedFunctions_computeTheirArgumentOnce() {
+    for (String call : List.of("ABS(ABS(", "DAY(ADD_DAYS(DATE '2024-01-01', ")) {
+      Plan plan = where(scan(), "id < 5 AND " + call.repeat(30) + "id" + "))".repeat(30) + " >= 0");
+      assertThat(CpuEngine.execute(plan, query(16 << 20, Long.MAX_VALUE, Clock.system())).rows())
+          .isEqualTo(5);
+    }
   }
 }

@@ -64,6 +64,7 @@ final class BuildSide {
       System.arraycopy(found, 0, numbers, from, n);
       scratch.release(mark);
     }
+    keys.seal();
     if (keys.size() == size) {
       memory.give(4L * size);
       taken = 0;

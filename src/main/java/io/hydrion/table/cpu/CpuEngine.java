@@ -6,6 +6,7 @@ import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Evaluator;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expressions;
+import io.hydrion.table.plan.Estimates;
 import io.hydrion.table.plan.Field;
 import io.hydrion.table.plan.Optimizer;
 import io.hydrion.table.plan.Plan;
@@ -19,11 +20,13 @@ import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.Plan.Union;
 import io.hydrion.table.plan.Plan.Window;
+import io.hydrion.table.plan.SemiJoinReduction;
 import io.hydrion.table.plan.SortKey;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +40,10 @@ public final class CpuEngine {
   private static final int FEW = 256;
 
   private final Query query;
+  private final Estimates estimates = new Estimates();
+
+  /** The rows of the plans that are read more than once. */
+  private final IdentityHashMap<Plan, Chunk> shared = new IdentityHashMap<>();
 
   private CpuEngine(Query query) {
     this.query = query;
@@ -81,6 +88,11 @@ public final class CpuEngine {
 
   /** Computes a plan's rows and hands them to the stages of as many threads as take part. */
   private void run(Plan plan, Stage.Factory to, Workers.Demand demand) {
+    Chunk rows = shared.get(plan);
+    if (rows != null) {
+      Workers.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
+      return;
+    }
     switch (plan) {
       case Scan scan -> {
         Source source = new ScanSource(scan);
@@ -134,6 +146,20 @@ public final class CpuEngine {
   }
 
   private void join(Join join, Stage.Factory to, Workers.Demand demand) {
+    SemiJoinReduction reduction =
+        shared.containsKey(join.right()) ? null : SemiJoinReduction.of(join, estimates);
+    if (reduction == null) {
+      hashJoin(join, to, demand);
+      return;
+    }
+    Chunk rows = materialize(reduction.small());
+    shared.put(reduction.small(), rows);
+    hashJoin(reduction.join(), to, demand);
+    shared.remove(reduction.small());
+    rows.release();
+  }
+
+  private void hashJoin(Join join, Stage.Factory to, Workers.Demand demand) {
     Plan right = join.right();
     List<Type> types = join.rightKeys().stream().map(Expression::type).toList();
     List<Expression> columns = new ArrayList<>(right.columns());

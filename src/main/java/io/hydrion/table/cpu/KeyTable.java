@@ -42,6 +42,13 @@ final class KeyTable {
     return pairs.length == 0 ? parts[0].size() : pairs[pairs.length - 1].size();
   }
 
+  /** As {@link LongTable#seal}. */
+  void seal() {
+    for (Part part : parts) {
+      part.longs.seal();
+    }
+  }
+
   /** As {@link LongTable#arrange}, for a single column that has no NULL. */
   int @Nullable [] arrange() {
     boolean isPossible = parts.length == 1 && parts[0].nullNumber < 0 && parts[0].longs.size() > 0;

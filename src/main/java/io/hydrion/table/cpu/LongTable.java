@@ -22,6 +22,9 @@ final class LongTable {
   /** The most places of the array. */
   private static final int DIRECT_MAX = 1 << 28;
 
+  /** The largest bitmap of keys: 2 MiB, so that it stays in the cache. */
+  private static final int BITS_MAX = 1 << 24;
+
   private static final int FIRST_SLOTS = 1 << 10;
 
   /** An array has two longs for each slot. */
@@ -42,6 +45,9 @@ final class LongTable {
 
   private long[] slots = {};
   private int shift;
+
+  /** A bit for each possible key, which saves looking for absent ones in the slots; or empty. */
+  private long[] present = {};
 
   LongTable(Memory memory) {
     this.memory = memory;
@@ -84,6 +90,8 @@ final class LongTable {
       findArranged(keys, n, numbers);
     } else if (isDirect) {
       findDirect(keys, n, numbers);
+    } else if (present.length > 0) {
+      findPresent(keys, n, numbers);
     } else {
       findHashed(keys, n, numbers);
     }
@@ -108,6 +116,32 @@ final class LongTable {
     direct = new int[0];
     isArranged = true;
     return old;
+  }
+
+  /** Prepares for look-ups that mostly fail. No key may be added after that. */
+  void seal() {
+    if (isDirect || Long.compareUnsigned(high - low, BITS_MAX) >= 0) {
+      return;
+    }
+    int words = (int) (high - low) / Long.SIZE + 1;
+    memory.take(8L * words);
+    present = new long[words];
+    for (int i = 0; i < slots.length; i += 2) {
+      if (slots[i + 1] != 0) {
+        int at = (int) (slots[i] - low);
+        present[at >>> 6] |= 1L << at;
+      }
+    }
+  }
+
+  private void findPresent(long[] keys, int n, int[] numbers) {
+    long[] bits = present;
+    long first = low;
+    for (int i = 0; i < n; i++) {
+      long at = keys[i] - first;
+      boolean isPresent = at >>> 6 < bits.length && (bits[(int) (at >>> 6)] >>> at & 1) != 0;
+      numbers[i] = isPresent ? findHashed(keys[i]) : -1;
+    }
   }
 
   private void findArranged(long[] keys, int n, int[] numbers) {
@@ -160,16 +194,19 @@ final class LongTable {
   }
 
   private void findHashed(long[] keys, int n, int[] numbers) {
+    for (int i = 0; i < n; i++) {
+      numbers[i] = keys[i] < low ? -1 : findHashed(keys[i]);
+    }
+  }
+
+  private int findHashed(long key) {
     long[] table = slots;
     int mask = table.length / 2 - 1;
-    for (int i = 0; i < n; i++) {
-      long key = keys[i];
-      int slot = hash(key);
-      while (table[2 * slot + 1] != 0 && table[2 * slot] != key) {
-        slot = (slot + 1) & mask;
-      }
-      numbers[i] = (int) table[2 * slot + 1] - 1;
+    int slot = hash(key);
+    while (table[2 * slot + 1] != 0 && table[2 * slot] != key) {
+      slot = (slot + 1) & mask;
     }
+    return (int) table[2 * slot + 1] - 1;
   }
 
   private int hash(long key) {
@@ -278,7 +315,8 @@ final class LongTable {
   }
 
   void release() {
-    memory.give(8L * slots.length + 4L * direct.length);
+    memory.give(8L * slots.length + 4L * direct.length + 8L * present.length);
+    present = new long[0];
     slots = new long[0];
     direct = new int[0];
   }

@@ -119,6 +119,8 @@ final class Compiler {
     public Vector evaluate(Batch batch) {
       if (all.size() < batch.size()) {
         int rows = batch.scratch().rows();
+        // Counted for this batch, which bounds an expression with very many constants.
+        batch.scratch().texts().take(8L * rows);
         all = one.gather(new int[rows], rows, false, new Scratch(Memory.unlimited(), rows));
       }
       return all.first(batch.size());

@@ -3,7 +3,9 @@ package io.hydrion.table.expression;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,7 +19,19 @@ public sealed interface Expression {
   record Input(int column, Type type) implements Expression {}
 
   /** A constant as {@link Vector#get} gives it. */
-  record Literal(Type type, @Nullable Object value) implements Expression {}
+  record Literal(Type type, @Nullable Object value) implements Expression {
+    @Override
+    public boolean equals(@Nullable Object other) {
+      return other instanceof Literal literal
+          && type.equals(literal.type)
+          && Objects.deepEquals(value, literal.value);
+    }
+
+    @Override
+    public int hashCode() {
+      return value instanceof byte[] bytes ? Arrays.hashCode(bytes) : Objects.hashCode(value);
+    }
+  }
 
   /** Both sides have the same type, or at least the same storage and scale. */
   record Compare(Comparison comparison, Expression left, Expression right) implements Expression {

@@ -26,11 +26,13 @@ public final class ExpressionParser {
   /** Operators and functions: rules and engines go down into expressions by recursion. */
   private static final int OPERATIONS_MAX = 1000;
 
+  private static final int TOKENS_MAX = 1 << 20;
+
   private static final Pattern TOKEN =
       Pattern.compile(
           "\\d+(?:\\.\\d*)?(?:[eE][+-]?\\d+)?|\\.\\d+"
               + "|\"[^\"]+\"|[\\p{L}_][\\p{L}\\p{N}_.]*"
-              + "|<=|>=|<>|!=|[-+*/%=<>(),]");
+              + "|\\|\\||<=|>=|<>|!=|[-+*/%=<>(),]");
 
   private static final Map<String, Comparison> COMPARISONS =
       Map.of(
@@ -70,6 +72,9 @@ public final class ExpressionParser {
       }
       if (end <= start) {
         throw TableException.invalid("can't read '%s'", text.substring(start));
+      }
+      if (tokens.size() == TOKENS_MAX) {
+        throw TableException.invalid("an expression can't have more than %d tokens", TOKENS_MAX);
       }
       tokens.add(text.substring(start, end));
     }
@@ -160,11 +165,11 @@ public final class ExpressionParser {
   }
 
   private Expression predicate() {
-    Expression left = sum();
+    Expression left = concatenation();
     Comparison comparison = at < tokens.size() ? COMPARISONS.get(tokens.get(at)) : null;
     if (comparison != null) {
       at++;
-      return Expressions.compare(comparison, left, sum());
+      return Expressions.compare(comparison, left, concatenation());
     }
     if (accept("IS")) {
       boolean negated = accept("NOT");
@@ -182,12 +187,12 @@ public final class ExpressionParser {
 
   private @Nullable Expression search(Expression left) {
     if (accept("BETWEEN")) {
-      Expression low = sum();
+      Expression low = concatenation();
       expect("AND");
-      return Expressions.between(left, low, sum());
+      return Expressions.between(left, low, concatenation());
     }
     if (accept("LIKE")) {
-      return call(Function.LIKE, List.of(left, sum()));
+      return call(Function.LIKE, List.of(left, concatenation()));
     }
     if (!accept("IN")) {
       return null;
@@ -213,6 +218,14 @@ public final class ExpressionParser {
       expect(")");
     }
     return list;
+  }
+
+  private Expression concatenation() {
+    List<Expression> parts = new ArrayList<>();
+    do {
+      parts.add(sum());
+    } while (accept("||"));
+    return parts.size() == 1 ? parts.getFirst() : Expressions.concat(parts);
   }
 
   private Expression sum() {
@@ -351,6 +364,17 @@ public final class ExpressionParser {
       type.append(next());
     }
     expect(")");
-    return Expressions.cast(value, Type.parse(type.toString()));
+    return Expressions.cast(
+        value,
+        switch (type.toString().toUpperCase(Locale.ROOT)) {
+          case "BOOLEAN" -> Type.BOOL;
+          case "INT", "INTEGER" -> Type.I32;
+          case "BIGINT" -> Type.I64;
+          case "REAL" -> Type.F32;
+          case "DOUBLE" -> Type.F64;
+          case "VARCHAR" -> Type.TEXT;
+          case "VARBINARY" -> Type.BYTES;
+          default -> Type.parse(type.toString());
+        });
   }
 }

@@ -36,6 +36,9 @@ public final class Expressions {
   /** Decimals are computed with all digits that there are. */
   private static final int DIGITS = Type.MAX_PRECISION;
 
+  /** The largest expression that may be used twice in another. */
+  private static final int REPEATED_MAX = 2000;
+
   private Expressions() {}
 
   public static Literal literal(long value) {
@@ -81,7 +84,7 @@ public final class Expressions {
 
   public static Expression between(Expression value, Expression low, Expression high) {
     return and(
-        compare(Comparison.GREATER_OR_EQUAL, value, low),
+        compare(Comparison.GREATER_OR_EQUAL, repeated(value), low),
         compare(Comparison.LESS_OR_EQUAL, value, high));
   }
 
@@ -169,11 +172,34 @@ public final class Expressions {
   }
 
   public static Expression coalesce(List<Expression> values) {
+    if (values.isEmpty()) {
+      throw TableException.invalid("COALESCE needs an argument");
+    }
     List<Branch> branches = new ArrayList<>();
     for (Expression value : values.subList(0, values.size() - 1)) {
-      branches.add(new Branch(not(isNull(value)), value));
+      branches.add(new Branch(not(isNull(value)), repeated(value)));
     }
     return branches.isEmpty() ? values.getFirst() : choose(branches, values.getLast());
+  }
+
+  /** The operator {@code ||}: unlike CONCAT, it is NULL if any part is. */
+  public static Expression concat(List<Expression> a) {
+    List<Branch> unknown = new ArrayList<>();
+    List<Expression> texts = new ArrayList<>();
+    for (Expression part : a) {
+      Expression text = cast(part, Type.TEXT);
+      texts.add(repeated(text));
+      unknown.add(new Branch(isNull(text), new Literal(Type.TEXT, null)));
+    }
+    return choose(unknown, call(Function.CONCAT, texts));
+  }
+
+  /** Checks an operand that is used twice: nesting would double the size at each level. */
+  public static Expression repeated(Expression operand) {
+    if (Rewriter.size(operand) > REPEATED_MAX) {
+      throw TableException.invalid("the expression is too complex");
+    }
+    return operand;
   }
 
   /** Constants are converted at once. */

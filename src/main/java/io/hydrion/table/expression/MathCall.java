@@ -22,7 +22,7 @@ final class MathCall extends Evaluator {
   @Override
   public Vector evaluate(Batch batch) {
     Vector a = arguments.getFirst().evaluate(batch);
-    Vector b = arguments.getLast().evaluate(batch);
+    Vector b = arguments.size() == 1 ? a : arguments.getLast().evaluate(batch);
     boolean[] nulls = eitherNull(a, b, batch.scratch());
     int n = batch.size();
     if (a.type().isFloat()) {

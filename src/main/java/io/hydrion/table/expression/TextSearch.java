@@ -119,7 +119,25 @@ interface TextSearch {
     }
     byte first = wanted[0];
     int last = end - wanted.length;
-    for (int at = off; at <= last; at++) {
+    int at = off;
+    // Tests the first and the last byte at eight places at once.
+    long ones = 0x0101010101010101L;
+    long firsts = (first & 0xff) * ones;
+    long lasts = (wanted[wanted.length - 1] & 0xff) * ones;
+    for (; at <= last - 7; at += 8) {
+      long differences =
+          (Bytes.getLong(text, at) ^ firsts)
+              | (Bytes.getLong(text, at + wanted.length - 1) ^ lasts);
+      for (long zeros = (differences - ones) & ~differences & (ones << 7);
+          zeros != 0;
+          zeros &= zeros - 1) {
+        int candidate = at + Long.numberOfTrailingZeros(zeros) / 8;
+        if (isAt(text, candidate, end, wanted)) {
+          return candidate;
+        }
+      }
+    }
+    for (; at <= last; at++) {
       if (text[at] == first && isAt(text, at, end, wanted)) {
         return at;
       }

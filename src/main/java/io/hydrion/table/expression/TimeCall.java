@@ -29,7 +29,7 @@ final class TimeCall extends Evaluator {
   @Override
   public Vector evaluate(Batch batch) {
     Vector times = arguments.getFirst().evaluate(batch);
-    Vector shifts = arguments.getLast().evaluate(batch);
+    Vector shifts = arguments.size() == 1 ? times : arguments.getLast().evaluate(batch);
     boolean[] nulls = eitherNull(times, shifts, batch.scratch());
     boolean isDate = times.type().kind() == Type.Kind.DATE;
     long[] to = batch.scratch().longs();

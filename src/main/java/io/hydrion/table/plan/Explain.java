@@ -38,15 +38,15 @@ public final class Explain {
 
   public static String explain(Plan plan) {
     StringBuilder to = new StringBuilder();
-    write(plan, 0, to);
+    write(plan, 0, new Estimates(), to);
     return to.toString();
   }
 
-  private static void write(Plan plan, int depth, StringBuilder to) {
+  private static void write(Plan plan, int depth, Estimates estimates, StringBuilder to) {
     to.append("  ".repeat(depth)).append(line(plan));
-    to.append(" (about ").append(Math.round(Optimizer.rows(plan))).append(" rows)\n");
+    to.append(" (about ").append(Math.round(estimates.rows(plan))).append(" rows)\n");
     for (Plan input : plan.inputs()) {
-      write(input, depth + 1, to);
+      write(input, depth + 1, estimates, to);
     }
   }
 

@@ -22,24 +22,30 @@ import java.util.List;
 
 /**
  * Makes an equal plan that costs less: constants are computed, conditions move to where their rows
- * come from, equalities become join keys, the smaller side of a join is kept in memory, and columns
- * that nobody asks for are left out.
+ * come from, equalities become join keys, inner joins are ordered by size, and columns that nobody
+ * asks for are left out.
  */
 public final class Optimizer {
   /** The most operations that conditions may grow by when they move below a projection. */
   private static final int PUSHED_MAX = 1000;
 
+  private final Estimates estimates = new Estimates();
+
   private Optimizer() {}
 
   public static Plan optimize(Plan plan) {
-    return ColumnPruner.prune(push(plan, List.of()));
+    return ColumnPruner.prune(new Optimizer().push(plan, List.of()));
   }
 
   /** A plan with conditions on its rows, as far down as they can go. */
-  private static Plan push(Plan plan, List<Expression> conditions) {
+  private Plan push(Plan plan, List<Expression> conditions) {
     return switch (plan) {
-      case Scan scan ->
-          new Scan(scan.name(), scan.table(), scan.schema(), and(terms(scan.filter()), conditions));
+      case Scan scan -> {
+        List<Expression> all = terms(scan.filter());
+        all.addAll(conditions);
+        all.removeIf(term -> isImpliedBySchema(term, scan));
+        yield new Scan(scan.name(), scan.table(), scan.schema(), Expressions.and(all));
+      }
       case Filter filter -> {
         // The filter's own terms come first: later ones may rely on them.
         List<Expression> all = terms(filter.condition());
@@ -56,6 +62,8 @@ public final class Optimizer {
             conditions.stream().map(c -> Rewriter.fold(Rewriter.substitute(c, columns))).toList();
         yield new Project(push(project.input(), below), columns, project.names());
       }
+      case Join join when join.kind() == JoinKind.INNER ->
+          JoinOrder.optimize(join, conditions, estimates, this::push);
       case Join join -> push(join, conditions);
       case Aggregate aggregate -> push(aggregate, conditions);
       case Window window -> push(window, conditions);
@@ -87,9 +95,11 @@ public final class Optimizer {
     return new ArrayList<>(Rewriter.terms(Rewriter.fold(condition)));
   }
 
-  private static Expression and(List<Expression> terms, List<Expression> more) {
-    terms.addAll(more);
-    return Expressions.and(terms);
+  private static boolean isImpliedBySchema(Expression term, Scan scan) {
+    return term instanceof Expression.Not not
+        && not.term() instanceof Expression.IsNull test
+        && test.value() instanceof Input input
+        && !scan.schema().columns().get(input.column()).nullable();
   }
 
   private static Plan filter(Plan plan, List<Expression> conditions) {
@@ -97,7 +107,7 @@ public final class Optimizer {
   }
 
   /** Conditions on keys hold for all rows of a group or for none. */
-  private static Plan push(Aggregate aggregate, List<Expression> conditions) {
+  private Plan push(Aggregate aggregate, List<Expression> conditions) {
     int keys = aggregate.keys().size();
     List<Expression> below = new ArrayList<>();
     List<Expression> above = new ArrayList<>();
@@ -119,7 +129,7 @@ public final class Optimizer {
   }
 
   /** Conditions on partition keys hold for all rows of a partition or for none. */
-  private static Plan push(Window window, List<Expression> conditions) {
+  private Plan push(Window window, List<Expression> conditions) {
     List<Expression> below = new ArrayList<>();
     List<Expression> above = new ArrayList<>();
     for (Expression condition : conditions) {
@@ -139,7 +149,7 @@ public final class Optimizer {
         above);
   }
 
-  private static Plan push(Join join, List<Expression> conditions) {
+  private Plan push(Join join, List<Expression> conditions) {
     int width = join.left().fields().size();
     List<Expression> left = new ArrayList<>();
     List<Expression> right = new ArrayList<>();
@@ -147,25 +157,18 @@ public final class Optimizer {
     List<Expression> above = new ArrayList<>();
     List<Expression> leftKeys = new ArrayList<>(join.leftKeys());
     List<Expression> rightKeys = new ArrayList<>(join.rightKeys());
-    boolean inner = join.kind() == JoinKind.INNER;
     for (Expression condition : conditions) {
       // A condition above an outer join sees its NULLs; one on left columns doesn't care.
       if (isBelow(condition, width)) {
         left.add(condition);
-      } else if (inner) {
-        both.add(condition);
       } else {
         above.add(condition);
       }
     }
-    List<Expression> terms = terms(join.condition());
-    terms.addAll(both);
-    both.clear();
-    for (Expression term : terms) {
-      boolean keepsRows = inner || join.kind() == JoinKind.SEMI;
+    for (Expression term : terms(join.condition())) {
       if (Rewriter.inputs(term).isEmpty()) {
         both.add(term);
-      } else if (keepsRows && isBelow(term, width)) {
+      } else if (join.kind() == JoinKind.SEMI && isBelow(term, width)) {
         left.add(term);
       } else if (isFrom(term, width)) {
         right.add(Rewriter.shift(term, -width));
@@ -181,7 +184,7 @@ public final class Optimizer {
             leftKeys,
             rightKeys,
             Expressions.and(both));
-    return filter(inner ? smallerRight(pushed) : pushed, above);
+    return filter(pushed, above);
   }
 
   private static boolean isBelow(Expression e, int width) {
@@ -193,7 +196,7 @@ public final class Optimizer {
   }
 
   /** Makes keys of an equality between the sides. */
-  private static boolean addKeys(
+  static boolean addKeys(
       Expression term, int width, List<Expression> leftKeys, List<Expression> rightKeys) {
     if (!(term instanceof Compare c)
         || c.comparison() != Comparison.EQUAL
@@ -207,59 +210,5 @@ public final class Optimizer {
       rightKeys.add(Rewriter.shift(straight ? c.right() : c.left(), -width));
     }
     return straight || crossed;
-  }
-
-  /** The right side is the one that is held in memory. */
-  private static Plan smallerRight(Join join) {
-    if (rows(join.right()) <= rows(join.left())) {
-      return join;
-    }
-    Plan probe = join.right();
-    Plan build = join.left();
-    List<Expression> probeKeys = join.rightKeys();
-    List<Expression> buildKeys = join.leftKeys();
-    int width = build.fields().size();
-    List<Expression> columns = new ArrayList<>();
-    for (int i = 0; i < width; i++) {
-      columns.add(new Input(probe.fields().size() + i, build.fields().get(i).type()));
-    }
-    columns.addAll(probe.columns());
-    Expression condition = Rewriter.substitute(join.condition(), columns);
-    return new Project(
-        new Join(probe, build, join.kind(), probeKeys, buildKeys, condition),
-        columns,
-        join.fields().stream().map(Field::name).toList());
-  }
-
-  /** A guess at how many rows a plan has: a condition keeps a fifth, an equality one in twenty. */
-  static double rows(Plan plan) {
-    return switch (plan) {
-      case Scan scan -> scan.table().snapshot().rows() * share(scan.filter());
-      case Filter filter -> rows(filter.input()) * share(filter.condition());
-      case Project project -> rows(project.input());
-      case Join join ->
-          join.kind() == JoinKind.SEMI || join.kind() == JoinKind.ANTI
-              ? rows(join.left()) / 2
-              : join.leftKeys().isEmpty()
-                  ? rows(join.left()) * rows(join.right())
-                  : Math.max(rows(join.left()), rows(join.right()));
-      case Aggregate aggregate ->
-          aggregate.keys().isEmpty() ? 1 : Math.max(1, rows(aggregate.input()) / 10);
-      case Window window -> rows(window.input());
-      case Sort sort -> rows(sort.input());
-      case Limit limit -> Math.min((double) limit.count(), rows(limit.input()));
-      case Union union -> union.inputs().stream().mapToDouble(Optimizer::rows).sum();
-      case Distinct distinct -> rows(distinct.input()) / 2;
-    };
-  }
-
-  private static double share(Expression condition) {
-    double share = 1;
-    for (Expression term : Rewriter.terms(condition)) {
-      boolean equality =
-          term instanceof Compare compare && compare.comparison() == Comparison.EQUAL;
-      share *= term.equals(Expressions.TRUE) ? 1 : equality ? 0.05 : 0.2;
-    }
-    return share;
   }
 }

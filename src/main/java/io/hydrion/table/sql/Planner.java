@@ -4,7 +4,7 @@ import io.hydrion.table.Column;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
-import java.util.ArrayList;
+import java.io.StringReader;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +12,9 @@ import java.util.Objects;
 import java.util.Properties;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.calcite.avatica.util.Casing;
@@ -23,7 +26,6 @@ import org.apache.calcite.jdbc.CalciteSchema;
 import org.apache.calcite.plan.RelOptCluster;
 import org.apache.calcite.plan.RelOptCostImpl;
 import org.apache.calcite.plan.RelOptRule;
-import org.apache.calcite.plan.hep.HepMatchOrder;
 import org.apache.calcite.plan.hep.HepPlanner;
 import org.apache.calcite.plan.hep.HepProgram;
 import org.apache.calcite.plan.hep.HepProgramBuilder;
@@ -36,26 +38,26 @@ import org.apache.calcite.rel.type.RelDataType;
 import org.apache.calcite.rel.type.RelDataTypeFactory;
 import org.apache.calcite.rex.RexBuilder;
 import org.apache.calcite.runtime.CalciteContextException;
-import org.apache.calcite.schema.Statistic;
-import org.apache.calcite.schema.Statistics;
 import org.apache.calcite.schema.impl.AbstractTable;
+import org.apache.calcite.sql.SqlBasicCall;
 import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlNodeList;
-import org.apache.calcite.sql.fun.SqlStdOperatorTable;
+import org.apache.calcite.sql.parser.SqlAbstractParserImpl;
 import org.apache.calcite.sql.parser.SqlParseException;
 import org.apache.calcite.sql.parser.SqlParser;
 import org.apache.calcite.sql.parser.babel.SqlBabelParserImpl;
+import org.apache.calcite.sql.parser.babel.Token;
+import org.apache.calcite.sql.parser.babel.TokenMgrError;
 import org.apache.calcite.sql.util.SqlBasicVisitor;
 import org.apache.calcite.sql.validate.SqlConformance;
 import org.apache.calcite.sql.validate.SqlConformanceEnum;
 import org.apache.calcite.sql.validate.SqlDelegatingConformance;
 import org.apache.calcite.sql.validate.SqlValidator;
-import org.apache.calcite.sql.validate.SqlValidatorUtil;
 import org.apache.calcite.sql2rel.RelDecorrelator;
 import org.apache.calcite.sql2rel.SqlToRelConverter;
-import org.apache.calcite.sql2rel.StandardConvertletTable;
+import org.apache.calcite.sql2rel.TopDownGeneralDecorrelator;
 import org.apache.calcite.tools.RelBuilder;
 import org.jspecify.annotations.Nullable;
 
@@ -94,40 +96,45 @@ final class Planner {
           CoreRules.PROJECT_SUB_QUERY_TO_CORRELATE,
           CoreRules.JOIN_SUB_QUERY_TO_CORRELATE);
 
-  /** Puts the conditions of joins where they belong, and gathers neighbouring joins. */
+  /** Puts the conditions of joins where they belong. */
   private static final HepProgram JOINS =
-      new HepProgramBuilder()
-          .addRuleCollection(
-              List.of(
-                  CoreRules.INTERSECT_TO_DISTINCT,
-                  CoreRules.MINUS_TO_DISTINCT,
-                  CoreRules.FILTER_PROJECT_TRANSPOSE,
-                  CoreRules.FILTER_INTO_JOIN,
-                  CoreRules.JOIN_CONDITION_PUSH,
-                  CoreRules.FILTER_MERGE,
-                  CoreRules.PROJECT_MERGE,
-                  CoreRules.PROJECT_REMOVE))
-          .addMatchOrder(HepMatchOrder.BOTTOM_UP)
-          .addRuleInstance(CoreRules.JOIN_TO_MULTI_JOIN)
-          .build();
-
-  private static final HepProgram ORDER = program(CoreRules.MULTI_JOIN_OPTIMIZE);
+      program(
+          CoreRules.INTERSECT_TO_DISTINCT,
+          CoreRules.MINUS_TO_DISTINCT,
+          CoreRules.FILTER_PROJECT_TRANSPOSE,
+          CoreRules.FILTER_INTO_JOIN,
+          CoreRules.JOIN_CONDITION_PUSH,
+          CoreRules.FILTER_MERGE,
+          CoreRules.PROJECT_MERGE,
+          CoreRules.PROJECT_REMOVE);
 
   private static final HepProgram WINDOWS =
       program(CoreRules.PROJECT_TO_LOGICAL_PROJECT_AND_WINDOW);
 
   /*
-   * Planning recurs with the depth of a statement. The stack must never end on the way: a class that
-   * is being initialised then could not be used any more until the process ends. So there is much
-   * more of it than the deepest statement takes.
+   * Planning recurses as deep as the statement is. The stack must never overflow: a class that is
+   * being initialised at that moment stays unusable until the process ends. So the stack is much
+   * larger than the deepest statement needs.
    */
   private static final long STACK_BYTES = 64L << 20;
+
+  /** Bounds the planning threads, which may outlive a query that has timed out. */
+  private static final Semaphore THREADS =
+      new Semaphore(2 * Runtime.getRuntime().availableProcessors());
+
+  private static final long CHECK_MILLIS = 50;
 
   /** The most brackets in one another, which the parser goes through by recursion. */
   private static final int BRACKETS_MAX = 1000;
 
   /** The most operations in one another; a chain such as {@code a OR b OR c} is as deep as long. */
   private static final int DEPTH_MAX = 4000;
+
+  private static final int NODES_MAX = 100_000;
+
+  /** The operators that Calcite expands so that all operands but the last may appear twice. */
+  private static final Pattern REPEATING =
+      Pattern.compile("(?i)COALESCE|NULLIF|.*BETWEEN.*|.*DISTINCT FROM|(NOT )?IN");
 
   private static final Pattern UNKNOWN_TABLE = Pattern.compile("Object ('.*') not found.*");
 
@@ -146,11 +153,9 @@ final class Planner {
   /** What Calcite knows of a table. */
   private static final class Relation extends AbstractTable {
     private final List<Column> columns;
-    private final double rows;
 
     Relation(Scan table) {
       columns = table.schema().columns();
-      rows = table.table().snapshot().rows();
     }
 
     @Override
@@ -161,11 +166,6 @@ final class Planner {
         row.add(column.name(), types.of(column.type(), column.nullable()));
       }
       return row.build();
-    }
-
-    @Override
-    public Statistic getStatistic() {
-      return Statistics.of(rows, List.of());
     }
   }
 
@@ -191,45 +191,60 @@ final class Planner {
     }
   }
 
-  /** Refuses a text that would lead the parser too deep; what stands in quotes doesn't count. */
+  /**
+   * Refuses a text that would lead the parser too deep. Its own lexer skips quotes and comments.
+   */
   private static void checkBrackets(String text) {
-    int depth = 0;
-    for (int i = 0; i < text.length(); i++) {
-      char c = text.charAt(i);
-      if (c == '\'' || c == '"') {
-        int end = text.indexOf(c, i + 1);
-        i = end < 0 ? text.length() : end;
-      } else if (c == '(' || c == '[') {
-        depth++;
-      } else if (c == ')' || c == ']') {
-        depth--;
+    SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
+    lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
+    int brackets = 0;
+    int cases = 0;
+    try {
+      for (Token token = lexer.getNextToken();
+          token.kind != SqlBabelParserImpl.EOF;
+          token = lexer.getNextToken()) {
+        switch (token.kind) {
+          case SqlBabelParserImpl.LPAREN, SqlBabelParserImpl.LBRACKET -> brackets++;
+          case SqlBabelParserImpl.RPAREN, SqlBabelParserImpl.RBRACKET -> brackets--;
+          case SqlBabelParserImpl.CASE -> cases++;
+          case SqlBabelParserImpl.END -> cases = Math.max(0, cases - 1);
+          default -> {}
+        }
+        if (brackets + cases > BRACKETS_MAX) {
+          throw tooDeep();
+        }
       }
-      if (depth > BRACKETS_MAX) {
-        throw tooDeep();
-      }
+    } catch (TokenMgrError e) {
+      throw TableException.invalid("%s", String.valueOf(e.getMessage()));
     }
   }
 
-  private static void checkDepth(SqlNode statement) {
-    List<SqlNode> level = List.of(statement);
-    for (int depth = 0; !level.isEmpty(); depth++) {
-      if (depth > DEPTH_MAX) {
-        throw tooDeep();
-      }
-      List<SqlNode> next = new ArrayList<>();
-      for (SqlNode node : level) {
-        List<? extends @Nullable SqlNode> parts =
-            node instanceof SqlCall call
-                ? call.getOperandList()
-                : node instanceof SqlNodeList list ? list.getList() : List.of();
-        for (SqlNode part : parts) {
-          if (part != null) {
-            next.add(part);
-          }
-        }
-      }
-      level = next;
+  /**
+   * Adapts the calls in a part of a statement, and bounds its depth and size.
+   *
+   * @return how many nodes it has once Calcite has expanded the calls that repeat their operands
+   */
+  private static int adapt(@Nullable SqlNode node, int depth) {
+    if (depth > DEPTH_MAX) {
+      throw tooDeep();
     }
+    if (node instanceof SqlBasicCall call) {
+      Operators.adapt(call);
+    }
+    List<? extends @Nullable SqlNode> parts =
+        node instanceof SqlCall call
+            ? call.getOperandList()
+            : node instanceof SqlNodeList list ? list.getList() : List.of();
+    String name = node instanceof SqlCall call ? call.getOperator().getName() : "";
+    int repeated = REPEATING.matcher(name).matches() ? parts.size() - 1 : 0;
+    int size = 1;
+    for (int i = 0; i < parts.size(); i++) {
+      size += (i < repeated ? 2 : 1) * adapt(parts.get(i), depth + 1);
+      if (size > NODES_MAX) {
+        throw TableException.invalid("the statement is too complex");
+      }
+    }
+    return size;
   }
 
   private static TableException tooDeep() {
@@ -238,16 +253,41 @@ final class Planner {
 
   static Sql.Statement plan(String text, Map<String, Scan> tables, Runnable check) {
     FutureTask<Sql.Statement> planning = new FutureTask<>(() -> prepare(text, tables, check));
-    Thread thread =
-        Thread.ofPlatform().daemon().name("hydrion-sql").stackSize(STACK_BYTES).start(planning);
     try {
-      return planning.get();
+      while (!THREADS.tryAcquire(CHECK_MILLIS, TimeUnit.MILLISECONDS)) {
+        check.run();
+      }
+      start(planning);
+      while (true) {
+        try {
+          return planning.get(CHECK_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+          check.run();
+        }
+      }
     } catch (InterruptedException e) {
-      thread.interrupt();
+      planning.cancel(true);
       Thread.currentThread().interrupt();
       throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
     } catch (ExecutionException e) {
       throw refusal(Objects.requireNonNull(e.getCause()));
+    }
+  }
+
+  private static void start(Runnable planning) {
+    try {
+      Thread.ofPlatform()
+          .daemon()
+          .name("hydrion-sql")
+          .stackSize(STACK_BYTES)
+          .start(
+              () -> {
+                planning.run();
+                THREADS.release();
+              });
+    } catch (OutOfMemoryError e) {
+      THREADS.release();
+      throw e;
     }
   }
 
@@ -287,8 +327,10 @@ final class Planner {
   }
 
   private static SqlNode parse(String text) throws SqlParseException {
+    String stripped = text.stripTrailing();
+    String query = stripped.endsWith(";") ? stripped.substring(0, stripped.length() - 1) : text;
     try {
-      return SqlParser.create(text, PARSER).parseQuery();
+      return SqlParser.create(query, PARSER).parseQuery();
     } catch (SqlParseException e) {
       if (e.getCause() instanceof IndexOutOfBoundsException) { // there is no word in the text
         throw TableException.invalid("there is no query");
@@ -301,7 +343,7 @@ final class Planner {
       throws SqlParseException {
     checkBrackets(text);
     SqlNode parsed = parse(text);
-    checkDepth(parsed);
+    adapt(parsed, 0);
     if (!parsed.isA(SqlKind.QUERY)) {
       throw TableException.invalid("only queries can be run, not %s", parsed.getKind());
     }
@@ -310,8 +352,7 @@ final class Planner {
     CalciteSchema schema = CalciteSchema.createRootSchema(false, false);
     tables.forEach((name, table) -> schema.add(name, new Relation(table)));
     CalciteCatalogReader catalog = new CalciteCatalogReader(schema, List.of(), types, config());
-    SqlValidator validator =
-        SqlValidatorUtil.newValidator(SqlStdOperatorTable.instance(), catalog, types, VALIDATOR);
+    SqlValidator validator = new Validator(catalog, types, VALIDATOR, check);
     SqlNode valid = validator.validate(parsed);
     int parameters = validator.getParameterRowType(valid).getFieldCount();
 
@@ -325,14 +366,17 @@ final class Planner {
             validator,
             catalog,
             cluster,
-            StandardConvertletTable.INSTANCE,
+            Operators::convertlet,
             CONVERTER);
     RelRoot root = converter.convertQuery(valid, false, true);
-    RelNode plan = run(planner, root.project());
+    boolean isGeneral = Subqueries.needGeneralMethod(root.rel);
+    RelNode plan = Subqueries.keepEmptyAggregates(run(planner, root.project()));
     RelBuilder builder = RelFactories.LOGICAL_BUILDER.create(cluster, null);
-    plan = RelDecorrelator.decorrelateQuery(plan, builder);
+    plan =
+        isGeneral
+            ? TopDownGeneralDecorrelator.decorrelateQuery(plan, builder)
+            : RelDecorrelator.decorrelateQuery(plan, builder);
     plan = run(planner(JOINS), plan);
-    plan = run(planner(ORDER), plan);
     plan = run(planner(WINDOWS), plan);
     cluster.invalidateMetadataQuery();
     return Planned.of(plan, parameters, cluster.getRexBuilder());

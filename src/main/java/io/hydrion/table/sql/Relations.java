@@ -28,6 +28,7 @@ import org.apache.calcite.rel.core.Aggregate;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.Join;
 import org.apache.calcite.rel.core.Project;
+import org.apache.calcite.rel.core.SetOp;
 import org.apache.calcite.rel.core.Sort;
 import org.apache.calcite.rel.core.TableScan;
 import org.apache.calcite.rel.core.Union;
@@ -45,6 +46,9 @@ import org.apache.calcite.util.ImmutableBitSet;
 final class Relations {
   /** Plans are gone through by recursion. */
   private static final int DEPTH_MAX = 250;
+
+  /** The most operations of an input that is computed more than once, times that number. */
+  private static final int REPEATED_MAX = 5000;
 
   private final Map<String, Plan> tables;
   private final Scalars scalars;
@@ -77,6 +81,7 @@ final class Relations {
       case Aggregate aggregate -> aggregate(aggregate);
       case Sort sort -> sort(sort);
       case Union union -> union(union);
+      case SetOp other -> throw Scalars.unsupported(other.kind + " ALL");
       case Values values -> values(values);
       case Window window -> window(window);
       default -> throw Scalars.unsupported(node.getRelTypeName());
@@ -90,6 +95,22 @@ final class Relations {
       columns.add(scalars.translate(column, input.columns()));
     }
     return new Plan.Project(input, columns, project.getRowType().getFieldNames());
+  }
+
+  /** Unites plans that share their inputs: nesting would multiply the size at each level. */
+  private static Plan repeating(List<Plan> parts) {
+    if (parts.size() * size(parts.getFirst()) > REPEATED_MAX) {
+      throw TableException.invalid("the statement is too complex");
+    }
+    return new Plan.Union(parts);
+  }
+
+  private static long size(Plan plan) {
+    long size = 1;
+    for (Plan input : plan.inputs()) {
+      size += size(input);
+    }
+    return size;
   }
 
   // ---- joins
@@ -110,7 +131,7 @@ final class Relations {
       case ANTI -> join(left, right, JoinKind.ANTI, on);
       case RIGHT -> right(left, right, JoinKind.LEFT, on);
       case FULL ->
-          new Plan.Union(
+          repeating(
               List.of(join(left, right, JoinKind.LEFT, on), right(left, right, JoinKind.ANTI, on)));
       case ASOF, LEFT_ASOF, LEFT_MARK -> throw Scalars.unsupported(join.getJoinType() + " JOIN");
     };
@@ -148,7 +169,7 @@ final class Relations {
     for (ImmutableBitSet group : aggregate.getGroupSets()) {
       parts.add(aggregate(aggregate, group, input));
     }
-    return parts.size() == 1 ? parts.getFirst() : new Plan.Union(parts);
+    return parts.size() == 1 ? parts.getFirst() : repeating(parts);
   }
 
   /** The groups by some of the keys; the others are NULL. */
@@ -174,6 +195,14 @@ final class Relations {
       String name = names.get(place++);
       if (call.getAggregation().getKind() == SqlKind.LITERAL_AGG) {
         columns.add(scalars.translate(call.rexList.getFirst(), List.of()));
+        continue;
+      }
+      if (call.getAggregation().getKind() == SqlKind.GROUPING) {
+        long missing = 0;
+        for (int column : call.getArgList()) {
+          missing = 2 * missing + (group.get(column) ? 0 : 1);
+        }
+        columns.add(Expressions.literal(missing));
         continue;
       }
       AggregateCall ours = call(call, input);

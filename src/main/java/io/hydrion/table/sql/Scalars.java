@@ -8,9 +8,12 @@ import io.hydrion.table.expression.Expression.Branch;
 import io.hydrion.table.expression.Expression.Literal;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Function;
+import io.hydrion.table.expression.Rewriter;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -24,6 +27,8 @@ import org.apache.calcite.rex.RexInputRef;
 import org.apache.calcite.rex.RexLiteral;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexUtil;
+import org.apache.calcite.sql.fun.SqlLikeOperator;
+import org.apache.calcite.sql.fun.SqlStdOperatorTable;
 import org.apache.calcite.sql.fun.SqlTrimFunction;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.util.Sarg;
@@ -159,10 +164,13 @@ final class Scalars {
       default:
         break;
     }
+    if (call.getOperator().equals(SqlStdOperatorTable.CONCAT)) {
+      return Expressions.concat(all(chain(call), columns));
+    }
     List<Expression> a = all(call.getOperands(), columns);
     return switch (call.getKind()) {
       case AND -> Expressions.and(a);
-      case OR -> Expressions.or(a.toArray(Expression[]::new));
+      case OR -> or(a);
       case NOT -> Expressions.not(a.getFirst());
       case EQUALS -> Expressions.equal(a.get(0), a.get(1));
       case NOT_EQUALS -> Expressions.compare(Comparison.NOT_EQUAL, a.get(0), a.get(1));
@@ -186,16 +194,13 @@ final class Scalars {
       case PLUS -> plus(call, a, Function.ADD);
       case MINUS -> plus(call, a, Function.SUBTRACT);
       case TIMES -> Expressions.call(Function.MULTIPLY, a);
-      case DIVIDE ->
-          SqlTypeName.INTERVAL_TYPES.contains(call.getType().getSqlTypeName())
-              ? Expressions.call(Function.QUOTIENT, a)
-              : Expressions.call(Function.DIVIDE, a);
+      case DIVIDE -> divide(call, a);
       case MOD -> Expressions.call(Function.MODULO, a);
       case MINUS_PREFIX -> Expressions.call(Function.NEGATE, a);
       case PLUS_PREFIX -> a.getFirst();
       case FLOOR -> Expressions.call(Function.FLOOR, a);
       case CEIL -> Expressions.call(Function.CEIL, a);
-      case LIKE -> like(a);
+      case LIKE -> like(a, ((SqlLikeOperator) call.getOperator()).isCaseSensitive());
       default -> named(call, a);
     };
   }
@@ -203,6 +208,9 @@ final class Scalars {
   /** Functions that Calcite knows by name only. */
   private static Expression named(RexCall call, List<Expression> a) {
     return switch (call.getOperator().getName().toUpperCase(Locale.ROOT)) {
+      case "$CAST" -> Expressions.cast(a.getFirst(), SqlTypes.of(call.getType()));
+      case "/" -> divide(call, a);
+      case "%", "MOD" -> Expressions.call(Function.MODULO, a);
       case "/INT" -> Expressions.call(Function.QUOTIENT, a);
       case "ABS" -> Expressions.call(Function.ABS, a);
       case "ROUND" -> Expressions.call(Function.ROUND, a);
@@ -216,11 +224,48 @@ final class Scalars {
       case "LOWER" -> Expressions.call(Function.LOWER, a);
       case "UPPER" -> Expressions.call(Function.UPPER, a);
       case "CHAR_LENGTH", "CHARACTER_LENGTH", "LENGTH" -> Expressions.call(Function.LENGTH, a);
-      case "SUBSTRING" -> Expressions.call(Function.SUBSTRING, a);
+      case "SUBSTRING", "SUBSTR" -> Expressions.call(Function.SUBSTRING, a);
       case "REPLACE" -> Expressions.call(Function.REPLACE, a);
-      case "||" -> concat(a);
+      case "CONCAT" -> Expressions.call(Function.CONCAT, a);
+      case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
+      case "ENDS_WITH" -> Expressions.call(Function.ENDS_WITH, a);
       default -> throw unsupported(call.toString());
     };
+  }
+
+  private static Expression divide(RexCall call, List<Expression> a) {
+    boolean isInterval = SqlTypeName.INTERVAL_TYPES.contains(call.getType().getSqlTypeName());
+    return Expressions.call(isInterval ? Function.QUOTIENT : Function.DIVIDE, a);
+  }
+
+  /** Equalities of one value with constants become an IN, which an index can answer. */
+  private static Expression or(List<Expression> terms) {
+    List<Literal> list = new ArrayList<>();
+    Expression value =
+        terms.getFirst() instanceof Expression.Compare first ? first.left() : terms.getFirst();
+    for (Expression term : terms) {
+      if (term instanceof Expression.Compare c
+          && c.comparison() == Comparison.EQUAL
+          && c.left().equals(value)
+          && c.right() instanceof Literal constant) {
+        list.add(constant);
+      }
+    }
+    return list.size() == terms.size()
+        ? Expressions.in(value, list)
+        : Expressions.or(terms.toArray(Expression[]::new));
+  }
+
+  /** The operands of a chain such as {@code a || b || c}. */
+  private static List<RexNode> chain(RexCall call) {
+    Deque<RexNode> operands = new ArrayDeque<>();
+    RexNode rest = call;
+    while (rest instanceof RexCall link && link.getOperator().equals(call.getOperator())) {
+      operands.addFirst(link.getOperands().getLast());
+      rest = link.getOperands().getFirst();
+    }
+    operands.addFirst(rest);
+    return List.copyOf(operands);
   }
 
   private static Expression isTrue(Expression condition) {
@@ -264,22 +309,18 @@ final class Scalars {
 
   private static Expression cast(RexCall call, Expression value) {
     Type type = SqlTypes.of(call.getType());
-    // Calcite widens types where ours have room already.
+    // Calcite only means to widen, but does not know how many digits a parameter has.
+    boolean rounds =
+        type.isNumber()
+            && !type.isFloat()
+            && (value.type().isFloat() || value.type().scale() > type.scale());
+    if (rounds || (type.isInteger() && value.type().equals(Type.I64))) {
+      return value;
+    }
     boolean same = type.kind() == value.type().kind() && type.scale() == value.type().scale();
     return same && value.type().precision() >= type.precision()
         ? value
         : Expressions.cast(value, type);
-  }
-
-  private static Expression concat(List<Expression> a) {
-    List<Branch> unknown = new ArrayList<>();
-    List<Expression> texts = new ArrayList<>();
-    for (Expression part : a) {
-      Expression text = Expressions.cast(part, Type.TEXT);
-      texts.add(text);
-      unknown.add(new Branch(Expressions.isNull(text), new Literal(Type.TEXT, null)));
-    }
-    return Expressions.choose(unknown, Expressions.call(Function.CONCAT, texts));
   }
 
   private Expression trim(RexCall call, List<Expression> columns) {
@@ -295,7 +336,7 @@ final class Scalars {
   }
 
   /** A pattern whose escape character is the one that was given, or none. */
-  private static Expression like(List<Expression> a) {
+  private static Expression like(List<Expression> a, boolean isCaseSensitive) {
     if (!(a.get(1) instanceof Literal pattern)
         || (a.size() > 2 && !(a.get(2) instanceof Literal))) {
       throw TableException.invalid("LIKE needs a constant pattern");
@@ -315,7 +356,13 @@ final class Scalars {
       c = escaped ? text.charAt(++i) : c;
       ours.append(escaped || c == '\\' ? "\\" : "").append(c);
     }
-    return Expressions.call(Function.LIKE, a.getFirst(), Expressions.literal(ours.toString()));
+    Expression wanted = Expressions.literal(ours.toString());
+    return isCaseSensitive
+        ? Expressions.call(Function.LIKE, a.getFirst(), wanted)
+        : Expressions.call(
+            Function.LIKE,
+            Expressions.call(Function.LOWER, a.getFirst()),
+            Rewriter.fold(Expressions.call(Function.LOWER, wanted)));
   }
 
   private static String text(@Nullable Object bytes) {
@@ -367,7 +414,7 @@ final class Scalars {
 
   /** The first day of a time's year, quarter, month or week, or the day itself. */
   private static Expression truncate(Expression time, TimeUnitRange unit) {
-    Expression day = Expressions.cast(time, Type.DATE);
+    Expression day = Expressions.cast(Expressions.repeated(time), Type.DATE);
     Expression months =
         switch (unit) {
           case YEAR -> field(Function.MONTH, day);

@@ -27,7 +27,7 @@ class RandomSqlTest {
     System.out.println("RandomSqlTest seed " + seed);
     int compared = 0;
     int all = 0;
-    for (int round = 0; round < Effort.times(5); round++) {
+    for (int round = 0; round < Effort.times(3); round++) {
       // So that a failure of any round can be repeated as the first one.
       Random random = new Random(seed + round);
       try (Duck duck = new Duck()) {

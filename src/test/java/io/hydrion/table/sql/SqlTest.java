@@ -198,6 +198,42 @@ class SqlTest {
         "SELECT id FROM people WHERE active QUALIFY ROW_NUMBER() OVER (ORDER BY pay, id) < 3",
         "SELECT p.id FROM people p, tasks t, people b"
             + " WHERE p.id = t.person AND b.id = p.boss AND t.hours < 5",
+        "SELECT COALESCE(rank / 2, 0), CASE WHEN id > 2 THEN pay / 7 ELSE rank END FROM people",
+        "SELECT id / 2 FROM people UNION ALL SELECT task FROM tasks",
+        "SELECT id, task FROM people JOIN tasks ON id / 2 = task",
+        "SELECT id, id / 2 IN (SELECT task FROM tasks), CAST(id / 3 AS INT) FROM people",
+        "SELECT id / 4, id % 2, COUNT(*) FROM people GROUP BY id / 4, id % 2 HAVING id / 4 < 1",
+        "SELECT COALESCE(1 / (id - 1), 9), 5 % (id - 1) IS NULL, MOD(5, id - 1) IS NULL FROM"
+            + " people",
+        "SELECT COUNT(1 / (id - 1)), COUNT(1 % (id - 1)) FROM people",
+        "SELECT id FROM people WHERE (boss, rank) IN (SELECT person, task FROM tasks)",
+        "SELECT id, x FROM people, LATERAL (SELECT MAX(task) x FROM tasks WHERE person = boss)",
+        "SELECT id, x FROM people, LATERAL (SELECT COUNT(*) x FROM tasks WHERE person = id)",
+        "SELECT id, task FROM people LEFT JOIN LATERAL (SELECT task FROM tasks WHERE person = id)"
+            + " ON TRUE",
+        "SELECT id, task FROM people, LATERAL (SELECT task FROM tasks WHERE person = id ORDER BY"
+            + " task LIMIT 1) ORDER BY id",
+        "SELECT id, (SELECT MAX(z) FROM (SELECT ROW_NUMBER() OVER (ORDER BY task) z FROM tasks"
+            + " WHERE person = id)) FROM people",
+        "SELECT seen = '2024-01-31 10:20:30.500001', seen < '2024-01-31 10:20:30.500001' FROM"
+            + " people",
+        "SELECT id FROM people WHERE born IN ('1990-02-28', '2000-01-01')",
+        "SELECT CAST(2.7 AS INT), CAST(1.25 AS DECIMAL(5, 1)), CAST(0.5 AS VARCHAR), CAST(TRUE AS"
+            + " TEXT)",
+        "SELECT CAST(x AS INT), CAST('abcdef' AS VARCHAR(3)), CAST('a' AS CHAR(3)) FROM (SELECT 2.7"
+            + " x)",
+        "SELECT LENGTH(name), SUBSTR(name, 2, 1), CONCAT(name, '-', name) FROM people;",
+        "SELECT name ILIKE 'a%A', name NOT ILIKE 'b%', STARTS_WITH(name, 'B'), ENDS_WITH(name, 'd')"
+            + " FROM people",
+        "SELECT kind, person, GROUPING(kind, person), COUNT(*) FROM tasks GROUP BY ROLLUP(kind,"
+            + " person)",
+        "SELECT id, x, n FROM people, LATERAL (SELECT COALESCE(MAX(task), 7) x, COUNT(*) n FROM"
+            + " tasks WHERE person = boss)",
+        "SELECT id FROM people, LATERAL (SELECT MAX(task) x FROM tasks WHERE person = id) WHERE x"
+            + " IS NULL",
+        "SELECT id, task FROM people, tasks WHERE (id = person AND kind = 'a' AND rank = 3) OR (id"
+            + " = person AND kind = 'b' AND boss IN (1, 2))",
+        "SELECT id, task FROM people, tasks WHERE (kind = 'a' AND rank = 3) OR boss = 2",
       })
   void statement_givesTheAnswerOfDuckDb(String sql) throws SQLException {
     List<String> actual = new ArrayList<>(duck.actual(sql));
@@ -227,6 +263,18 @@ class SqlTest {
     }
     doubling.append(" SELECT id FROM t40");
     String[][] endless = {
+      {
+        "SELECT " + "COALESCE(".repeat(40) + "boss" + ", 1)".repeat(40) + " FROM people",
+        "too complex"
+      },
+      {
+        "SELECT " + "LOWER(name || ".repeat(40) + "name" + ")".repeat(40) + " FROM people",
+        "too complex"
+      },
+      {
+        "SELECT " + "NULLIF(".repeat(30) + "boss" + ", 1)".repeat(30) + " FROM people",
+        "too complex"
+      },
       {doubling.toString(), "too complex"},
       {"SELECT id" + " + id".repeat(1000) + " FROM people", "deeper than 250"},
       {"SELECT 1 FROM people GROUP BY CUBE(" + "id, ".repeat(30) + "id)", "256 ways"},
@@ -298,6 +346,8 @@ class SqlTest {
           for (String deep :
               List.of(
                   "SELECT " + "ABS(".repeat(5000) + "1" + ")".repeat(5000),
+                  "SELECT /* ' */ " + "(".repeat(65_000),
+                  "SELECT " + "CASE ".repeat(13_000),
                   "SELECT 1" + " + 1".repeat(5000),
                   "SELECT " + "NOT ".repeat(5000) + "TRUE")) {
             assertThatThrownBy(() -> planner.plan(deep))
@@ -313,6 +363,7 @@ class SqlTest {
       {"SELECT x FROM people", "column 8: Column 'x' not found"},
       {"SELECT id FROM peeple", "'peeple' is not among the keys of the query"},
       {"SELECT id FROM", "line 1, column 11"},
+      {"SELECT (boss, rank) IN (SELECT boss, rank FROM people) FROM people", "use EXISTS"},
       {"DELETE FROM people", "only queries"},
       {"SELECT name + 1 FROM people WHERE (SELECT id FROM people) = 1", "single row"},
       {"SELECT SUM(born) FROM people", "SUM"},
@@ -324,5 +375,10 @@ class SqlTest {
     for (String[] one : wrong) {
       assertThatThrownBy(() -> duck.actual(one[0])).as(one[0]).hasMessageContaining(one[1]);
     }
+  }
+
+  @Test
+  void longConcatenation_isOneCall() throws SQLException {
+    statement_givesTheAnswerOfDuckDb("SELECT name" + " || name".repeat(40) + " FROM people");
   }
 }

@@ -1,0 +1,39 @@
+package io.hydrion.table.sql;
+
+import org.apache.calcite.rel.type.RelDataType;
+import org.apache.calcite.sql.SqlCall;
+import org.apache.calcite.sql.SqlDynamicParam;
+import org.apache.calcite.sql.SqlNode;
+import org.apache.calcite.sql.type.SqlTypeUtil;
+import org.apache.calcite.sql.validate.SqlValidatorCatalogReader;
+import org.apache.calcite.sql.validate.SqlValidatorImpl;
+import org.apache.calcite.sql.validate.SqlValidatorScope;
+
+/** Checks names and types. A parameter in arithmetic gets the type of the other operand. */
+final class Validator extends SqlValidatorImpl {
+  private final Runnable check;
+
+  Validator(SqlValidatorCatalogReader catalog, SqlTypes types, Config config, Runnable check) {
+    super(new Operators(), catalog, types, config);
+    this.check = check;
+  }
+
+  @Override
+  public RelDataType deriveType(SqlValidatorScope scope, SqlNode node) {
+    check.run();
+    if (node instanceof SqlCall call && Operators.isArithmetic(call)) {
+      inferParameter(scope, call.operand(0), call.operand(1));
+      inferParameter(scope, call.operand(1), call.operand(0));
+    }
+    return super.deriveType(scope, node);
+  }
+
+  private void inferParameter(SqlValidatorScope scope, SqlNode operand, SqlNode other) {
+    if (operand instanceof SqlDynamicParam && getValidatedNodeTypeIfKnown(operand) == null) {
+      RelDataType type = deriveType(scope, other);
+      if (SqlTypeUtil.isNumeric(type)) {
+        inferUnknownTypes(type, scope, operand);
+      }
+    }
+  }
+}
