@@ -11,6 +11,7 @@ import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Bytes;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -39,8 +40,9 @@ final class TableAccess {
           case MEMORY -> "OOM ";
           case INVALID, VALUE, SCHEMA_CHANGED, FORMAT, CANCELLED -> "ERR ";
         };
-    // An error is one line.
-    return code + String.valueOf(e.getMessage()).replace('\r', ' ').replace('\n', ' ');
+    // An error is one line, and each of its characters is written as one byte.
+    byte[] message = Bytes.utf8(String.valueOf(e.getMessage()));
+    return code + Bytes.string(message, 0, message.length).replace('\r', ' ').replace('\n', ' ');
   }
 
   /** Whether an existing key holds a table; if not, the error has been replied. */

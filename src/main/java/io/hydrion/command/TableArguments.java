@@ -23,6 +23,12 @@ final class TableArguments {
     return text;
   }
 
+  /** The name of the table at a key. A key that is not UTF-8 gets a name that no text can have. */
+  static String tableName(Request q, int key) {
+    String text = EventOptions.text(q, key);
+    return text == null ? Character.MIN_LOW_SURROGATE + q.text(key) : text;
+  }
+
   static long number(Request q, int i, long low, long high) {
     if (i >= q.argc() || !q.isLong(i) || q.longAt(i) < low || q.longAt(i) > high) {
       throw TableException.invalid("value is not an integer or out of range");
@@ -39,6 +45,8 @@ final class TableArguments {
       String name = text(q, at);
       Type type = Type.parse(text(q, at + 1));
       at += 2;
+      // Each row group gets a dictionary where that saves space, with or without this hint.
+      at += at < q.argc() && q.is(at, "dict") ? 1 : 0;
       boolean nullable = at < q.argc() && q.is(at, "null");
       schema.add(name, type, nullable);
       at += nullable ? 1 : 0;

@@ -5,6 +5,7 @@ import static io.hydrion.execution.Row.row;
 import static io.hydrion.model.Flags.*;
 
 import io.hydrion.command.TableCursors.Cursor;
+import io.hydrion.command.TableCursors.Owner;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.Tables;
 import io.hydrion.execution.Request;
@@ -13,7 +14,6 @@ import io.hydrion.model.KeyFinders;
 import io.hydrion.model.KeySpec;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.DatabaseKey;
 import io.hydrion.table.Column;
 import io.hydrion.table.TableVersion;
 import io.hydrion.table.cpu.CpuEngine;
@@ -85,7 +85,7 @@ final class TableCommands {
                 WRITE | DENYOOM | ALONE,
                 "key <<ADD column type [NULL] [DEFAULT value]> | DROP column | <RENAME column name>"
                     + " | <RETYPE column type>>")
-            .keys(1, 1, 1, "RW UPDATE")
+            .keys(1, 1, 1, "RW ACCESS UPDATE")
             .complexity("O(N), N = columns; to convert values, N = rows")
             .summary("Adds, drops, renames or converts a column of a table.")
             .event("table.alter")
@@ -96,7 +96,7 @@ final class TableCommands {
                 "table",
                 SINCE,
                 WRITE | DENYOOM,
-                "key [NX] SCHEMA count column type [NULL] [column type [NULL] ...]")
+                "key [NX] SCHEMA count column type [DICT] [NULL] [column type [DICT] [NULL] ...]")
             .keys(1, 1, 1, "OW INSERT")
             .complexity("O(N), N = columns")
             .summary("Creates a table.")
@@ -104,7 +104,7 @@ final class TableCommands {
             .run(refusing(TableChanges::create)),
         cursor(),
         row("TABLE.DELETE", 4, "table", SINCE, WRITE | ALONE, "key WHERE condition")
-            .keys(1, 1, 1, "RW DELETE")
+            .keys(1, 1, 1, "RW ACCESS DELETE")
             .complexity("O(N), N = rows; with an index, N = rows that have the value")
             .summary("Deletes the rows of a table for which a condition is true.")
             .event("table.delete")
@@ -166,11 +166,21 @@ final class TableCommands {
             .complexity("by its stages")
             .summary("Computes rows from those of tables.")
             .run(refusing((q, out) -> query(q, out, TableStages::parse))),
+        row("TABLE.QUERY_RO", -3, "table", SINCE, READONLY | ALONE, KEYS + STAGES + OPTIONS)
+            .keys(KeySpec.keyNum(1, "RO ACCESS"))
+            .complexity("by its stages")
+            .summary("Read-only variant of TABLE.QUERY.")
+            .run(refusing((q, out) -> select(q, out, TableStages::parse))),
         querying("TABLE.SQL", -4, SQL)
             .event("table.sql")
             .complexity("by its statement")
             .summary("Computes rows from those of tables, as a query in SQL says.")
             .run(refusing((q, out) -> query(q, out, TableStages::parseSql))),
+        row("TABLE.SQL_RO", -4, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
+            .keys(KeySpec.keyNum(1, "RO ACCESS"))
+            .complexity("by its statement")
+            .summary("Read-only variant of TABLE.SQL.")
+            .run(refusing((q, out) -> select(q, out, TableStages::parseSql))),
         row(
                 "TABLE.UPDATE",
                 -6,
@@ -178,7 +188,7 @@ final class TableCommands {
                 SINCE,
                 WRITE | DENYOOM | ALONE,
                 "key SET count column expression [column expression ...] [WHERE condition]")
-            .keys(1, 1, 1, "RW UPDATE")
+            .keys(1, 1, 1, "RW ACCESS UPDATE")
             .complexity("O(N), N = rows; with an index, N = rows that have the value")
             .summary("Changes the rows of a table for which a condition is true.")
             .event("table.update")
@@ -270,15 +280,20 @@ final class TableCommands {
     int keys = (int) TableArguments.number(q, 1, 1, q.argc() - 2);
     if (KeyFinders.hasInto(q)) {
       store(q, out, keys, parser);
-      return;
+    } else {
+      select(q, out, parser);
     }
+  }
+
+  private void select(Request q, RespWriter out, Parser parser) {
+    int keys = (int) TableArguments.number(q, 1, 1, q.argc() - 2);
     boolean resp3 = out.isResp3();
     TableStages stages = parser.parse(q, 2 + keys);
     Inputs inputs = inputs(q, out, keys);
     if (inputs == null || isAnsweredAtOnce(inputs, stages, out)) {
       return;
     }
-    DatabaseKey key = TableAccess.name(q, 2);
+    Owner owner = Owner.of(q, 2);
     long now = q.now();
     plan(
         q,
@@ -290,7 +305,7 @@ final class TableCommands {
           if (stages.cursorRows() == 0) {
             TableReplies.write(result, stages.format(), query, reply);
           } else {
-            Cursor cursor = new Cursor(key, result, stages.format(), 0, keep(query));
+            Cursor cursor = new Cursor(owner, result, stages.format(), 0, keep(query));
             read(cursor, 0, stages.cursorRows(), query, reply, now);
           }
           return reply.toBytes();
@@ -361,7 +376,11 @@ final class TableCommands {
           Result result = engine.tables().gpu().execute(plan, query, stages.device());
           return new Stored(TableChanges.table(result, query.memory()), result.rows());
         },
-        (again, to, stored) -> TableChanges.store(again, to, into, stored.table, stored.rows));
+        (again, to, stored) -> {
+          TableChanges.checkUnchanged(
+              again, into, inputs.tables.get(TableArguments.tableName(again, into)));
+          TableChanges.store(again, to, into, stored.table, stored.rows);
+        });
   }
 
   private static RespWriter reply(boolean resp3) {
@@ -408,7 +427,7 @@ final class TableCommands {
     boolean resp3 = out.isResp3();
     long id = TableArguments.number(q, 3, 1, Long.MAX_VALUE);
     long rows = hasCount ? TableArguments.number(q, 5, 1, Integer.MAX_VALUE) : CURSOR_ROWS;
-    DatabaseKey key = TableAccess.name(q, 2);
+    Owner owner = Owner.of(q, 2);
     long now = q.now();
     Query query = engine.tables().query(TableChanges.MILLIS_MAX);
     TableAccess.await(
@@ -417,7 +436,7 @@ final class TableCommands {
         query,
         () -> {
           RespWriter reply = reply(resp3);
-          read(cursors.take(id, key, now), id, rows, query, reply, now);
+          read(cursors.take(id, owner, now), id, rows, query, reply, now);
           return reply.toBytes();
         },
         (again, to, reply) -> to.raw(reply));
@@ -425,7 +444,7 @@ final class TableCommands {
 
   private void deleteCursor(Request q, RespWriter out) {
     long id = TableArguments.number(q, 3, 1, Long.MAX_VALUE);
-    cursors.take(id, TableAccess.name(q, 2), q.now()).memory().giveAll();
+    cursors.take(id, Owner.of(q, 2), q.now()).memory().giveAll();
     out.ok();
   }
 
@@ -478,9 +497,9 @@ final class TableCommands {
       if (stored == null) {
         return null;
       }
-      tables.put(q.text(i), stored);
+      tables.put(TableArguments.tableName(q, i), stored);
     }
-    return new Inputs(q.text(2), tables);
+    return new Inputs(TableArguments.tableName(q, 2), tables);
   }
 
   /** Finishes a command with what is made of its stages. */

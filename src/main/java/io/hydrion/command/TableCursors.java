@@ -1,6 +1,7 @@
 package io.hydrion.command;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.execution.Request;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.Memory;
@@ -16,11 +17,17 @@ final class TableCursors {
   /** Cursors that nobody has read for so long are closed when another one is opened or read. */
   private static final long IDLE_MILLIS = 300_000;
 
+  /** The first key of a query, and its user: others may not be allowed to read all its tables. */
+  record Owner(DatabaseKey key, String user) {
+    static Owner of(Request q, int key) {
+      return new Owner(TableAccess.name(q, key), q.session().user());
+    }
+  }
+
   /** The rows that are still to be read. */
-  record Cursor(
-      DatabaseKey key, Result result, TableReplies.Format format, long next, Memory memory) {
+  record Cursor(Owner owner, Result result, TableReplies.Format format, long next, Memory memory) {
     Cursor at(long row) {
-      return new Cursor(key, result, format, row, memory);
+      return new Cursor(owner, result, format, row, memory);
     }
   }
 
@@ -36,7 +43,7 @@ final class TableCursors {
   /** Keeps a cursor, and returns its number. */
   synchronized long open(Cursor cursor, long nowMillis) {
     closeIdle(nowMillis);
-    if (open.size() == MAX) {
+    if (open.size() >= MAX) {
       throw new TableException(TableException.Reason.MEMORY, "%d cursors are open already", MAX);
     }
     open.put(++last, new Open(cursor, nowMillis));
@@ -44,10 +51,10 @@ final class TableCursors {
   }
 
   /** Takes a cursor out, so that only one client reads it. */
-  synchronized Cursor take(long id, DatabaseKey key, long nowMillis) {
+  synchronized Cursor take(long id, Owner owner, long nowMillis) {
     closeIdle(nowMillis);
     Open found = open.get(id);
-    if (found == null || !found.cursor.key.equals(key)) {
+    if (found == null || !found.cursor.owner.equals(owner)) {
       throw TableException.invalid("there is no cursor %d", id);
     }
     open.remove(id);

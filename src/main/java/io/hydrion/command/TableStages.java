@@ -241,7 +241,6 @@ final class TableStages {
   }
 
   private void join() {
-    String key = at < q.argc() ? q.text(at) : "";
     String name = text();
     String alias = accept("as") ? text() : name;
     Plan.JoinKind kind = Plan.JoinKind.INNER;
@@ -261,7 +260,7 @@ final class TableStages {
     Plan.JoinKind how = kind;
     stages.add(
         (input, tables) -> {
-          Plan table = tables.get(key);
+          Plan table = tables.get(name);
           if (table == null) {
             throw TableException.invalid("'%s' is not among the keys of the query", name);
           }
