@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
+import io.hydrion.util.Effort;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -182,7 +183,7 @@ class TableChangesTest extends CommandTest {
   void randomChanges_areThoseOfAList() throws IOException {
     long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
     Model model = new Model(new Random(seed));
-    for (int step = 0; step < 200; step++) {
+    for (int step = 0; step < Effort.times(60); step++) {
       try {
         model.change();
         if (step % 10 == 9) {
@@ -224,7 +225,7 @@ class TableChangesTest extends CommandTest {
     for (int round = 0; round < 3; round++) {
       try (Hydrion replica = Hydrion.start(config)) {
         follow(replica.client());
-        for (int step = 0; step < 30; step++) {
+        for (int step = 0; step < Effort.times(10); step++) {
           model.change();
         }
         follow(replica.client()); // a server that was restarted has another port

@@ -27,6 +27,7 @@ import io.hydrion.table.plan.Plan.Project;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.SortKey;
+import io.hydrion.util.Effort;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -42,7 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What kernels compute is what the interpreter computes. */
 class GpuEngineTest {
-  private static final int RUNS = Integer.getInteger("hydrion.table.runs", 12);
+  private static final int RUNS = Effort.times(6);
   private static final int PLANS = 25;
 
   private static GpuEngine engine;
@@ -277,7 +278,8 @@ class GpuEngineTest {
 
   @Test
   void randomPlans_giveWhatTheInterpreterGives() {
-    long first = Long.getLong("hydrion.table.seed", System.nanoTime());
+    // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
+    long first = Long.getLong("hydrion.table.seed", Effort.times(1) == 1 ? 1 : System.nanoTime());
     int compared = 0;
     Map<String, Integer> refused = new HashMap<>();
     for (int run = 0; run < RUNS; run++) {

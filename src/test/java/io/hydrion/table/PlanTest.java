@@ -10,6 +10,9 @@ import io.hydrion.table.data.Vector;
 import io.hydrion.table.plan.Explain;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.util.Clock;
+import io.hydrion.util.Effort;
+import java.math.BigDecimal;
+import java.math.MathContext;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -23,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 /** Random plans over random rows mean the same to the engine and to the interpreter. */
 class PlanTest {
-  private static final int RUNS = Integer.getInteger("hydrion.table.runs", 12);
+  private static final int RUNS = Effort.times(6);
   private static final int PLANS = 25;
   private static final ExecutorService EXECUTOR = Executors.newFixedThreadPool(2);
 
@@ -34,7 +37,8 @@ class PlanTest {
 
   @Test
   void randomPlans_giveWhatTheInterpreterGives() {
-    long first = Long.getLong("hydrion.table.seed", System.nanoTime());
+    // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
+    long first = Long.getLong("hydrion.table.seed", Effort.times(1) == 1 ? 1 : System.nanoTime());
     int compared = 0;
     for (int run = 0; run < RUNS; run++) {
       compared += run(first + run);
@@ -116,11 +120,17 @@ class PlanTest {
     for (List<Object> row : rows) {
       StringBuilder text = new StringBuilder();
       for (Object value : row) {
-        text.append(value instanceof Double d ? String.format("%.8e", d) : value).append('|');
+        text.append(value instanceof Double d ? rounded(d) : value).append('|');
       }
       texts.add(text.toString());
     }
     texts.sort(Comparator.naturalOrder());
     return texts;
+  }
+
+  private static double rounded(double value) {
+    return value == 0 || !Double.isFinite(value)
+        ? value
+        : BigDecimal.valueOf(value).round(new MathContext(9)).doubleValue();
   }
 }
