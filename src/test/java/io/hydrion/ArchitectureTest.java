@@ -55,6 +55,7 @@ class ArchitectureTest {
           Layer.of(
               "table.gpu", "table", "table.data", "table.expression", "table.plan", "table.cpu"),
           Layer.of("table.format", "util", "table", "table.data", "table.plan", "table.cpu"),
+          Layer.of("table.typed", "util", "table.data"),
           Layer.of("store", "util", "config"),
           Layer.of("persistence.log", "util"),
           Layer.of("event", "util", "persistence.log"),
