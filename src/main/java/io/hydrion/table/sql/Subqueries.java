@@ -1,7 +1,6 @@
 package io.hydrion.table.sql;
 
 import io.hydrion.table.data.TableException;
-import java.util.ArrayList;
 import java.util.List;
 import org.apache.calcite.plan.RelOptUtil;
 import org.apache.calcite.rel.RelHomogeneousShuttle;
@@ -11,11 +10,9 @@ import org.apache.calcite.rel.core.Correlate;
 import org.apache.calcite.rel.core.Filter;
 import org.apache.calcite.rel.core.JoinRelType;
 import org.apache.calcite.rel.core.Project;
-import org.apache.calcite.rex.RexCall;
 import org.apache.calcite.rex.RexNode;
 import org.apache.calcite.rex.RexShuttle;
 import org.apache.calcite.rex.RexSubQuery;
-import org.apache.calcite.sql.SqlKind;
 
 /** Finds the subqueries that Calcite's usual rewriting into joins would answer wrongly. */
 final class Subqueries {
@@ -63,6 +60,10 @@ final class Subqueries {
         });
   }
 
+  private static boolean startsFromOneRow(RelNode node) {
+    return hasOneRow(node) || (node.getInputs().size() == 1 && startsFromOneRow(node.getInput(0)));
+  }
+
   private static boolean hasOneRow(RelNode node) {
     return node instanceof Project project
         ? hasOneRow(project.getInput())
@@ -74,19 +75,21 @@ final class Subqueries {
         node instanceof Project project
             && project.containsOver()
             && !RelOptUtil.getVariablesUsed(project).isEmpty();
-    List<RexNode> conditions = new ArrayList<>();
-    if (node instanceof Filter filter) {
-      for (RexNode term : RelOptUtil.conjunctions(filter.getCondition())) {
-        conditions.add(term.isA(SqlKind.NOT) ? ((RexCall) term).getOperands().getFirst() : term);
-      }
+    if (node instanceof Correlate join
+        && startsFromOneRow(join.getRight())
+        && !hasOneRow(join.getRight())) {
+      throw TableException.invalid(
+          "an aggregate without GROUP BY must be the last step of a LATERAL subquery");
     }
+    List<RexNode> conditions =
+        node instanceof Filter filter ? RelOptUtil.conjunctions(filter.getCondition()) : List.of();
     node.accept(
         new RexShuttle() {
           @Override
           public RexNode visitSubQuery(RexSubQuery subquery) {
             if (comparesNullableRows(subquery) && !conditions.contains(subquery)) {
               throw TableException.invalid(
-                  "IN with several nullable columns must be a condition of its own in WHERE: use"
+                  "IN with several nullable columns must be a plain condition in WHERE: use"
                       + " EXISTS");
             }
             visit(subquery.rel);

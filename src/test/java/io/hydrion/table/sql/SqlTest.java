@@ -364,6 +364,11 @@ class SqlTest {
       {"SELECT id FROM peeple", "'peeple' is not among the keys of the query"},
       {"SELECT id FROM", "line 1, column 11"},
       {"SELECT (boss, rank) IN (SELECT boss, rank FROM people) FROM people", "use EXISTS"},
+      {"SELECT id FROM people WHERE (boss, rank) NOT IN (SELECT 1, task FROM tasks)", "use EXISTS"},
+      {
+        "SELECT x FROM people, LATERAL (SELECT MAX(task) x FROM tasks WHERE person = id LIMIT 1)",
+        "last step"
+      },
       {"DELETE FROM people", "only queries"},
       {"SELECT name + 1 FROM people WHERE (SELECT id FROM people) = 1", "single row"},
       {"SELECT SUM(born) FROM people", "SUM"},
