@@ -114,6 +114,7 @@ class ArchitectureTest {
               "cluster",
               "util",
               "config",
+              "access",
               "protocol",
               "model",
               "store",

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -29,7 +30,12 @@ class ClusterFormationTest {
 
   @AfterEach
   void closeAll() {
-    servers.forEach(Hydrion::close);
+    try (var closing = Executors.newThreadPerTaskExecutor(Thread::new)) {
+      servers.stream()
+          .map(server -> CompletableFuture.runAsync(server::close, closing))
+          .toList()
+          .forEach(CompletableFuture::join);
+    }
   }
 
   private void start(int count, String acks) {

@@ -166,7 +166,7 @@ public final class Rights {
     return text;
   }
 
-  private static String hash(byte[] password) {
+  static String hash(byte[] password) {
     try {
       return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(password));
     } catch (NoSuchAlgorithmException e) {
@@ -266,6 +266,21 @@ public final class Rights {
     }
     flags.add(skipsSanitizing ? "skip-sanitize-payload" : "sanitize-payload");
     return flags;
+  }
+
+  /** The rules that give these rights to a new user on another node, one in each line. */
+  public String definition() {
+    List<String> rules = new ArrayList<>(flags());
+    passwords.forEach(hash -> rules.add("#" + hash));
+    rules.add(permissions());
+    return String.join("\n", rules);
+  }
+
+  /** As {@link #definition}, without the rules for logging in. */
+  public String permissions() {
+    StringBuilder rules = new StringBuilder(root.toString().replace(' ', '\n'));
+    selectors.forEach(selector -> rules.append("\n(").append(selector).append(')'));
+    return rules.toString();
   }
 
   /** The rules that give these rights to a new user. */

@@ -19,7 +19,6 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.apache.logging.log4j.LogManager;
@@ -33,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 public final class Users {
   private static final Logger LOG = LogManager.getLogger(Users.class);
   private static final String DEFAULT = "default";
+
+  /** The name with which other nodes log in. No user can have it, as it contains a space. */
+  public static final String NODE = "cluster node";
 
   /** Learns which clients are affected by a change. */
   public interface Clients {
@@ -53,6 +55,7 @@ public final class Users {
   private final AccessLog log;
   private final Map<String, User> byName = new ConcurrentSkipListMap<>();
   private final User defaultUser;
+  private final User node;
   private volatile Clients clients =
       new Clients() {
         @Override
@@ -74,6 +77,9 @@ public final class Users {
     log = new AccessLog(settings);
     defaultUser = new User(DEFAULT, unlimited());
     byName.put(DEFAULT, defaultUser);
+    node = new User("cluster-node", unlimited());
+    String nodePassword = nodePassword(settings);
+    applyKnown(node.rights(), nodePassword == null ? "off" : ">" + nodePassword);
     settings.follow(this::applyPassword, "requirepass");
     List<UserStatement> statements = settings.userStatements();
     if (!settings.aclfile().isEmpty()) {
@@ -176,6 +182,14 @@ public final class Users {
     return defaultUser;
   }
 
+  /** The password of {@link #NODE}, derived from cluster-secret; null without one. */
+  public static @Nullable String nodePassword(Settings settings) {
+    String secret = settings.text("cluster-secret");
+    return secret.isEmpty() || !settings.clusterEnabled()
+        ? null
+        : Rights.hash(Bytes.utf8(NODE + secret));
+  }
+
   /** Whether clients must log in before anything else. */
   public boolean needLogin() {
     Rights rights = defaultUser.rights();
@@ -189,7 +203,7 @@ public final class Users {
 
   /** The user with a name and a password; null when they do not fit or the user is disabled. */
   public @Nullable User login(String name, byte[] password) {
-    User user = byName.get(name);
+    User user = name.equals(NODE) ? node : byName.get(name);
     return user != null && user.rights().accept(password) ? user : null;
   }
 
@@ -228,30 +242,64 @@ public final class Users {
    * @return null, or the error without its code
    */
   public synchronized @Nullable String set(String name, List<String> rules) {
-    if (Permissions.hasSpaces(name)) {
-      return "Usernames can't contain spaces or null characters";
-    }
-    User user = byName.get(name);
-    Rights rights = user == null ? newRights() : user.rights().copy();
-    List<String> joined;
     try {
-      joined = Rights.joinSelectors(rules);
+      put(name, rightsAfter(name, rules));
+      return null;
     } catch (RuleException e) {
       return e.getMessage();
     }
-    for (String rule : joined) {
+  }
+
+  /** The rights that {@link #set} would give a user. */
+  public Rights rightsAfter(String name, List<String> rules) throws RuleException {
+    if (Permissions.hasSpaces(name)) {
+      throw RuleException.of("Usernames can't contain spaces or null characters");
+    }
+    User user = byName.get(name);
+    Rights rights = user == null ? newRights() : user.rights().copy();
+    for (String rule : Rights.joinSelectors(rules)) {
       try {
         rights.apply(rule);
       } catch (RuleException e) {
-        return "Error in ACL SETUSER modifier '" + rule + "': " + e.getMessage();
+        throw RuleException.of("Error in ACL SETUSER modifier '" + rule + "': " + e.getMessage());
       }
     }
-    if (user == null) {
-      byName.put(name, new User(name, rights));
-    } else {
+    return rights;
+  }
+
+  /**
+   * Gives a user a {@link Rights#definition}, or no rights if that is invalid here.
+   *
+   * @return null, or the error without its code
+   */
+  public synchronized @Nullable String define(String name, String definition) {
+    try {
+      put(name, parse(definition));
+      return null;
+    } catch (RuleException e) {
+      put(name, newRights());
+      return e.getMessage();
+    }
+  }
+
+  /** An unlisted user for a client of another node, with {@link Rights#permissions}; empty: all. */
+  public User guest(String name, String permissions) throws RuleException {
+    return permissions.isEmpty() ? node : new User(name, parse(permissions));
+  }
+
+  private Rights parse(String definition) throws RuleException {
+    Rights rights = newRights();
+    for (String rule : definition.split("\n", -1)) {
+      rights.apply(rule);
+    }
+    return rights;
+  }
+
+  private void put(String name, Rights rights) {
+    User user = byName.putIfAbsent(name, new User(name, rights));
+    if (user != null) {
       change(user, rights);
     }
-    return null;
   }
 
   private void change(User user, Rights rights) {
@@ -284,6 +332,17 @@ public final class Users {
    * @return null, or what is wrong
    */
   public synchronized @Nullable String load() {
+    Map<String, Rights> loaded = new TreeMap<>();
+    String error = read(loaded);
+    if (error == null) {
+      byName.keySet().stream().filter(old -> !loaded.containsKey(old)).forEach(this::remove);
+      loaded.forEach(this::put);
+    }
+    return error;
+  }
+
+  /** Reads the users of the file into an empty map; returns null, or what is wrong. */
+  public @Nullable String read(Map<String, Rights> loaded) {
     String name = settings.aclfile();
     String content;
     try {
@@ -292,7 +351,7 @@ public final class Users {
       return "Error loading ACLs, opening file '" + name + "': " + OsErrors.text(e);
     }
     StringBuilder errors = new StringBuilder();
-    Map<String, Rights> loaded = new TreeMap<>();
+
     int number = 0;
     for (String line : content.split("\n", -1)) {
       number++;
@@ -306,13 +365,6 @@ public final class Users {
           + " performed";
     }
     loaded.putIfAbsent(DEFAULT, unlimited());
-    byName.keySet().stream().filter(old -> !loaded.containsKey(old)).forEach(this::remove);
-    loaded.forEach(
-        (user, rights) -> {
-          if (byName.putIfAbsent(user, new User(user, rights)) != null) {
-            change(Objects.requireNonNull(byName.get(user)), rights);
-          }
-        });
     return null;
   }
 

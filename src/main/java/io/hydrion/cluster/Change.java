@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import java.util.BitSet;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,24 @@ public sealed interface Change {
 
   /** Replaces the file that all nodes have in common, see {@link Topology#file}. */
   record Configure(String file) implements Change {}
+
+  /** A primary begins to receive the keys of slots, see {@link Copies}. */
+  record Receive(BitSet slots, String id) implements Change {}
+
+  /**
+   * A primary gives up those of the slots that it is still receiving: they cannot be handed over.
+   */
+  record Abandon(BitSet slots, String id) implements Change {}
+
+  /**
+   * Sets entries of {@link Topology#shared}.
+   *
+   * @param expected the values that entries must have, or the change is refused; empty for none
+   */
+  record Share(Map<String, String> values, Map<String, String> expected) implements Change {
+    /** The refusal when an entry is not as expected. */
+    static final String CONFLICT = "ERR Another node has changed the same user, try again";
+  }
 
   record Failed(String id, boolean hasFailed) implements Change {}
 

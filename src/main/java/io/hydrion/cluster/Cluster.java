@@ -13,6 +13,7 @@ import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
+import io.hydrion.session.Unconfirmed;
 import io.hydrion.session.Waiter;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Shard;
@@ -63,6 +64,7 @@ public final class Cluster implements AutoCloseable {
   private final SlotGuard guard;
   private final SharedFile file;
   private final InSync inSync;
+  private final SharedState shared;
   private final Map<String, Long> forgotten = new LinkedHashMap<>();
 
   /** Changed by the thread that hands slots over. Guarded by this. */
@@ -70,6 +72,9 @@ public final class Cluster implements AutoCloseable {
 
   private volatile View view;
   private volatile boolean isClosed;
+
+  /** Whether the view follows the topology; until then, a lease may be for a newer one. */
+  private volatile boolean hasJoined;
 
   /**
    * Joins a cluster.
@@ -99,6 +104,7 @@ public final class Cluster implements AutoCloseable {
     proxy = new Proxy(this, timers, courier);
     guard = new SlotGuard(this, proxy, settings);
     file = new SharedFile(settings);
+    shared = new SharedState(this, environment.users(), settings);
     view = new View(authority.topology(), id, settings, held);
     inSync = new InSync(environment, replication, view);
     replication.confirmations().setInSync(inSync::offset);
@@ -120,6 +126,7 @@ public final class Cluster implements AutoCloseable {
     settings.follow(
         () -> proxy.setMaySplit(settings.flag("cluster-split-commands")), "cluster-split-commands");
     adopt(authority.topology());
+    hasJoined = true;
   }
 
   private void announce() {
@@ -150,7 +157,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether a majority has confirmed lately that this node may serve its slots, if it has any. */
   public boolean hasMajority() {
-    return authority.hasMajority() || view.hasLeft();
+    return (hasJoined && authority.hasMajority()) || view.hasLeft();
   }
 
   /** Whether all of these slots belong to a node. */
@@ -167,6 +174,29 @@ public final class Cluster implements AutoCloseable {
   /** This node's replicas that may take over. */
   public InSync inSync() {
     return inSync;
+  }
+
+  /** Completed with whether the replicas that may take over have got all changes so far in time. */
+  public CompletableFuture<Boolean> confirmInSync() {
+    Unconfirmed changes = new Unconfirmed();
+    changes.add(0, 0, environment.journal().changedOffset(), false, true);
+    CompletableFuture<Boolean> told = new CompletableFuture<>();
+    replication.confirmations().await(changes, told::complete);
+    return told;
+  }
+
+  /** The users and settings of all nodes; null without cluster-secret: each node has its own. */
+  public @Nullable SharedState shared() {
+    return shared.isOn() ? shared : null;
+  }
+
+  /** Whether this node owns a slot, and may serve it just now. */
+  public boolean serves(int slot) {
+    View current = view;
+    return current.isUp()
+        && current.isSelf(current.topology().owner(slot))
+        && !current.isHeld(slot)
+        && hasMajority();
   }
 
   /** Whether clients are served: enough slots are, and a majority of nodes agrees. */
@@ -350,17 +380,23 @@ public final class Cluster implements AutoCloseable {
   // ---- following the topology
 
   private void refresh() {
-    adopt(authority.topology());
+    synchronized (this) {
+      hold(held);
+    }
+    redirectWaiting();
   }
 
-  /** Does what a topology asks of this node, unless there is a newer one. */
-  private void adopt(Topology next) {
+  /** Does what a topology asks of this node, or a newer one if there is any. */
+  private void adopt(Topology known) {
     View before;
+    Topology next;
     synchronized (this) {
-      before = view;
-      if (isClosed || next.epoch() < authority.topology().epoch()) {
+      if (isClosed) {
         return;
       }
+      before = view;
+      Topology newest = authority.topology();
+      next = newest.epoch() > known.epoch() ? newest : known;
       view = new View(next, id, settings, held);
       inSync.adopt(view);
     }
@@ -380,6 +416,8 @@ public final class Cluster implements AutoCloseable {
       }
     }
     file.adopt(next.file());
+    shared.adopt();
+    proxy.disconnectFailed(old, next);
     takeRole();
     redirectWaiting();
     endSubscriptions();

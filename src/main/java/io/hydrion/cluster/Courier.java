@@ -9,7 +9,7 @@ public interface Courier {
   /**
    * Sends commands, after those that were sent before for the same client.
    *
-   * @param outlet of the client on whose behalf they run
+   * @param caller the client on whose behalf they run
    * @param isAlone whether they may wait for long, so that no others may share their connection,
    *     which is closed when the client leaves
    * @param count how many commands there are; the reply to the last one is brought
@@ -17,9 +17,8 @@ public interface Courier {
    *     has broken, and the commands may have run
    */
   void send(
-      Outlet outlet,
+      Caller caller,
       NodeInfo to,
-      boolean isResp3,
       boolean isAlone,
       byte[] commands,
       int count,
@@ -27,4 +26,7 @@ public interface Courier {
 
   /** Is told that a client has left. */
   void forget(Outlet outlet);
+
+  /** Closes the connections to a node; commands that wait on them get no reply. */
+  void disconnect(NodeInfo node);
 }

@@ -3,6 +3,7 @@ package io.hydrion.cluster;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Timers;
+import io.hydrion.model.Command;
 import io.hydrion.model.Flags;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
@@ -34,8 +35,27 @@ final class Proxy {
   private static final byte[] UNREACHABLE =
       Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
 
-  /** What depends on this connection: the client has to ask the right node itself. */
-  private static final Set<String> STAYING = Set.of("watch", "ssubscribe", "sunsubscribe");
+  /**
+   * What changes a connection, which clients share: the client has to ask the right node itself.
+   */
+  private static final Set<String> STAYING =
+      Set.of(
+          "asking",
+          "auth",
+          "client",
+          "event.subscribe",
+          "hello",
+          "monitor",
+          "psubscribe",
+          "punsubscribe",
+          "readonly",
+          "readwrite",
+          "replconf",
+          "ssubscribe",
+          "subscribe",
+          "sunsubscribe",
+          "unsubscribe",
+          "watch");
 
   private final Cluster cluster;
   private final Timers timers;
@@ -81,7 +101,7 @@ final class Proxy {
     boolean isTransaction = q.command().has(Flags.LOCKS_QUEUED);
     if ((!asks && !refusal.startsWith("MOVED ") && !refusal.startsWith("TRYAGAIN "))
         || (s.isInTransaction() && (!isTransaction || s.watchedKeys() > 0))
-        || STAYING.contains(q.command().name())) {
+        || stays(q)) {
       return false;
     }
     int[] found = {0};
@@ -91,16 +111,34 @@ final class Proxy {
     int count = write(q, commands);
     boolean mayWait = q.command().has(Flags.BLOCKING);
     Errand errand =
-        new Errand(
-            s.outlet(),
-            s.isResp3(),
-            slot,
-            mayWait,
-            commands.toBytes(),
-            count,
-            delivery(q, mayWait));
+        new Errand(Caller.of(s), slot, mayWait, commands.toBytes(), count, delivery(q, mayWait));
     errand.send(asks);
     return true;
+  }
+
+  private static boolean stays(Request q) {
+    Transaction t = q.session().transaction();
+    return stays(q.command())
+        || (t != null && t.commands().stream().anyMatch(queued -> stays(queued.command())));
+  }
+
+  private static boolean stays(Command command) {
+    Command parent = command.parent();
+    return STAYING.contains((parent == null ? command : parent).name());
+  }
+
+  /** Ends the wait for replies from nodes that have failed, or have another address now. */
+  void disconnectFailed(Topology before, Topology next) {
+    for (Node old : before.nodes()) {
+      Node node = next.node(old.id());
+      if (courier != null
+          && node != null
+          && (node.hasFailed()
+              ? !old.hasFailed()
+              : !node.info().host().equals(old.info().host()))) {
+        courier.disconnect(old.info());
+      }
+    }
   }
 
   /** Writes a command, or all of a transaction; returns how many there are. */
@@ -129,7 +167,7 @@ final class Proxy {
     RespWriter out = new RespWriter();
     write(command, out);
     Consumer<byte[]> then = reply -> Blocking.release(s, reply, 0, null);
-    new Errand(s.outlet(), s.isResp3(), slot, true, out.toBytes(), 1, then).send(false);
+    new Errand(Caller.of(s), slot, true, out.toBytes(), 1, then).send(false);
   }
 
   /** Where the reply to a client's command goes; the client is halted until then if need be. */
@@ -155,19 +193,18 @@ final class Proxy {
     View view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
-        ask(q.session().outlet(), false, node, command.toBytes(), reply -> {});
+        ask(Caller.of(q.session()), node, command.toBytes(), reply -> {});
       }
     }
   }
 
   /** Sends a command to a node, whatever its slots; null: there was no reply. */
-  void ask(Outlet outlet, boolean isResp3, Node node, byte[] command, Consumer<byte[]> then) {
+  void ask(Caller caller, Node node, byte[] command, Consumer<byte[]> then) {
     Courier current = courier;
     assert current != null;
     current.send(
-        outlet,
+        caller,
         node.info(),
-        isResp3,
         false,
         command,
         1,
@@ -175,14 +212,13 @@ final class Proxy {
   }
 
   /** Sends a command to the node that has a slot. */
-  void ask(Outlet outlet, boolean isResp3, int slot, byte[] command, Consumer<byte[]> then) {
-    new Errand(outlet, isResp3, slot, false, command, 1, then).send(false);
+  void ask(Caller caller, int slot, byte[] command, Consumer<byte[]> then) {
+    new Errand(caller, slot, false, command, 1, then).send(false);
   }
 
   /** Commands on their way to the node that has their slot. */
   private final class Errand {
-    private final Outlet outlet;
-    private final boolean isResp3;
+    private final Caller caller;
     private final int slot;
     private final boolean mayWait;
     private final byte[] commands;
@@ -191,15 +227,13 @@ final class Proxy {
     private int attempts;
 
     Errand(
-        Outlet outlet,
-        boolean isResp3,
+        Caller caller,
         int slot,
         boolean mayWait,
         byte[] commands,
         int count,
         Consumer<byte[]> then) {
-      this.outlet = outlet;
-      this.isResp3 = isResp3;
+      this.caller = caller;
       this.slot = slot;
       this.mayWait = mayWait;
       this.commands = commands;
@@ -217,7 +251,7 @@ final class Proxy {
       }
       byte[] bytes = asks ? Bytes.concat(ASKING, commands) : commands;
       int all = asks ? count + 1 : count;
-      current.send(outlet, to.info(), isResp3, mayWait, bytes, all, this::take);
+      current.send(caller, to.info(), mayWait, bytes, all, this::take);
     }
 
     private void take(byte @Nullable [] reply) {

@@ -59,6 +59,9 @@ final class SlotGuard implements Guard {
         && cluster.hasMajority()) {
       return null;
     }
+    if (q.isRetry() && q.command().fullName().startsWith("event.")) {
+      return null; // the event store has done it; after MOVED, the client would do it again
+    }
     boolean isCalledByScript = q.isCalledByScript();
     if (q.session().isPrimary() || (q.isNested() && !isCalledByScript)) {
       return null; // EXEC has been checked with all that it runs

@@ -3,7 +3,6 @@ package io.hydrion.cluster;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Outlet;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -73,8 +72,7 @@ final class Spread {
   }
 
   static void run(Proxy proxy, Topology topology, Request q, Consumer<byte[]> then) {
-    Outlet outlet = q.session().outlet();
-    boolean isResp3 = q.session().isResp3();
+    Caller caller = Caller.of(q.session());
     String name = q.command().name();
     Merge byKey = name.equals(MSET) ? (replies, keys) -> replies.get(0) : BY_KEY.get(name);
     Merge byNode = BY_NODE.get(name);
@@ -85,7 +83,7 @@ final class Spread {
       List<Node> nodes = primaries(topology);
       Gathering gathering = new Gathering(nodes.size(), List.of(), byNode, then);
       for (int i = 0; i < nodes.size(); i++) {
-        proxy.ask(outlet, isResp3, nodes.get(i), command, gathering.part(i));
+        proxy.ask(caller, nodes.get(i), command, gathering.part(i));
       }
     } else if (byKey != null) {
       Map<Integer, List<Integer>> bySlot = new TreeMap<>();
@@ -102,7 +100,7 @@ final class Spread {
         out.array(1 + each.getValue().size());
         out.bulk(q.copy(0));
         each.getValue().forEach(i -> out.bulk(q.copy(i)));
-        proxy.ask(outlet, isResp3, each.getKey(), out.toBytes(), gathering.part(part++));
+        proxy.ask(caller, each.getKey(), out.toBytes(), gathering.part(part++));
       }
     }
   }
@@ -139,8 +137,7 @@ final class Spread {
     long here = mark(nodes.get(at));
     long following = at + 1 < nodes.size() ? mark(nodes.get(at + 1)) : 0;
     proxy.ask(
-        q.session().outlet(),
-        q.session().isResp3(),
+        Caller.of(q.session()),
         nodes.get(at),
         command,
         reply -> then.accept(reply[0] == '-' ? reply : continued(reply, here, following)));

@@ -19,10 +19,22 @@ import org.jspecify.annotations.Nullable;
 public final class Topology {
   /** No nodes, and no slots served. */
   public static final Topology EMPTY =
-      new Topology(0, Map.of(), new String[Slots.COUNT], new BitSet(), Map.of(), List.of(), null);
+      new Topology(
+          0,
+          Map.of(),
+          new String[Slots.COUNT],
+          new BitSet(),
+          Map.of(),
+          List.of(),
+          null,
+          Map.of(),
+          Map.of());
 
   /** How many nodes that have left are remembered. */
   private static final int LEFT_MAX = 1000;
+
+  /** How many characters the shared users and settings may have. */
+  private static final int SHARED_MAX = 1 << 20;
 
   private final long epoch;
   private final Map<String, Node> nodes;
@@ -31,6 +43,8 @@ public final class Topology {
   private final Map<Integer, String> moves;
   private final List<String> left;
   private final @Nullable String file;
+  private final Map<String, Copies> copies;
+  private final Map<String, String> shared;
 
   /** The owners of slots, once somebody has asked. */
   private volatile @Nullable Set<String> serving;
@@ -42,7 +56,9 @@ public final class Topology {
       BitSet pinned,
       Map<Integer, String> moves,
       List<String> left,
-      @Nullable String file) {
+      @Nullable String file,
+      Map<String, Copies> copies,
+      Map<String, String> shared) {
     this.epoch = epoch;
     this.nodes = Collections.unmodifiableMap(nodes);
     this.owners = owners;
@@ -50,6 +66,8 @@ public final class Topology {
     this.moves = Collections.unmodifiableMap(moves);
     this.left = left;
     this.file = file;
+    this.copies = Map.copyOf(copies);
+    this.shared = Map.copyOf(shared);
   }
 
   /**
@@ -67,7 +85,9 @@ public final class Topology {
       BitSet pinned,
       Map<Integer, String> moves,
       List<String> left,
-      @Nullable String file) {
+      @Nullable String file,
+      Map<String, Copies> copies,
+      Map<String, String> shared) {
     Map<String, Node> byId = new TreeMap<>();
     nodes.forEach(node -> byId.put(node.id(), node));
     @Nullable String[] owners = new String[Slots.COUNT];
@@ -79,7 +99,9 @@ public final class Topology {
         (BitSet) pinned.clone(),
         new TreeMap<>(moves),
         List.copyOf(left),
-        file);
+        file,
+        copies,
+        shared);
   }
 
   /** Grows with each change. */
@@ -121,6 +143,25 @@ public final class Topology {
   /** The {@link io.hydrion.config.ClusterFile} of all nodes; null: there is none. */
   public @Nullable String file() {
     return file;
+  }
+
+  /** The keys that primaries may have beyond their slots, by the id of the primary. */
+  public Map<String, Copies> copies() {
+    return copies;
+  }
+
+  public Copies copies(String id) {
+    return copies.getOrDefault(id, Copies.NONE);
+  }
+
+  /** The users and settings of all nodes, see {@link SharedState}. */
+  public Map<String, String> shared() {
+    return shared;
+  }
+
+  /** A hash of the owners of all slots, which is the same on all nodes. */
+  public int ownersHash() {
+    return Arrays.hashCode(owners);
   }
 
   public boolean isPinned(int slot) {
@@ -170,6 +211,8 @@ public final class Topology {
     private final BitSet pinned;
     private final Map<Integer, String> moves;
     private final List<String> left;
+    private final Map<String, Copies> copies;
+    private final Map<String, String> shared;
     private @Nullable String file;
 
     Draft(Topology from) {
@@ -180,6 +223,8 @@ public final class Topology {
       moves = new TreeMap<>(from.moves);
       left = new ArrayList<>(from.left);
       file = from.file;
+      copies = new TreeMap<>(from.copies);
+      shared = new TreeMap<>(from.shared);
     }
 
     Topology apply(Change change) throws ChangeRefusedException {
@@ -192,6 +237,12 @@ public final class Topology {
         case Change.Replicate replicate -> replicate(known(replicate.id()), replicate.primary());
         case Change.Promote promote -> promote(known(promote.id()), promote.isForced());
         case Change.Configure configure -> file = configure.file();
+        case Change.Receive receive ->
+            copies.put(
+                knownPrimary(receive.id()).id(),
+                copies(receive.id()).withIncoming(receive.slots()));
+        case Change.Abandon abandon -> abandon(knownPrimary(abandon.id()).id(), abandon.slots());
+        case Change.Share share -> share(share);
         case Change.Cede cede -> cede(cede.primary(), known(cede.replica()));
         case Change.Failed failed -> put(known(failed.id()).withFailed(failed.hasFailed()));
         case Change.InSync inSync -> {
@@ -202,7 +253,31 @@ public final class Topology {
           }
         }
       }
-      return new Topology(epoch, nodes, owners, pinned, moves, List.copyOf(left), file);
+      return new Topology(
+          epoch, nodes, owners, pinned, moves, List.copyOf(left), file, copies, shared);
+    }
+
+    private Copies copies(String id) {
+      return copies.getOrDefault(id, Copies.NONE);
+    }
+
+    private void abandon(String id, BitSet slots) {
+      BitSet incoming = (BitSet) slots.clone();
+      incoming.and(copies(id).incoming());
+      slots.stream().filter(slot -> id.equals(owners[slot])).forEach(incoming::clear);
+      copies.put(id, copies(id).withStale(incoming));
+    }
+
+    private void share(Change.Share change) throws ChangeRefusedException {
+      for (Map.Entry<String, String> entry : change.expected().entrySet()) {
+        if (!shared.getOrDefault(entry.getKey(), "").equals(entry.getValue())) {
+          throw new ChangeRefusedException(Change.Share.CONFLICT);
+        }
+      }
+      shared.putAll(change.values());
+      if (SharedState.size(shared) > SHARED_MAX) {
+        throw new ChangeRefusedException("ERR The cluster has too many users");
+      }
     }
 
     private Node known(@Nullable String id) throws ChangeRefusedException {
@@ -244,6 +319,7 @@ public final class Topology {
         throw new ChangeRefusedException("ERR Node " + node.id() + " has slots or replicas");
       }
       nodes.remove(node.id());
+      copies.remove(node.id());
       left.add(node.id());
       if (left.size() > LEFT_MAX) {
         left.removeFirst();
@@ -259,6 +335,9 @@ public final class Topology {
                 owners[slot] = to;
                 moves.remove(slot);
               });
+      if (to != null) {
+        copies.computeIfPresent(to, (id, old) -> old.without(change.slots()));
+      }
       pinned.andNot(change.slots());
       if (change.isPinned() && to != null) {
         pinned.or(change.slots());
@@ -270,6 +349,9 @@ public final class Topology {
         moves.remove(change.slot());
       } else {
         moves.put(change.slot(), knownPrimary(change.to()).id());
+        BitSet slot = new BitSet();
+        slot.set(change.slot());
+        copies.computeIfPresent(change.to(), (id, old) -> old.without(slot));
       }
     }
 
@@ -279,8 +361,11 @@ public final class Topology {
         String owner = owners[slot];
         if (!change.from().equals(owner) && !to.equals(owner)) {
           throw new ChangeRefusedException("ERR Slot " + slot + " belongs to another node");
+        } else if (!to.equals(owner) && !copies(to).incoming().get(slot)) {
+          throw new ChangeRefusedException("ERR Node " + to + " has given up slot " + slot);
         }
       }
+      copies.put(change.from(), copies(change.from()).withStale(change.slots()));
       assign(new Change.Assign(change.slots(), to, change.isPinned()));
     }
 
@@ -318,6 +403,8 @@ public final class Topology {
           put(other.asReplica(node.id(), false));
         }
       }
+      copies.put(node.id(), copies(old));
+      copies.remove(old);
       put(node.asPrimary(epoch));
       for (int slot = 0; slot < owners.length; slot++) {
         if (old.equals(owners[slot])) {

@@ -8,6 +8,7 @@ import io.hydrion.access.Denial;
 import io.hydrion.access.Rights;
 import io.hydrion.access.User;
 import io.hydrion.access.Users;
+import io.hydrion.cluster.SharedState;
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Row;
@@ -17,6 +18,7 @@ import io.hydrion.protocol.RespWriter;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -322,7 +324,13 @@ final class AclCommands {
   private void set(Request q, RespWriter out) {
     redactNames(q);
     List<String> rules = IntStream.range(3, q.argc()).mapToObj(q::text).toList();
-    replyOk(users().set(q.text(2), rules), out);
+    String name = q.text(2);
+    SharedState shared = engine.shared();
+    if (shared == null) {
+      replyOk(users().set(name, rules), out);
+    } else {
+      ClusterCommands.change(q, out, () -> shared.setUser(name, rules));
+    }
   }
 
   private static void redactNames(Request q) {
@@ -338,16 +346,27 @@ final class AclCommands {
   private void delete(Request q, RespWriter out) {
     redactNames(q);
     List<String> names = IntStream.range(2, q.argc()).mapToObj(q::text).toList();
+    SharedState shared = engine.shared();
     if (names.contains("default")) {
       out.error("ERR The 'default' user cannot be removed");
+    } else if (shared != null) {
+      long count = names.stream().distinct().filter(name -> users().find(name) != null).count();
+      PersistenceCommands.done(
+          q,
+          out,
+          () -> Optional.ofNullable(shared.deleteUsers(names)),
+          (error, to) -> error.ifPresentOrElse(to::error, () -> to.integer(count)));
     } else {
       out.integer(names.stream().filter(users()::remove).count());
     }
   }
 
   private void load(Request q, RespWriter out) {
+    SharedState shared = engine.shared();
     if (q.settings().aclfile().isEmpty()) {
       out.error(NO_FILE);
+    } else if (shared != null) {
+      ClusterCommands.change(q, out, shared::loadUsers);
     } else {
       replyOk(users().load(), out);
     }

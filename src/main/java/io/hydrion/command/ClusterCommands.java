@@ -284,7 +284,7 @@ final class ClusterCommands {
                 + " node-id | STABLE>")
         .complexity("O(1)")
         .summary("Begins, ends or cancels the move of a slot.")
-        .run(onNode(ClusterCommands::setSlot));
+        .run(onNode(this::setSlot));
   }
 
   // ---- what this node has
@@ -420,7 +420,7 @@ final class ClusterCommands {
   // ---- changes
 
   /** Changes the cluster without blocking other clients, and replies OK or an error. */
-  private static void change(Request q, RespWriter out, Supplier<@Nullable String> task) {
+  static void change(Request q, RespWriter out, Supplier<@Nullable String> task) {
     PersistenceCommands.done(
         q,
         out,
@@ -619,7 +619,7 @@ final class ClusterCommands {
     }
   }
 
-  private static void setSlot(Cluster cluster, Request q, RespWriter out) {
+  private void setSlot(Cluster cluster, Request q, RespWriter out) {
     if (!q.isLong(2) || !isSlot(q.longAt(2))) {
       out.error(BAD_SLOT);
       return;
@@ -637,7 +637,7 @@ final class ClusterCommands {
   }
 
   /** Begins to move a slot; both nodes are told, and the second one changes nothing. */
-  private static void move(Cluster cluster, Request q, int slot, RespWriter out) {
+  private void move(Cluster cluster, Request q, int slot, RespWriter out) {
     boolean leaves = q.is(3, "migrating");
     Node owner = cluster.view().topology().owner(slot);
     Node other = cluster.view().topology().node(q.text(4));
@@ -651,7 +651,15 @@ final class ClusterCommands {
     } else if (!other.isPrimary()) {
       out.error("ERR Target node is not a master");
     } else {
-      change(cluster, q, out, new Change.Move(slot, leaves ? other.id() : cluster.id()));
+      Change move = new Change.Move(slot, leaves ? other.id() : cluster.id());
+      change(
+          q,
+          out,
+          () -> {
+            String refusal = leaves ? moves().refuseMoveByKeys(slot) : null;
+            String error = cluster.change(refusal == null ? move : new Change.Move(slot, null));
+            return refusal == null ? error : refusal;
+          });
     }
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.command;
 import static io.hydrion.execution.Row.row;
 import static io.hydrion.model.Flags.*;
 
+import io.hydrion.cluster.SharedState;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Directive;
 import io.hydrion.engine.Engine;
@@ -11,6 +12,7 @@ import io.hydrion.execution.Row;
 import io.hydrion.protocol.RespWriter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** CONFIG: the configuration at runtime. */
@@ -61,7 +63,7 @@ final class ConfigCommands {
         .complexity("O(N), N = parameters")
         .summary("Changes parameters at runtime, either all or none of them.")
         .history("7.0.0", "takes several parameters")
-        .run(ConfigCommands::set);
+        .run(this::set);
     return c;
   }
 
@@ -100,14 +102,23 @@ final class ConfigCommands {
     out.ok();
   }
 
-  private static void set(Request q, RespWriter out) {
+  private void set(Request q, RespWriter out) {
     for (int i = 2; i + 1 < q.argc(); i += 2) {
       Directive directive = Directive.find(q.text(i));
       if (directive != null && directive.sensitive()) {
         q.redact(i + 1);
       }
     }
-    reply(q.settings().set(arguments(q), q.session().isLocal(), false), out);
+    List<String> pairs = arguments(q);
+    String error = q.settings().set(pairs, q.session().isLocal(), false);
+    SharedState shared = engine.shared();
+    Map<String, String> entries =
+        shared == null || error != null ? Map.of() : shared.entries(pairs);
+    if (shared == null || entries.isEmpty()) {
+      reply(error, out);
+    } else {
+      ClusterCommands.change(q, out, () -> shared.publish(entries));
+    }
   }
 
   private static void reply(@Nullable String error, RespWriter out) {

@@ -3,6 +3,8 @@ package io.hydrion.command;
 import static io.hydrion.execution.Row.row;
 import static io.hydrion.model.Flags.*;
 
+import io.hydrion.access.RuleException;
+import io.hydrion.cluster.Cluster;
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Row;
@@ -126,10 +128,8 @@ final class ReplicationCommands {
     if (q.argc() % 2 == 0) {
       out.error(Errors.SYNTAX);
       return;
-    } else if (q.argc() == 3 && q.is(1, "cluster-node") && q.settings().clusterEnabled()) {
-      q.session().setPeer(Session.Peer.NODE);
-      q.session().setKnowsCluster(true);
-      out.ok();
+    } else if (q.argc() == 5 && q.is(1, "cluster-node") && q.settings().clusterEnabled()) {
+      actFor(q, out);
       return;
     }
     Replica replica = engine.replication().replicas().of(q.session());
@@ -150,6 +150,29 @@ final class ReplicationCommands {
         return;
       }
     }
+    out.ok();
+  }
+
+  /** Another node names the user, the permissions and the CLIENT ACKS of its next commands. */
+  private void actFor(Request q, RespWriter out) {
+    Session s = q.session();
+    if (!q.mayBlock() || (s.isLimited() && s.peer() != Session.Peer.NODE)) {
+      out.error("NOPERM Only a node of the cluster may act for other users");
+      return;
+    }
+    try {
+      s.login(engine.environment().users().guest(q.text(2), q.text(3)));
+      s.setAcks(Session.Acks.valueOf(q.text(4)));
+    } catch (RuleException | IllegalArgumentException e) {
+      out.error(Errors.SYNTAX);
+      s.closeAfterReply(); // the next commands must not run with the rights of the last client
+      return;
+    }
+    if (s.acks() == Session.Acks.IN_SYNC) {
+      engine.environment().conditions().holdForClients();
+    }
+    s.setPeer(Session.Peer.NODE);
+    s.setKnowsCluster(true);
     out.ok();
   }
 
@@ -275,6 +298,12 @@ final class ReplicationCommands {
     }
     if (link != null && !link.isUp()) {
       out.error("NOMASTERLINK Can't SYNC while not connected with my master");
+      return false;
+    }
+    Cluster cluster = engine.cluster();
+    if (cluster != null && !cluster.hasMajority()) {
+      // After a restart, a copy of this node could replace the only complete one.
+      out.error("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
       return false;
     }
     return q.mayBlock();

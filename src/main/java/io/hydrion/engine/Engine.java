@@ -4,6 +4,7 @@ import io.hydrion.access.Users;
 import io.hydrion.cluster.Authority;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.Courier;
+import io.hydrion.cluster.SharedState;
 import io.hydrion.cluster.move.Moves;
 import io.hydrion.cluster.move.Server;
 import io.hydrion.config.Settings;
@@ -385,6 +386,12 @@ public final class Engine implements AutoCloseable {
     return cluster;
   }
 
+  /** The users and settings that this server shares with other nodes; null: it has its own. */
+  public @Nullable SharedState shared() {
+    Cluster joined = cluster;
+    return joined == null ? null : joined.shared();
+  }
+
   /** The moves of slots to and from this server; null when it is no node of a cluster. */
   public @Nullable Moves moves() {
     return moves;
@@ -414,6 +421,9 @@ public final class Engine implements AutoCloseable {
         new Cluster(
             id, authority, environment, execution, sessions, replication, cron, pause, courier);
     cluster = joined;
+    ClusterEvents streams = new ClusterEvents(this, joined);
+    events.setPeers(streams);
+    cron.every(ClusterEvents.POLL_MILLIS, streams::poll);
     moves =
         new Moves(
             new Server(
@@ -427,6 +437,7 @@ public final class Engine implements AutoCloseable {
                 snapshots,
                 durability,
                 replication,
+                streams,
                 cron));
   }
 

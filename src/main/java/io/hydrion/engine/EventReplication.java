@@ -82,7 +82,7 @@ public final class EventReplication implements Companion {
       Bytes.putLong(command, at, told);
       System.arraycopy(a, off, command, at + Long.BYTES, len);
       int unused = putLineEnd(command, at + size);
-      journal.tell(command);
+      journal.tellChange(command);
     }
     told = end;
   }

@@ -3,6 +3,7 @@ package io.hydrion.engine;
 import io.hydrion.config.Settings;
 import io.hydrion.event.Durability;
 import io.hydrion.event.EventStore;
+import io.hydrion.event.Peers;
 import io.hydrion.execution.Pause;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
@@ -36,6 +37,7 @@ public final class Events implements AutoCloseable {
   private final ReentrantLock lock = new ReentrantLock();
 
   private volatile @Nullable EventStore store;
+  private volatile @Nullable Peers peers;
   private boolean isClosed;
 
   Events(Settings settings, Clock clock, Journal journal, Replication of, Pause pause) {
@@ -88,6 +90,16 @@ public final class Events implements AutoCloseable {
     return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
   }
 
+  /** Makes the store one of several, before it is opened. */
+  void setPeers(Peers value) {
+    peers = value;
+  }
+
+  /** The store; null when it is not open. */
+  @Nullable EventStore ifOpen() {
+    return store;
+  }
+
   private EventStore open() throws IOException {
     lock.lock();
     try {
@@ -101,6 +113,10 @@ public final class Events implements AutoCloseable {
       restoreOld();
       open = EventStore.open(directory(""), durability(), clock);
       replication.opened(open);
+      Peers others = peers;
+      if (others != null) {
+        open.join(others);
+      }
       LOG.info("The event store is open, with {} positions", open.end());
       store = open;
       return open;

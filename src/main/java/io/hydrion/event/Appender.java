@@ -2,6 +2,7 @@ package io.hydrion.event;
 
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.EventRecord.Kind;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Clock;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -63,6 +64,7 @@ final class Appender {
   private volatile @Nullable Thread parked;
   private volatile EventStore.RecordListener listener = (end, a, off, len) -> {};
   private volatile Supplier<@Nullable AppendException> refusal = () -> null;
+  private volatile @Nullable Router router;
   private volatile boolean isClosing;
   private volatile boolean isClosed;
 
@@ -112,6 +114,20 @@ final class Appender {
 
   void refuse(Supplier<@Nullable AppendException> why) {
     refusal = why;
+  }
+
+  void setRouter(Router value) {
+    router = value;
+  }
+
+  /** As {@link #end}, once the current turn is over. */
+  long awaitEnd() {
+    turns.lock();
+    try {
+      return end;
+    } finally {
+      turns.unlock();
+    }
   }
 
   // ---- submitting
@@ -238,10 +254,16 @@ final class Appender {
     batch = taken;
     to = SegmentWriter.ROOM;
     IOException obstacle = queue.isEmpty() ? null : obstacle();
-    while (to < BATCH && taken.size() < REQUESTS_MAX) {
+    int count = 0;
+    for (; to < BATCH && count < REQUESTS_MAX; count++) {
       Request request = queue.poll();
       if (request == null) {
         break;
+      }
+      Router current = router;
+      if (current != null && request.isNew() && current.divert(request)) {
+        request.future.whenComplete((where, failure) -> waiting.addAndGet(-request.memory()));
+        continue;
       }
       taken.add(request);
       if (obstacle != null) {
@@ -260,7 +282,7 @@ final class Appender {
       afterCommit();
     }
     syncs.turn();
-    return !taken.isEmpty();
+    return count > 0;
   }
 
   /** Why nothing can be appended now; null when all is well. */
@@ -279,13 +301,17 @@ final class Appender {
   /** Decides on a request. */
   private void take(Request request) {
     try {
-      if (request.original != null) {
+      if (request.original != null && !request.isMoved) {
         follow(request, request.original);
         return;
       }
       AppendException no = refusal.get();
       if (no != null) {
         throw no;
+      }
+      if (request.original != null) {
+        adopt(request, request.original);
+        return;
       }
       if (request.idDigest != null) {
         Appended before = find(request, request.idDigest);
@@ -310,7 +336,7 @@ final class Appender {
   /** Puts something where another store has it, unless it is there already. */
   private void follow(Request request, Request.Original original) throws IOException {
     long position = original.where().position();
-    if (position > next || (position < next && !hasSame(request, original))) {
+    if (position > next || (position < next && !hasSame(request, original, position))) {
       throw new AppendException(
           Reason.DIVERGED, "position " + position + " does not follow " + (next - 1), -1);
     }
@@ -326,9 +352,37 @@ final class Appender {
     }
   }
 
+  /** Appends a record of a stream that moves here, unless an earlier move has left it here. */
+  private void adopt(Request request, Request.Original original) throws IOException {
+    Digest stream = request.indexed();
+    long nextVersion = OpenFiles.read(() -> index.nextVersion(stream));
+    long version = original.where().version();
+    boolean isThere =
+        switch (request.kind) {
+          case SNAPSHOT, NO_SNAPSHOT -> false;
+          case DELETION -> version <= index.deletedBefore(stream);
+          case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
+        };
+    if (isThere) {
+      request.where = new Appended(next, version, true);
+    } else if (version == nextVersion || request.kind.isOfSnapshots()) {
+      accept(request, next, nextVersion, original.timeMillis());
+    } else {
+      throw new AppendException(
+          Reason.DIVERGED,
+          "stream " + Bytes.string(request.streamName) + " differs at version " + version,
+          -1);
+    }
+  }
+
+  private boolean hasVersion(Request request, Request.Original original) throws IOException {
+    long[] at = OpenFiles.read(() -> index.positions(request.stream, request.version, 1, next));
+    return at.length > 0 && hasSame(request, original, at[0]);
+  }
+
   /** Whether this store has the same at that position, or has scavenged it. */
-  private boolean hasSame(Request request, Request.Original original) throws IOException {
-    long position = original.where().position();
+  private boolean hasSame(Request request, Request.Original original, long position)
+      throws IOException {
     return OpenFiles.read(
         () -> {
           RecordCursor cursor = new RecordCursor(segments, Math.min(position + 1, end));

@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Reads events that have been acknowledged, a page at a time. Thread-safe. */
@@ -42,12 +43,18 @@ final class EventReader {
 
   /** Reads the next events, at the most so many. */
   Page page(Selection which, int most) throws IOException {
-    String stream = which.stream();
-    return OpenFiles.read(
-        () -> stream == null ? pageOfAll(which, most) : pageOfStream(which, stream, most));
+    return page(which, most, record -> true);
   }
 
-  private Page pageOfAll(Selection which, int most) throws IOException {
+  /** As above; among all events, only those that pass a filter. */
+  Page page(Selection which, int most, Predicate<EventRecord> filter) throws IOException {
+    String stream = which.stream();
+    return OpenFiles.read(
+        () -> stream == null ? pageOfAll(which, most, filter) : pageOfStream(which, stream, most));
+  }
+
+  private Page pageOfAll(Selection which, int most, Predicate<EventRecord> filter)
+      throws IOException {
     long to = end.getAsLong();
     List<Event> events = new ArrayList<>();
     long next = which.from();
@@ -59,7 +66,7 @@ final class EventReader {
         return new Page(events, Math.max(next, to), true);
       }
       EventRecord record = cursor.record();
-      if (isSeen(record, which.includesDeleted())) {
+      if (isSeen(record, which.includesDeleted()) && filter.test(record)) {
         events.add(record.event());
         bytes += record.size();
       }

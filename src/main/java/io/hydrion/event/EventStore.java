@@ -6,14 +6,17 @@ import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
 import io.hydrion.util.FileDisk;
 import io.hydrion.util.Uninterrupted;
+import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -85,6 +88,7 @@ public final class EventStore implements Closeable {
   private final Appender appender;
   private final EventReader reader;
   private final Scavenger scavenger;
+  private volatile @Nullable Router router;
   private @Nullable Thread thread;
   private boolean isClosed;
 
@@ -193,7 +197,7 @@ public final class EventStore implements Closeable {
     byte[] type = text(event.type());
     checkVersion(expectedVersion);
     checkData(event.data());
-    return appender.submit(
+    return submit(
         new Request(
             Kind.EVENT, reader.digest(name), name, id, type, event.data(), expectedVersion));
   }
@@ -207,8 +211,13 @@ public final class EventStore implements Closeable {
   public CompletableFuture<Appended> delete(String stream, long expectedVersion) {
     byte[] name = name(stream);
     checkVersion(expectedVersion);
-    return appender.submit(
+    return submit(
         new Request(Kind.DELETION, reader.digest(name), name, Bytes.EMPTY, expectedVersion));
+  }
+
+  private CompletableFuture<Appended> submit(Request request) {
+    Router current = router;
+    return current == null ? appender.submit(request) : current.submit(request);
   }
 
   private static byte[] name(String stream) {
@@ -248,7 +257,15 @@ public final class EventStore implements Closeable {
    * @return at least one event, if there is any
    */
   public List<Event> read(Selection which, int most) throws IOException {
-    return reader.page(which, most).events();
+    return source(which, false).page(which, most).events();
+  }
+
+  /** Positions belong to one store, so a subscription to all events stays with this one. */
+  private Feed.Source source(Selection which, boolean isLive) {
+    Router current = router;
+    return current == null || (isLive && which.stream() == null)
+        ? reader::page
+        : current.source(which.stream());
   }
 
   /**
@@ -281,13 +298,22 @@ public final class EventStore implements Closeable {
       Selection which, Flow.Subscriber<?> subscriber, Feed.Taker taker, boolean isLive) {
     String name = which.stream();
     Digest stream = name == null ? null : reader.digest(Bytes.utf8(name));
-    new Feed(reader, subscriptions, stream, which, subscriber, taker, isLive, threads.deliveries())
+    new Feed(
+            source(which, isLive),
+            subscriptions,
+            stream,
+            which,
+            subscriber,
+            taker,
+            isLive,
+            threads.deliveries())
         .start();
   }
 
   /** What there is of a stream; of one that has never been, nothing. Blocks as {@link #read}. */
   public StreamVersions versions(String stream) throws IOException {
-    return reader.versions(stream);
+    Router current = router;
+    return current == null ? reader.versions(stream) : current.versions(stream);
   }
 
   /** The position that the next event will get, or a later one. */
@@ -308,19 +334,19 @@ public final class EventStore implements Closeable {
       throw new IllegalArgumentException("version: " + version);
     }
     checkData(data);
-    return appender.submit(new Request(Kind.SNAPSHOT, reader.digest(name), name, data, version));
+    return submit(new Request(Kind.SNAPSHOT, reader.digest(name), name, data, version));
   }
 
   /** The snapshot of a stream that was saved last; null without one, and when it was deleted. */
   public @Nullable StoredSnapshot loadSnapshot(String stream) throws IOException {
-    return reader.snapshot(stream);
+    Router current = router;
+    return current == null ? reader.snapshot(stream) : current.snapshot(stream);
   }
 
   /** Deletes a stream's snapshot, if there is one. */
   public CompletableFuture<Appended> deleteSnapshot(String stream) {
     byte[] name = name(stream);
-    return appender.submit(
-        new Request(Kind.NO_SNAPSHOT, reader.digest(name), name, Bytes.EMPTY, 0));
+    return submit(new Request(Kind.NO_SNAPSHOT, reader.digest(name), name, Bytes.EMPTY, 0));
   }
 
   // ---- copies of the store
@@ -373,6 +399,10 @@ public final class EventStore implements Closeable {
    * @throws IOException when these are no records
    */
   public void follow(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
+    appender.follow(requests(a, off, len), mayLeaveOut);
+  }
+
+  private List<Request> requests(byte[] a, int off, int len) throws IOException {
     List<Request> requests = new ArrayList<>();
     EventRecord record = new EventRecord();
     int end = off + len;
@@ -380,7 +410,61 @@ public final class EventStore implements Closeable {
       record.read(a, at, end);
       requests.add(Request.of(record, record.stream(index.seed())));
     }
-    appender.follow(requests, mayLeaveOut);
+    return requests;
+  }
+
+  // ---- stores that divide the streams among them
+
+  /** Passes reads and appends on to the owners of their streams from now on. */
+  public void join(Peers peers) {
+    Router joined = new Router(peers, appender, reader);
+    appender.setRouter(joined);
+    router = joined;
+  }
+
+  /** Answers the question of one of the {@link Peers}; blocks. */
+  public byte[] answer(byte[] question) throws IOException {
+    return Objects.requireNonNull(router, "the store has no peers").answer(question);
+  }
+
+  /** Lets subscribers look for events that other stores have appended to their streams. */
+  public void poll() {
+    subscriptions.wakeStreams();
+  }
+
+  /** As {@link #end}, after the appends that are being written. */
+  public long awaitEnd() {
+    return appender.awaitEnd();
+  }
+
+  /** As {@link #records}, but keeps only those of some streams, and no outdated snapshots. */
+  public Records export(long from, Predicate<byte[]> streams) throws IOException {
+    Records all = records(from);
+    ByteArrayOutputStream kept = new ByteArrayOutputStream();
+    EventRecord record = new EventRecord();
+    for (int at = 0; at < all.bytes.length; at += record.size()) {
+      record.read(all.bytes, at, all.bytes.length);
+      if (streams.test(record.streamBytes())
+          && (!record.kind().isOfSnapshots()
+              || OpenFiles.read(() -> reader.lastSnapshot(record.stream(index.seed())))
+                  == record.position())) {
+        kept.write(all.bytes, at, record.size());
+      }
+    }
+    return new Records(kept.toByteArray(), all.next);
+  }
+
+  /**
+   * Appends and syncs what another store has {@link #export exported}. Events keep their versions,
+   * ids and times, and get new positions. Those that are here already are skipped.
+   *
+   * @throws AppendException when a stream has other events here, or they can't be written
+   */
+  public void adopt(byte[] records) throws IOException {
+    List<Request> requests = requests(records, 0, records.length);
+    requests.forEach(request -> request.isMoved = true);
+    appender.follow(requests, false);
+    writer.sync();
   }
 
   // ---- keeping it

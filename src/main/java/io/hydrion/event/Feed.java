@@ -29,7 +29,12 @@ final class Feed implements Flow.Subscription {
     int take(List<Event> events, BooleanSupplier isWanted);
   }
 
-  private final EventReader reader;
+  /** Where events are read. */
+  interface Source {
+    EventReader.Page page(Selection which, int most) throws IOException;
+  }
+
+  private final Source reader;
   private final Flow.Subscriber<?> subscriber;
   private final Taker taker;
   private final boolean isLive;
@@ -55,7 +60,7 @@ final class Feed implements Flow.Subscription {
    * @param isLive whether to go on with what will be appended
    */
   Feed(
-      EventReader reader,
+      Source reader,
       Subscriptions subscriptions,
       @Nullable Digest stream,
       Selection from,

@@ -34,6 +34,12 @@ final class Request {
 
   @Nullable AppendException error;
 
+  /** Whether another store has passed it on, so that it is not passed on again. */
+  boolean isForwarded;
+
+  /** Whether its stream moves here: it keeps the version of the original, but not the position. */
+  boolean isMoved;
+
   /** Where and when another store has got something that is to be here as well. */
   record Original(Appended where, long timeMillis) {}
 

@@ -52,6 +52,11 @@ final class Subscriptions {
     }
   }
 
+  /** Wakes the subscribers of single streams. */
+  void wakeStreams() {
+    ofStreams.values().forEach(feeds -> feeds.forEach(Feed::wake));
+  }
+
   void close() {
     ofAll.forEach(Feed::close);
     ofStreams.values().forEach(feeds -> feeds.forEach(Feed::close));

@@ -37,6 +37,9 @@ public final class Authorization {
    * @return the error to reply; null when the command may run
    */
   static @Nullable String refuse(Session s, Request q) {
+    if (s.peer() == Session.Peer.NODE && q.command().name().equals("replconf")) {
+      return null; // the node itself names its next client
+    }
     Denial denial = check(s, q, contextOf(s));
     return denial == null ? null : "NOPERM " + describe(denial, s, q);
   }

@@ -7,6 +7,7 @@ import io.hydrion.store.Shard;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.function.IntPredicate;
 
 /**
  * Removes the keys of slots that another node of the cluster has, in steps that hold a shard's lock
@@ -25,11 +26,11 @@ public final class SlotRemoval {
     worker = new Worker(environment);
   }
 
-  /** Removes all keys of some slots, which nobody changes any more. */
-  public void removeAll(BitSet slots) {
+  /** Removes all keys of some slots, as long as a condition holds for the slot. */
+  public void removeAll(BitSet slots, IntPredicate isUnwanted) {
     for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
       Partition partition = keyspace.shardOfSlot(slot).partition(0);
-      while (partition != null && partition.slotSize(slot) > 0) {
+      while (partition != null && partition.slotSize(slot) > 0 && isUnwanted.test(slot)) {
         removeSome(slot);
         Thread
             .yield(); // on a single core, clients would otherwise wait for the end of a time slice

@@ -1,8 +1,14 @@
 package io.hydrion.server;
 
+import io.hydrion.access.Rights;
+import io.hydrion.access.Users;
+import io.hydrion.cluster.Caller;
+import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -14,6 +20,8 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.function.Consumer;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,8 +31,13 @@ import org.jspecify.annotations.Nullable;
 final class NodeLink extends ChannelInboundHandlerAdapter {
   private static final int KEPT_MAX = 64 * 1024;
 
+  /** How many bytes of commands may wait for their replies before further ones are refused. */
+  private static final long WAITING_MAX = 256L << 20;
+
+  private static final Logger LOG = LogManager.getLogger(NodeLink.class);
+
   /** Who waits for a reply, after some that nobody needs. */
-  private record Expected(int skipped, Consumer<byte @Nullable []> then) {}
+  private record Expected(int skipped, int bytes, Consumer<byte @Nullable []> then) {}
 
   private final boolean isResp3;
   private final Settings settings;
@@ -36,6 +49,13 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
   private final List<byte[]> unsent = new ArrayList<>();
   private @Nullable Channel channel;
   private boolean isFlushing;
+  private boolean isAccepted;
+  private long waitingBytes;
+
+  // How the other node runs the next command.
+  private @Nullable Rights rights;
+  private Session.Acks acks = Session.Acks.DEFAULT;
+
   private volatile boolean isClosed;
 
   // Belong to the event loop.
@@ -52,36 +72,61 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
     return isClosed;
   }
 
-  void send(byte[] commands, int count, Consumer<byte @Nullable []> then) {
+  void send(Caller caller, byte[] commands, int count, Consumer<byte @Nullable []> then) {
     synchronized (lock) {
-      if (!isClosed) {
-        expected.add(new Expected(count - 1, then));
-        Channel open = channel;
-        if (open == null) {
-          unsent.add(commands);
-        } else {
-          write(open, commands);
+      if (!isClosed && waitingBytes < WAITING_MAX) {
+        if (caller.rights() != rights || caller.acks() != acks) {
+          rights = caller.rights();
+          acks = caller.acks();
+          add(
+              actFor(caller.user(), rights == null ? "" : rights.permissions(), acks),
+              1,
+              this::checkAccepted);
         }
+        add(commands, count, then);
+        planFlush();
         return;
       }
     }
     then.accept(null);
   }
 
-  /** Writes now, and flushes once for all that the loop's current round brings. */
-  private void write(Channel open, byte[] commands) {
-    open.write(Unpooled.wrappedBuffer(commands), open.voidPromise());
-    if (!isFlushing) {
-      isFlushing = true;
-      open.eventLoop()
-          .execute(
-              () -> {
-                synchronized (lock) {
-                  isFlushing = false;
-                }
-                open.flush();
-              });
+  private void add(byte[] commands, int count, Consumer<byte @Nullable []> then) {
+    expected.add(new Expected(count - 1, commands.length, then));
+    unsent.add(commands);
+    waitingBytes += commands.length;
+  }
+
+  private static byte[] actFor(String user, String permissions, Session.Acks acks) {
+    return command("REPLCONF", "cluster-node", user, permissions, acks.name());
+  }
+
+  private static byte[] command(String... words) {
+    RespWriter out = new RespWriter();
+    out.array(words.length);
+    for (String word : words) {
+      out.bulk(word);
     }
+    return out.toBytes();
+  }
+
+  /** Only the event loop writes: its own writes would overtake those of other threads. */
+  private void planFlush() {
+    Channel open = channel;
+    if (open != null && isAccepted && !isFlushing && !unsent.isEmpty()) {
+      isFlushing = true;
+      open.eventLoop().execute(() -> flush(open));
+    }
+  }
+
+  private void flush(Channel open) {
+    ByteBuf out = open.alloc().ioBuffer();
+    synchronized (lock) {
+      isFlushing = false;
+      unsent.forEach(out::writeBytes);
+      unsent.clear();
+    }
+    open.writeAndFlush(out, open.voidPromise());
   }
 
   @Override
@@ -92,24 +137,34 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
         return;
       }
       channel = ctx.channel();
-      RespWriter greeting = new RespWriter();
-      String password = settings.requirepass();
-      greeting.array(password == null ? 2 : 5);
-      greeting.bulk("HELLO");
-      greeting.bulk(isResp3 ? "3" : "2");
-      if (password != null) {
-        greeting.bulk("AUTH");
-        greeting.bulk("default");
-        greeting.bulk(password);
+      expected.addFirst(new Expected(1, 0, this::checkAccepted));
+    }
+    ctx.writeAndFlush(
+        Unpooled.wrappedBuffer(hello(), actFor("", "", Session.Acks.DEFAULT)), ctx.voidPromise());
+  }
+
+  private byte[] hello() {
+    String version = isResp3 ? "3" : "2";
+    String nodePassword = Users.nodePassword(settings);
+    String password = settings.requirepass();
+    if (nodePassword != null) {
+      return command("HELLO", version, "AUTH", Users.NODE, nodePassword);
+    }
+    return password == null
+        ? command("HELLO", version)
+        : command("HELLO", version, "AUTH", "default", ConfigText.toByteString(password));
+  }
+
+  /** Sends commands only to a node that runs them with the rights of their clients. */
+  private void checkAccepted(byte @Nullable [] reply) {
+    if (reply != null && reply[0] == '+') {
+      synchronized (lock) {
+        isAccepted = true;
+        planFlush();
       }
-      greeting.array(3);
-      greeting.bulk("REPLCONF");
-      greeting.bulk("cluster-node");
-      greeting.bulk("yes");
-      expected.addFirst(new Expected(1, reply -> {}));
-      write(ctx.channel(), greeting.toBytes());
-      unsent.forEach(commands -> write(ctx.channel(), commands));
-      unsent.clear();
+    } else if (reply != null) {
+      LOG.warn("Another node refuses this node's commands: {}", Bytes.string(reply).strip());
+      close();
     }
   }
 
@@ -140,6 +195,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
       next = expected.peek();
       if (next != null && skipped == next.skipped) {
         expected.remove();
+        waitingBytes -= next.bytes;
       }
     }
     if (next == null) {

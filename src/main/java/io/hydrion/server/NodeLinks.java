@@ -1,5 +1,6 @@
 package io.hydrion.server;
 
+import io.hydrion.cluster.Caller;
 import io.hydrion.cluster.Courier;
 import io.hydrion.cluster.NodeInfo;
 import io.hydrion.config.Settings;
@@ -30,6 +31,8 @@ final class NodeLinks implements Courier {
   /** The connections of clients whose commands may wait for long. */
   private final Map<Outlet, Set<NodeLink>> alone = new ConcurrentHashMap<>();
 
+  private final Map<NodeLink, Key> open = new ConcurrentHashMap<>();
+
   private record Key(EventLoop loop, String host, int port, boolean isResp3) {}
 
   NodeLinks(EventLoopGroup loops, Transports transport, Settings settings) {
@@ -40,20 +43,21 @@ final class NodeLinks implements Courier {
 
   @Override
   public void send(
-      Outlet outlet,
+      Caller caller,
       NodeInfo to,
-      boolean isResp3,
       boolean isAlone,
       byte[] commands,
       int count,
       Consumer<byte @Nullable []> then) {
+    Outlet outlet = caller.outlet();
     EventLoop loop = outlet instanceof Connection client ? client.eventLoop() : loops.next();
-    Key key = new Key(loop, to.host(), to.port(), isResp3);
+    Key key = new Key(loop, to.host(), to.port(), caller.isResp3());
     if (isAlone) {
       NodeLink link = connect(key);
       Set<NodeLink> own = alone.computeIfAbsent(outlet, o -> ConcurrentHashMap.newKeySet());
       own.add(link);
       link.send(
+          caller,
           commands,
           count,
           reply -> {
@@ -64,14 +68,16 @@ final class NodeLinks implements Courier {
     } else {
       NodeLink link = shared.get(key);
       if (link == null || link.isClosed()) {
+        shared.values().removeIf(NodeLink::isClosed);
         link = shared.compute(key, (k, old) -> old == null || old.isClosed() ? connect(k) : old);
       }
-      link.send(commands, count, then);
+      link.send(caller, commands, count, then);
     }
   }
 
   private NodeLink connect(Key key) {
     NodeLink link = new NodeLink(key.isResp3, settings);
+    open.put(link, key);
     new Bootstrap()
         .group(key.loop)
         .channel(transport.channel())
@@ -85,7 +91,13 @@ final class NodeLinks implements Courier {
                   if (!done.isSuccess()) {
                     link.fail();
                   }
-                });
+                })
+        .channel()
+        .closeFuture()
+        .addListener(
+            closed -> {
+              open.remove(link);
+            });
     return link;
   }
 
@@ -96,5 +108,15 @@ final class NodeLinks implements Courier {
     if (own != null) {
       own.forEach(NodeLink::close);
     }
+  }
+
+  @Override
+  public void disconnect(NodeInfo node) {
+    open.forEach(
+        (link, key) -> {
+          if (key.port == node.port() && key.host.equals(node.host())) {
+            link.close();
+          }
+        });
   }
 }

@@ -110,7 +110,7 @@ public final class Controller {
     Seen seen = seen(report.id());
     seen.heardNanos = nowNanos;
     seen.report = report;
-    seen.isRestarted |= report.epoch() == 0;
+    seen.isRestarted |= report.isRestarted();
     if (report.isLeaving()) {
       seen.leaseEndNanos = nowNanos;
       return STOP;
@@ -125,7 +125,7 @@ public final class Controller {
     }
     boolean isUpToDate = report.hasLease() || report.epoch() >= topology.epoch();
     long left = confirmedNanos + rules.leaseNanos - nowNanos;
-    if (node == null || !isUpToDate || left <= 0) {
+    if (node == null || !isUpToDate || left <= 0 || awaitsReplica(node, topology, nowNanos)) {
       return 0;
     }
     seen.isRestarted = false;
@@ -140,6 +140,18 @@ public final class Controller {
     }
     Node next = successor(node, topology, nowNanos);
     return next != null && offset(next.id()) > offset(node.id());
+  }
+
+  /** Whether a restarted primary must wait for the report of a replica that may have more. */
+  private boolean awaitsReplica(Node node, Topology topology, long nowNanos) {
+    return seen(node.id()).isRestarted
+        && topology.replicas(node.id()).stream()
+            .filter(Node::isInSync)
+            .anyMatch(
+                replica ->
+                    isSilent(replica.id(), nowNanos, 1)
+                        ? !rules.mayLose
+                        : seen(replica.id()).report == null);
   }
 
   /** Whether nothing has been heard of a node for so many leases. */
@@ -223,8 +235,8 @@ public final class Controller {
   /** States which replicas are in sync, as their primary says. */
   private void updateReplicas(Node primary, Topology topology, List<Change> changes) {
     Report report = seen(primary.id()).report;
-    if (report == null) {
-      return;
+    if (report == null || seen(primary.id()).isRestarted) {
+      return; // a restarted primary has no replicas yet, but they may have what it has lost
     }
     Set<String> stated = new HashSet<>();
     Set<String> actual = new HashSet<>();

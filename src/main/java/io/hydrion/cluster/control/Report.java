@@ -11,6 +11,7 @@ import java.util.Set;
  * @param offset how much of the replication stream it has, in bytes
  * @param inSync the ids of its replicas that have all acknowledged writes
  * @param isLeaving whether it is about to stop, and serves nothing any more
+ * @param isRestarted whether it has had no lease since it started, and so may have lost keys
  */
 public record Report(
     String id,
@@ -19,4 +20,5 @@ public record Report(
     boolean hasLease,
     long offset,
     Set<String> inSync,
-    boolean isLeaving) {}
+    boolean isLeaving,
+    boolean isRestarted) {}

@@ -1,5 +1,7 @@
 package io.hydrion.cluster.move;
 
+import io.hydrion.cluster.Change;
+import io.hydrion.cluster.Cluster;
 import io.hydrion.execution.Follower;
 import io.hydrion.execution.SlotRemoval;
 import io.hydrion.execution.Worker;
@@ -114,7 +116,8 @@ final class Arrival {
       throw new IOException("the move has ended");
     }
     switch (message.kind()) {
-      case BEGIN -> removeKeys();
+      case BEGIN -> begin();
+      case EVENTS -> server.streams().receive(message.body());
       case COMMANDS -> receive(message.body());
       case SETTLE -> settle();
       case TAKE -> {
@@ -122,7 +125,7 @@ final class Arrival {
         server.cluster().learn(from).join();
       }
       case DROP -> end(false);
-      case CEDE, LEARN -> throw new IOException("not about a move");
+      case CEDE, LEARN, STREAM -> throw new IOException("not about a move");
     }
   }
 
@@ -148,6 +151,9 @@ final class Arrival {
     if (!server.replication().replicas().awaitNow(REPLICAS_MILLIS_MAX)) {
       throw new IOException("the replicas are too far behind");
     }
+    if (!server.cluster().confirmInSync().join()) {
+      throw new IOException("a replica that may take over is not connected");
+    }
   }
 
   /**
@@ -172,7 +178,7 @@ final class Arrival {
     isOver = true;
     try {
       if (!worked) {
-        removeKeys();
+        Leftovers.abandon(server, slots);
       }
     } finally {
       server.environment().keyspace().hide(slots, false);
@@ -184,9 +190,14 @@ final class Arrival {
     }
   }
 
-  private void removeKeys() {
+  private void begin() throws IOException {
+    Cluster cluster = server.cluster();
+    String error = cluster.change(new Change.Receive(slots, cluster.id()));
+    if (error != null || !cluster.owns(from, slots)) {
+      throw new IOException(error == null ? "the slots belong to another node" : error);
+    }
     SlotRemoval removal = new SlotRemoval(server.environment(), server.execution());
-    removal.removeAll(slots);
+    removal.removeAll(slots, slot -> true);
     removal.close();
   }
 }

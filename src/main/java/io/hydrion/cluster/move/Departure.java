@@ -2,7 +2,6 @@ package io.hydrion.cluster.move;
 
 import io.hydrion.cluster.Change;
 import io.hydrion.cluster.move.Message.Kind;
-import io.hydrion.execution.SlotRemoval;
 import io.hydrion.replication.Tail;
 import io.hydrion.util.Disk;
 import java.io.IOException;
@@ -59,6 +58,12 @@ public final class Departure {
   private volatile boolean isAborted;
   private volatile long sent;
   private @Nullable Tail tail;
+
+  /** The position in the event store up to which the new node has the events. */
+  private long eventPosition;
+
+  /** Whether the new node has got something that its log or its replicas may lack. */
+  private boolean isUnsettled = true;
 
   /**
    * @param number differs from those of other moves
@@ -122,16 +127,15 @@ public final class Departure {
       }
     }
     state = State.CLEANING;
-    SlotRemoval removal = new SlotRemoval(server.environment(), server.execution());
     try {
-      removal.removeAll(slots);
+      Leftovers.remove(server, slots);
     } finally {
-      removal.close();
       server.environment().keyspace().hide(slots, false);
     }
   }
 
   private void copy() throws IOException {
+    sendEvents();
     server
         .snapshots()
         .writeSlots(
@@ -142,7 +146,7 @@ public final class Departure {
     Filter filter = new Filter(server.environment(), slots, sender);
     try {
       catchUp(changes, filter);
-      ask(new Message(Kind.SETTLE, number, new byte[0]), ANSWER_MILLIS);
+      settle();
       catchUp(changes, filter);
       state = State.HANDING_OVER;
       handOver(changes, filter);
@@ -177,6 +181,41 @@ public final class Departure {
       }
     }
     sender.flush();
+    sendEvents();
+  }
+
+  private void sendEvents() throws IOException {
+    eventPosition =
+        server
+            .streams()
+            .export(
+                slots,
+                eventPosition,
+                records -> {
+                  if (isAborted) {
+                    throw new IOException("aborted");
+                  }
+                  transfer(Kind.EVENTS, records);
+                });
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // only this thread counts
+  private void transfer(Kind kind, byte[] body) throws IOException {
+    isUnsettled = true;
+    ask(new Message(kind, number, body), timeoutMillis());
+    sent += body.length;
+  }
+
+  /** Waits until a crash of the new node would not lose what it has got. */
+  private void settle() throws IOException {
+    if (isUnsettled) {
+      ask(new Message(Kind.SETTLE, number, new byte[0]), timeoutMillis());
+      isUnsettled = false;
+    }
+  }
+
+  private long timeoutMillis() {
+    return state == State.HANDING_OVER ? TAKE_MILLIS : ANSWER_MILLIS;
   }
 
   private void handOver(Tail changes, Filter filter) throws IOException {
@@ -185,6 +224,7 @@ public final class Departure {
     server.cluster().beginHandOver(slots);
     try {
       send(changes, filter, changes.behind());
+      settle(); // clients have been told of the last changes, too
       String refusal = server.cluster().handOver(change);
       if (refusal != null) {
         throw new IOException(refusal);
@@ -245,15 +285,11 @@ public final class Departure {
       }
     }
 
-    @SuppressWarnings("NonAtomicVolatileUpdate") // only this thread counts
     void flush() throws IOException {
       if (used > 0) {
         byte[] body = Arrays.copyOf(buffer, used);
         used = 0;
-        ask(
-            new Message(Kind.COMMANDS, number, body),
-            state == State.HANDING_OVER ? TAKE_MILLIS : ANSWER_MILLIS);
-        sent += body.length;
+        transfer(Kind.COMMANDS, body);
       }
     }
 

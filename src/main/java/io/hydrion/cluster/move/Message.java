@@ -36,7 +36,11 @@ record Message(Kind kind, long move, byte[] body) {
     CEDE(6),
 
     /** The node whose id is the body has a newer topology. */
-    LEARN(7);
+    LEARN(7),
+    /** Records of the event streams in the slots. */
+    EVENTS(8),
+    /** A question for the event store, which is the only one whose answer is not empty. */
+    STREAM(9);
 
     private final int id;
 

@@ -67,6 +67,10 @@ public final class Moves implements Authority.Service, AutoCloseable {
   private volatile @Nullable Departure departure;
   private @Nullable Thread thread;
   private boolean isClosed;
+
+  /** The slots whose {@link Leftovers} are being deleted. */
+  private BitSet sweeping = new BitSet();
+
   private volatile boolean isLeaving;
 
   /** Which primaries there are, and since when; moves wait until that has settled. */
@@ -117,6 +121,24 @@ public final class Moves implements Authority.Service, AutoCloseable {
         .sum();
   }
 
+  /** Why a slot cannot move key by key, as an error reply; null: it can. Blocks. */
+  public @Nullable String refuseMoveByKeys(int slot) {
+    try {
+      return server.streams().hasAny(slot)
+          ? "ERR Slot " + slot + " has event streams, use CLUSTER MIGRATESLOTS"
+          : null;
+    } catch (IOException e) {
+      return "IOERR " + e.getMessage();
+    }
+  }
+
+  /** Asks the event store of a node. */
+  public CompletableFuture<byte[]> askStreams(String node, byte[] question, long timeoutMillis) {
+    return server
+        .authority()
+        .ask(node, new Message(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
+  }
+
   // ---- slots that come
 
   @Override
@@ -125,6 +147,8 @@ public final class Moves implements Authority.Service, AutoCloseable {
       Message message = Message.read(question);
       if (message.kind() == Kind.CEDE) {
         return cede(message.from());
+      } else if (message.kind() == Kind.STREAM) {
+        return server.streams().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
         return cluster.learn(message.from()).thenApply(done -> new byte[0]);
       }
@@ -195,6 +219,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
     }
     Departure leaving = departure;
     if ((leaving != null && leaving.slots().intersects(slots))
+        || sweeping.intersects(slots)
         || arrivals.size() >= ARRIVALS_MAX
         || arrivals.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException("too many slots are on their way");
@@ -209,6 +234,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   private synchronized void check() {
     arrivals.values().removeIf(Arrival::hasEnded);
     arrivals.values().forEach(Arrival::check);
+    sweep();
     Topology topology = cluster.view().topology();
     List<String> now =
         topology.nodes().stream()
@@ -225,6 +251,40 @@ public final class Moves implements Authority.Service, AutoCloseable {
     }
     if (thread == null && plan() != null) {
       begin();
+    }
+  }
+
+  /** Deletes the keys that a crash or a failover in the middle of a move has left here. */
+  private synchronized void sweep() {
+    Node self = cluster.view().self();
+    if (isClosed
+        || !sweeping.isEmpty()
+        || self == null
+        || !self.isPrimary()
+        || !cluster.hasMajority()) {
+      return;
+    }
+    BitSet slots = Leftovers.find(server);
+    arrivals.values().forEach(arrival -> slots.andNot(arrival.slots()));
+    Departure leaving = departure;
+    if (leaving != null) {
+      slots.andNot(leaving.slots());
+    }
+    if (!slots.isEmpty()) {
+      sweeping = slots;
+      Thread.ofPlatform()
+          .daemon()
+          .name("hydrion-leftovers")
+          .start(
+              () -> {
+                try {
+                  Leftovers.abandon(server, slots);
+                } finally {
+                  synchronized (this) {
+                    sweeping = new BitSet();
+                  }
+                }
+              });
     }
   }
 

@@ -24,4 +24,5 @@ public record Server(
     Snapshots snapshots,
     Durability durability,
     Replication replication,
+    Streams streams,
     Timers timers) {}

@@ -53,6 +53,7 @@ final class Succession {
     }
     cluster.beginHandOver(topology.slots(cluster.id()));
     try {
+      server.streams().awaitAppends();
       await(replicas, next.info());
       String refusal = cluster.handOver(new Change.Cede(cluster.id(), id));
       if (refusal != null) {

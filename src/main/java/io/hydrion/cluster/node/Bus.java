@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
 final class Bus implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Bus.class);
 
-  private static final int BODY_MAX = 16 << 20;
+  private static final int BODY_MAX = 20 << 20; // a page that ends with the largest event
   private static final int HEADER = 1 + Long.BYTES;
   private static final int CONNECT_MILLIS = 1000;
 

@@ -1,10 +1,8 @@
 package io.hydrion.cluster.node;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.Authority;
 import io.hydrion.cluster.Change;
-import io.hydrion.cluster.ChangeRefusedException;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.NodeInfo;
 import io.hydrion.cluster.Topology;
@@ -14,7 +12,6 @@ import io.hydrion.cluster.control.Report;
 import io.hydrion.cluster.node.Bus.Kind;
 import io.hydrion.cluster.node.Gossip.Card;
 import io.hydrion.config.ClusterFile;
-import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
@@ -22,10 +19,8 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.BitSet;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
@@ -55,16 +50,13 @@ public final class RaftAuthority implements Authority {
   /** How many reports fit into a lease. */
   private static final int REPORTS = 10;
 
+  /** Long leases must not slow down joins and other changes. */
+  private static final long TICK_MILLIS_MAX = 150;
+
   private static final long LEASE_MILLIS_MIN = 100;
   private static final long LEASE_MILLIS_MAX = 600_000;
-  private static final long PROPOSAL_MILLIS = 5000;
+  private static final long ANSWER_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
-
-  /** A voter loads many classes when it starts. */
-  private static final long VOTER_MILLIS = 20_000;
-
-  /** For how long no further node may have been found before a cluster is founded. */
-  private static final long QUIET_NANOS = 1_000_000_000;
 
   private static final long LEAVING_MILLIS = 3000;
   private static final int ID_DIGITS = 40;
@@ -91,12 +83,6 @@ public final class RaftAuthority implements Authority {
   private record Answer(
       @Nullable String leader, boolean isLeader, @Nullable Topology topology, long leaseNanos) {}
 
-  /** What became of a proposal. */
-  private record Outcome(@Nullable String refusal, @Nullable Topology topology) {}
-
-  /** Tells a node to begin to vote, or to end it. */
-  private record Ballot(String cluster, boolean votes) {}
-
   private final Settings settings;
   private final Clock clock;
   private final RandomGenerator random;
@@ -122,36 +108,38 @@ public final class RaftAuthority implements Authority {
   /** Calls the listeners, which may take their time. */
   private final ScheduledThreadPoolExecutor delivery = thread("hydrion-topology");
 
-  /** Guards the start and the end of voters. */
-  private final Object voting = new Object();
+  private final Voting voting;
+  private final Proposals proposals;
+  private final Discovery discovery;
 
   private volatile NodeInfo info;
   private volatile @Nullable String cluster;
   private volatile Topology topology = Topology.EMPTY;
-  private volatile @Nullable Voter voter;
+
   private volatile boolean isClosed;
 
   /** Whether the slots that this node brings are not in its new cluster yet. */
   private volatile boolean isMoving;
 
-  private long deliveredEpoch;
+  /** The epoch of the newest topology that the listeners have applied. */
+  private volatile long deliveredEpoch;
 
   // Of the loop:
   private @Nullable Leader leadership;
   private boolean isReporting;
-  private volatile boolean isFounding;
+
   private boolean isLeaving;
+  private boolean hasServed;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
   private @Nullable String leader;
-  private Set<String> known = Set.of();
-  private long knownSinceNanos;
+
   private boolean isUniting;
   private boolean hasRefused;
-  private boolean isComparing;
+
   private boolean isSharing;
 
   /** The slots that this node brings from another cluster. */
-  private @Nullable BitSet luggage;
+  private @Nullable BitSet broughtSlots;
 
   /**
    * Begins to look for other nodes.
@@ -198,18 +186,27 @@ public final class RaftAuthority implements Authority {
         bus.close();
       }
     }
+    voting =
+        new Voting(
+            id, directory, bus, this::address, () -> cluster, this::leaseMillis, this::accept);
+    proposals =
+        new Proposals(
+            bus, clock, this::execute, () -> leadership, this::leaderAddress, this::accept);
     bus.serve(Kind.HELLO, question -> CompletableFuture.completedFuture(Wire.write(card())));
     bus.serve(Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(Wire.write(topology)));
     bus.serve(Kind.REPORT, question -> onLoop(() -> Wire.write(answer(question))));
-    bus.serve(Kind.PROPOSE, this::answerProposal);
-    bus.serve(Kind.VOTE, this::answerBallot);
+    bus.serve(Kind.PROPOSE, proposals::answer);
+    bus.serve(Kind.VOTE, voting::answer);
     String own = cluster;
     if (own != null && Voter.isIn(directory, UUID.fromString(own))) {
-      startVoter(own, Voter.Start.CONTINUE);
+      voting.start(own, Voter.Start.CONTINUE);
     }
     gossip.start();
-    knownSinceNanos = clock.nanos();
+
     seeds = new Seeds(bus, gossip, settings, random, this::execute);
+    discovery =
+        new Discovery(
+            id, file, settings, bus, gossip, seeds, this::execute, this::joinFirst, this::found);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
   }
@@ -320,7 +317,7 @@ public final class RaftAuthority implements Authority {
   private void deliver() {
     Topology newest = topology;
     if (newest.epoch() != deliveredEpoch && !isMoving) {
-      deliveredEpoch = newest.epoch();
+
       for (Consumer<Topology> listener : listeners) {
         try {
           listener.accept(newest);
@@ -328,12 +325,13 @@ public final class RaftAuthority implements Authority {
           LOG.error("Topology {} could not be applied", newest.epoch(), e);
         }
       }
+      deliveredEpoch = newest.epoch();
     }
   }
 
   @Override
   public CompletableFuture<Topology> learn(String node) {
-    return ask(node, Kind.TOPOLOGY, new byte[0], PROPOSAL_MILLIS)
+    return ask(node, Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
         .thenApply(
             json -> {
               try {
@@ -372,14 +370,14 @@ public final class RaftAuthority implements Authority {
     try {
       long now = clock.nanos();
       if (cluster == null) {
-        findCluster(now);
+        discovery.search(now);
       } else {
         unite();
         lead();
         report(now);
       }
       gossip.update(card());
-      if (isLeaving && !hasSuccessor()) {
+      if (isLeaving && (!hasSuccessor() || leader() == null)) {
         replaced.complete(null);
       }
     } catch (IOException | RuntimeException e) {
@@ -387,7 +385,11 @@ public final class RaftAuthority implements Authority {
     } finally {
       if (!isClosed) {
         try {
-          var unused = loop.schedule(this::tick, leaseMillis() / REPORTS, TimeUnit.MILLISECONDS);
+          var unused =
+              loop.schedule(
+                  this::tick,
+                  Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX),
+                  TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException e) {
           LOG.debug("Closed");
         }
@@ -396,69 +398,6 @@ public final class RaftAuthority implements Authority {
   }
 
   // ---- finding a cluster
-
-  private void findCluster(long now) throws IOException {
-    Map<String, Card> there = new HashMap<>();
-    gossip.others().forEach(card -> there.put(card.id(), card));
-    seeds.reached().forEach(card -> there.put(card.id(), card));
-    there.remove(id);
-    boolean isFirst = true;
-    for (Card other : there.values()) {
-      if (other.cluster() != null) {
-        join(other);
-        return;
-      }
-      isFirst &= !other.founds() || id.compareTo(other.id()) < 0;
-    }
-    if (!there.keySet().equals(known)) {
-      known = there.keySet();
-      knownSinceNanos = now;
-    }
-    boolean isQuiet = now - knownSinceNanos > QUIET_NANOS;
-    boolean mayFound = !Seeds.areIn(settings) || (isFirst && isQuiet && seeds.areMostReached());
-    if (mayFound && !isFounding) {
-      isFounding = true;
-      String founded = new UUID(random.nextLong(), random.nextLong()).toString();
-      Thread.startVirtualThread(() -> found(founded));
-    }
-  }
-
-  /** Joins the cluster of another node, unless the file that all have in common differs here. */
-  private void join(Card other) throws IOException {
-    String theirs = Objects.requireNonNull(other.cluster());
-    if (file == null) {
-      belongTo(theirs);
-    } else if (!isComparing) {
-      isComparing = true;
-      bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], PROPOSAL_MILLIS)
-          .whenComplete((json, failure) -> execute(() -> compare(theirs, json)));
-    }
-  }
-
-  private void compare(String with, byte @Nullable [] json) {
-    isComparing = false;
-    ClusterFile own = file;
-    if (json == null || own == null || cluster != null) {
-      return;
-    }
-    try {
-      Topology there = Wire.read(json, Topology.class);
-      String theirs = there.file();
-      if (theirs == null && there.nodes().stream().noneMatch(node -> there.hasSlots(node.id()))) {
-        return; // it has just been founded, and may get a file before it serves anything
-      }
-      List<String> differences =
-          theirs == null ? List.of() : own.differences(ClusterFile.parse(theirs.getBytes(UTF_8)));
-      if (differences.isEmpty()) {
-        belongTo(with);
-      } else if (!hasRefused) {
-        hasRefused = true;
-        LOG.error("This node does not join: its cluster-file differs: {}", differences);
-      }
-    } catch (IOException | ConfigException e) {
-      LOG.error("Cannot join cluster {}: {}", with, e.getMessage());
-    }
-  }
 
   /** Makes the file of this node, which leads, that of all. */
   private void shareFile(Leader leading) {
@@ -471,16 +410,21 @@ public final class RaftAuthority implements Authority {
     }
   }
 
-  private void found(String founded) {
+  private void found() {
+    String founded = new UUID(random.nextLong(), random.nextLong()).toString();
     try {
-      startVoter(founded, Voter.Start.FOUND);
+      voting.start(founded, Voter.Start.FOUND);
       belongTo(founded);
       LOG.info("Founded cluster {}", founded);
     } catch (IOException | RuntimeException e) {
       LOG.error("Cannot found a cluster", e);
-      endVoter(founded);
-    } finally {
-      isFounding = false;
+      voting.end(founded);
+    }
+  }
+
+  private void joinFirst(String other) throws IOException {
+    if (cluster == null) {
+      belongTo(other);
     }
   }
 
@@ -498,7 +442,7 @@ public final class RaftAuthority implements Authority {
     if (own == null
         || isUniting
         || (primary != null && stays(primary, own))
-        || (self == null && (voter() != null || isThere(own)))) { // it will get its topology
+        || (self == null && (voting.voter() != null || isThere(own)))) { // it will get its topology
       return;
     }
     for (Card other : gossip.others()) {
@@ -508,7 +452,7 @@ public final class RaftAuthority implements Authority {
           && other.size() > 0
           && isSmaller(topology.nodes().size(), own, other.size(), theirs)) {
         isUniting = true;
-        bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], PROPOSAL_MILLIS)
+        bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
             .whenComplete((json, failure) -> execute(() -> move(theirs, json)));
         return;
       }
@@ -550,12 +494,12 @@ public final class RaftAuthority implements Authority {
         return;
       }
       belongTo(to);
-      Thread.startVirtualThread(() -> endVoter(own));
+      Thread.startVirtualThread(() -> voting.end(own));
       lead(); // no more
       leader = null;
       lease.end();
       isMoving = true;
-      luggage = slots;
+      broughtSlots = slots;
       synchronized (this) {
         topology = Topology.EMPTY;
       }
@@ -571,7 +515,7 @@ public final class RaftAuthority implements Authority {
   @Override
   public CompletableFuture<Void> meet(String host, int port, int busPort) {
     String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
-    return bus.ask(address, Kind.HELLO, new byte[0], PROPOSAL_MILLIS)
+    return bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
         .thenAccept(hello -> greet(hello, address));
   }
 
@@ -580,9 +524,9 @@ public final class RaftAuthority implements Authority {
       Card other = Wire.read(hello, Card.class);
       gossip.greet(other.id(), address);
       if (topology.left().contains(other.id())) {
-        propose(new Change.Join(other.id(), other.info()), new CompletableFuture<>());
+        var unused = proposals.submit(new Change.Join(other.id(), other.info()));
       } else if (topology.left().contains(id)) {
-        propose(new Change.Join(id, info), new CompletableFuture<>());
+        var unused = proposals.submit(new Change.Join(id, info));
       }
     } catch (IOException e) {
       throw new CompletionException(e);
@@ -599,80 +543,25 @@ public final class RaftAuthority implements Authority {
     return listed == null ? null : listed.info().host() + ':' + listed.info().busPort();
   }
 
-  // ---- voting
-
-  /** The voter of this cluster; null when this node has none. */
-  private @Nullable Voter voter() {
-    Voter current = voter;
-    return current != null && current.cluster().equals(cluster) ? current : null;
-  }
-
-  private void startVoter(String of, Voter.Start start) throws IOException {
-    synchronized (voting) {
-      if (voter == null && !isClosed) {
-        voter =
-            new Voter(
-                id,
-                UUID.fromString(of),
-                directory,
-                start,
-                Math.max(100, leaseMillis() / 3),
-                new BusRpc.Link(bus, this::address, Math.max(100, leaseMillis() / 2)),
-                next -> {
-                  if (of.equals(cluster)) {
-                    accept(next);
-                  }
-                });
-      }
-    }
-  }
-
-  /** Ends voting for good; may take a while. */
-  private void endVoter(String of) {
-    synchronized (voting) {
-      Voter old = voter;
-      voter = null;
-      if (old != null) {
-        old.close();
-      }
-      Voter.delete(directory, UUID.fromString(of));
-    }
-  }
-
-  private CompletableFuture<byte[]> answerBallot(byte[] question) {
-    CompletableFuture<byte[]> done = new CompletableFuture<>();
-    Thread.startVirtualThread(
-        () -> {
-          try {
-            Ballot ballot = Wire.read(question, Ballot.class);
-            if (!ballot.cluster.equals(cluster)) {
-              throw new IOException("another cluster");
-            }
-            if (ballot.votes) {
-              startVoter(ballot.cluster, Voter.Start.JOIN);
-            } else {
-              endVoter(ballot.cluster);
-            }
-            done.complete(new byte[0]);
-          } catch (IOException | RuntimeException e) {
-            LOG.warn("This node cannot vote: {}", e.toString());
-            done.completeExceptionally(e);
-          }
-        });
-    return done;
-  }
-
   // ---- leading
 
   private void lead() {
-    Voter current = voter();
+    Voter current = voting.voter();
     Leader leading = leadership;
     if (leading != null && !leading.leads(current)) {
       leading.end();
       leading = null;
     }
     if (leading == null && current != null && current.isLeader()) {
-      leading = new Leader(id, current, this::topology, this::rules, new BusBallots(), clock, loop);
+      leading =
+          new Leader(
+              id,
+              current,
+              this::topology,
+              this::rules,
+              voting.ballots(current.cluster()),
+              clock,
+              loop);
     }
     leadership = leading;
     if (leading != null) {
@@ -681,29 +570,11 @@ public final class RaftAuthority implements Authority {
     }
   }
 
-  private final class BusBallots implements Leader.Ballots {
-    private final String of = Objects.requireNonNull(cluster);
-
-    @Override
-    public CompletableFuture<Void> begin(String node) {
-      return ask(node, Kind.VOTE, Wire.write(new Ballot(of, true)), VOTER_MILLIS)
-          .thenAccept(begun -> {});
-    }
-
-    @Override
-    public void end(String node) {
-      String address = address(node);
-      if (address != null) {
-        bus.tell(address, Kind.VOTE, Wire.write(new Ballot(of, false)));
-      }
-    }
-  }
-
   // ---- reports
 
   /** The id of the leader: as this node's voter knows it, or as others have told; null: unknown. */
   private @Nullable String leader() {
-    Voter current = voter();
+    Voter current = voting.voter();
     String voted = current == null ? null : current.leader();
     return voted != null ? voted : leader;
   }
@@ -723,7 +594,8 @@ public final class RaftAuthority implements Authority {
         lease.isHeld(clock.nanos()),
         current.offset(),
         inSync,
-        isLeaving);
+        isLeaving,
+        !hasServed);
   }
 
   private void report(long now) {
@@ -734,8 +606,8 @@ public final class RaftAuthority implements Authority {
     String to = leader();
     Leader leading = leadership;
     if (leading != null) {
-      lease.renew(now, leading.hear(report()));
-      unpack();
+      renew(now, leading.hear(report()));
+      claimBroughtSlots();
       return;
     }
     String address = to == null || to.equals(id) ? anybody() : address(to);
@@ -784,22 +656,30 @@ public final class RaftAuthority implements Authority {
         accept(answer.topology); // before the lease: it is for this topology
       }
       if (answer.isLeader) {
-        lease.renew(asked, answer.leaseNanos);
-        unpack();
+        renew(asked, answer.leaseNanos);
+        claimBroughtSlots();
       }
     } catch (IOException e) {
-      LOG.warn("Node {} answers what nobody understands: {}", leader, e.getMessage());
+      LOG.warn("Cannot read the answer of node {}: {}", leader, e.getMessage());
+    }
+  }
+
+  /** Renews the lease. A node without one must first apply the topology: its slots may be gone. */
+  private void renew(long askedNanos, long leaseNanos) {
+    if (leaseNanos <= 0 || (!isLeaving && (hasMajority() || deliveredEpoch == topology.epoch()))) {
+      lease.renew(askedNanos, leaseNanos);
+      hasServed |= leaseNanos > 0;
     }
   }
 
   /** Brings the slots that this node had before it came to this cluster. */
-  private void unpack() {
-    BitSet slots = luggage;
+  private void claimBroughtSlots() {
+    BitSet slots = broughtSlots;
     Topology current = topology;
     if (slots == null || current.node(id) == null) {
       return;
     }
-    luggage = null;
+    broughtSlots = null;
     BitSet free = (BitSet) slots.clone();
     slots.stream().filter(slot -> current.owner(slot) != null).forEach(free::clear);
     if (free.isEmpty()) {
@@ -830,22 +710,14 @@ public final class RaftAuthority implements Authority {
   public CompletableFuture<Topology> propose(Change change) {
     if (change instanceof Change.Join join && join.id().equals(id)) {
       info = withPort(join.info()); // the next report has it
-      CompletableFuture<Topology> result = new CompletableFuture<>();
       if (topology.left().contains(id)) {
-        propose(new Change.Join(id, info), result);
-      } else {
-        execute(() -> awaitSelf(result));
+        return proposals.submit(new Change.Join(id, info));
       }
+      CompletableFuture<Topology> result = new CompletableFuture<>();
+      execute(() -> awaitSelf(result));
       return result;
     }
-    CompletableFuture<Topology> result = new CompletableFuture<>();
-    propose(change, result);
-    return result;
-  }
-
-  private void propose(Change change, CompletableFuture<Topology> result) {
-    long began = clock.nanos();
-    execute(() -> propose(change, result, began));
+    return proposals.submit(change);
   }
 
   /** Waits until the topology has what this node says about itself, however long that takes. */
@@ -858,72 +730,10 @@ public final class RaftAuthority implements Authority {
     }
   }
 
-  private void again(CompletableFuture<Topology> result, long began, Runnable task, String reason) {
-    if (clock.nanos() - began > TimeUnit.MILLISECONDS.toNanos(PROPOSAL_MILLIS) || isClosed) {
-      result.completeExceptionally(new IOException(reason));
-    } else {
-      var unused = loop.schedule(task, RETRY_MILLIS, TimeUnit.MILLISECONDS);
-    }
-  }
-
-  private void propose(Change change, CompletableFuture<Topology> result, long began) {
-    Leader leading = leadership;
-    if (leading != null) {
-      Leader.pass(leading.propose(change), result);
-      return;
-    }
+  /** The bus address of the leader; null when it is unknown, or this node. */
+  private @Nullable String leaderAddress() {
     String to = leader();
-    String address = to == null || to.equals(id) ? null : address(to);
-    if (address == null) {
-      again(result, began, () -> propose(change, result, began), "the cluster has no leader");
-      return;
-    }
-    bus.ask(address, Kind.PROPOSE, Wire.write(change), PROPOSAL_MILLIS)
-        .thenAccept(json -> settle(json, result))
-        .exceptionally(
-            failure -> {
-              result.completeExceptionally(new IOException("the leader has not answered", failure));
-              return null;
-            });
-  }
-
-  private void settle(byte[] json, CompletableFuture<Topology> result) {
-    try {
-      Outcome outcome = Wire.read(json, Outcome.class);
-      if (outcome.topology == null) {
-        result.completeExceptionally(new ChangeRefusedException(String.valueOf(outcome.refusal)));
-      } else {
-        accept(outcome.topology);
-        result.complete(outcome.topology);
-      }
-    } catch (IOException e) {
-      result.completeExceptionally(e);
-    }
-  }
-
-  private CompletableFuture<byte[]> answerProposal(byte[] json) {
-    CompletableFuture<Topology> result = new CompletableFuture<>();
-    execute(
-        () -> {
-          Leader leading = leadership;
-          try {
-            Change change = Wire.read(json, Change.class);
-            if (leading == null) {
-              throw new IOException("this node does not lead");
-            }
-            Leader.pass(leading.propose(change), result);
-          } catch (IOException e) {
-            result.completeExceptionally(e);
-          }
-        });
-    return result.handle(
-        (done, failure) -> {
-          Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-          if (cause != null && !(cause instanceof ChangeRefusedException)) {
-            throw new CompletionException(cause);
-          }
-          return Wire.write(new Outcome(cause == null ? null : cause.getMessage(), done));
-        });
+    return to == null || to.equals(id) ? null : address(to);
   }
 
   // ---- the end
@@ -957,12 +767,7 @@ public final class RaftAuthority implements Authority {
     loop.shutdown();
     delivery.shutdown();
     gossip.close();
-    synchronized (voting) {
-      Voter current = voter;
-      if (current != null) {
-        current.close();
-      }
-    }
+    voting.close();
     bus.close();
   }
 }

@@ -29,6 +29,9 @@ final class Seeds {
   static final int BUS_PORT_DISTANCE = 10_000;
   static final long PERIOD_MILLIS = 500;
 
+  /** A seed that has just started answers slowly. */
+  private static final long ANSWER_MILLIS = 3000;
+
   /** How many addresses are tried; a name may stand for many. */
   private static final int ADDRESSES_MAX = 1000;
 
@@ -77,7 +80,7 @@ final class Seeds {
   /** The bus addresses of all seeds at this moment. */
   static Set<String> lookUp(String seeds) {
     Set<String> found = new LinkedHashSet<>();
-    for (String seed : seeds.trim().split("[\\s,]+", -1)) {
+    for (String seed : split(seeds)) {
       int colon = seed.lastIndexOf(':');
       if (colon > 0) {
         try {
@@ -110,7 +113,7 @@ final class Seeds {
       asked = List.of(asked.get(random.nextInt(asked.size()))); // whom gossip may have lost
     }
     for (String address : asked) {
-      bus.ask(address, Kind.HELLO, new byte[0], PERIOD_MILLIS)
+      bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
           .whenComplete((json, failure) -> loop.execute(() -> greeted(address, json)));
     }
   }
@@ -139,5 +142,15 @@ final class Seeds {
    */
   boolean areMostReached() {
     return !addresses.isEmpty() && reached.size() > addresses.size() / 2;
+  }
+
+  /** Whether there are several seeds, each stands for one address, and all have answered. */
+  boolean areAllListedReached() {
+    int listed = split(settings.text("cluster-seeds")).length;
+    return listed > 1 && addresses.size() == listed && reached.size() == listed;
+  }
+
+  private static String[] split(String seeds) {
+    return seeds.trim().split("[\\s,]+", -1);
   }
 }

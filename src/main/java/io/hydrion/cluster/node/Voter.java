@@ -136,6 +136,11 @@ final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(timeoutMillis));
+    // By default, a voter that has lost its majority is no candidate for ten seconds.
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
+        properties, millis(timeoutMillis));
+    // By default, a voter ends for good when its process has been paused for a minute.
+    RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(365, TimeUnit.DAYS));
     return properties;
   }
 

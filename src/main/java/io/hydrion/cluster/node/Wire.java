@@ -16,6 +16,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.std.StdSerializer;
 import io.hydrion.cluster.Change;
+import io.hydrion.cluster.Copies;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.Topology;
 import io.hydrion.util.Slots;
@@ -80,6 +81,9 @@ final class Wire {
     @JsonSubTypes.Type(value = Change.Replicate.class, name = "replicate"),
     @JsonSubTypes.Type(value = Change.Promote.class, name = "promote"),
     @JsonSubTypes.Type(value = Change.Cede.class, name = "cede"),
+    @JsonSubTypes.Type(value = Change.Receive.class, name = "receive"),
+    @JsonSubTypes.Type(value = Change.Abandon.class, name = "abandon"),
+    @JsonSubTypes.Type(value = Change.Share.class, name = "share"),
     @JsonSubTypes.Type(value = Change.Configure.class, name = "configure"),
     @JsonSubTypes.Type(value = Change.Failed.class, name = "failed"),
     @JsonSubTypes.Type(value = Change.InSync.class, name = "in-sync"),
@@ -94,7 +98,9 @@ final class Wire {
       BitSet pinned,
       Map<Integer, String> moves,
       @Nullable List<String> left,
-      @Nullable String file) {}
+      @Nullable String file,
+      @Nullable Map<String, Copies> copies,
+      @Nullable Map<String, String> shared) {}
 
   private static final class TopologyWriter extends StdSerializer<Topology> {
     private static final long serialVersionUID = 1L;
@@ -123,7 +129,9 @@ final class Wire {
               pinned,
               topology.moves(),
               topology.left(),
-              topology.file()));
+              topology.file(),
+              new TreeMap<>(topology.copies()),
+              new TreeMap<>(topology.shared())));
     }
   }
 
@@ -139,7 +147,15 @@ final class Wire {
       Parts parts = in.readValueAs(Parts.class);
       List<String> left = parts.left == null ? List.of() : parts.left;
       return Topology.of(
-          parts.epoch, parts.nodes, parts.slots, parts.pinned, parts.moves, left, parts.file);
+          parts.epoch,
+          parts.nodes,
+          parts.slots,
+          parts.pinned,
+          parts.moves,
+          left,
+          parts.file,
+          parts.copies == null ? Map.of() : parts.copies,
+          parts.shared == null ? Map.of() : parts.shared);
     }
   }
 

@@ -232,6 +232,20 @@ public final class Journal {
   }
 
   /**
+   * As {@link #tell}, for a change that has a log of its own: {@link #changedOffset} includes it.
+   */
+  public void tellChange(byte[] command) {
+    lock.lock();
+    try {
+      if (!isFollowing) {
+        show(command, 0, command.length);
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
    * Removes the append log after a last record.
    *
    * @param last makes a command without effect, when nothing else can be appended any more; empty:

@@ -42,7 +42,10 @@ class ControllerTest {
                 .collect(Collectors.toSet());
         NodeInfo info = new NodeInfo(id, 1, 2, "", "", 1);
         controller.hear(
-            new Report(id, info, topology.epoch(), true, 100, inSync, false), topology, now, now);
+            new Report(id, info, topology.epoch(), true, 100, inSync, false, false),
+            topology,
+            now,
+            now);
       }
       for (Change change : controller.decide(topology, now)) {
         if (!(change instanceof Change.Promote promote)
@@ -98,5 +101,29 @@ class ControllerTest {
     assertThat(topology.hasSlots(primary.id())).isTrue();
     run(4);
     assertThat(topology.hasSlots(primary.id())).isFalse();
+  }
+
+  @Test
+  void primaryThatRestartsEmpty_underANewLeader_leavesItsSlotsToItsReplica() throws Exception {
+    start(0, 2);
+    following.addAll(alive);
+    run(10);
+    Node primary = topology.owner(0);
+    Node replica = topology.replicas(primary.id()).getFirst();
+    Controller next = new Controller(new Controller.Rules(LEASE, 1, true, true, false), now);
+    Report empty =
+        new Report(primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
+
+    assertThat(next.hear(empty, topology, now, now)).as("before the replica reports").isZero();
+    assertThat(next.decide(topology, now)).isEmpty();
+    next.hear(
+        new Report(
+            replica.id(), replica.info(), topology.epoch(), true, 100, Set.of(), false, false),
+        topology,
+        now,
+        now);
+
+    assertThat(next.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
+    assertThat(next.decide(topology, now)).containsExactly(new Change.Promote(replica.id(), false));
   }
 }

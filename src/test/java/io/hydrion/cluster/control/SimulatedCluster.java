@@ -151,6 +151,7 @@ final class SimulatedCluster {
     final NodeInfo info;
     final double rate;
     Lease lease = new Lease();
+    boolean hasServed;
     Topology known = Topology.EMPTY;
     long skew;
     boolean isUp;
@@ -203,6 +204,7 @@ final class SimulatedCluster {
       isUp = false;
       life++;
       lease = new Lease();
+      hasServed = false;
       known = Topology.EMPTY;
       leading = 0;
       asked = -1;
@@ -405,7 +407,9 @@ final class SimulatedCluster {
           inSync.add(server.id);
         }
       }
-      return new Report(id, info, known.epoch(), lease.isHeld(clock()), offset, inSync, false);
+      hasServed |= lease.isHeld(clock());
+      return new Report(
+          id, info, known.epoch(), lease.isHeld(clock()), offset, inSync, false, !hasServed);
     }
   }
 

@@ -15,12 +15,14 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
@@ -38,7 +40,12 @@ class RaftAuthorityTest {
 
   @AfterEach
   void closeAll() {
-    nodes.forEach(RaftAuthority::close);
+    try (var closing = Executors.newThreadPerTaskExecutor(Thread::new)) {
+      nodes.stream()
+          .map(node -> CompletableFuture.runAsync(node::close, closing))
+          .toList()
+          .forEach(CompletableFuture::join);
+    }
   }
 
   private RaftAuthority start(String name, String seeds) throws IOException {
@@ -93,27 +100,18 @@ class RaftAuthorityTest {
     seedAll();
   }
 
-  /** The nodes that would serve each slot just now. */
-  private Set<String> serving(int slot) {
-    Set<String> serving = new HashSet<>();
+  /** Whether exactly one node would serve each slot just now. */
+  private boolean isServed() {
+    BitSet served = new BitSet();
+    int claims = 0;
     for (RaftAuthority node : nodes) {
       if (node.hasMajority()) {
-        Node owner = node.topology().owner(slot);
-        if (owner != null && owner.id().equals(node.id())) {
-          serving.add(node.id());
-        }
+        BitSet slots = node.topology().slots(node.id());
+        served.or(slots);
+        claims += slots.cardinality();
       }
     }
-    return serving;
-  }
-
-  private boolean isServed() {
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      if (serving(slot).size() != 1) {
-        return false;
-      }
-    }
-    return true;
+    return claims == Slots.COUNT && served.cardinality() == Slots.COUNT;
   }
 
   private void awaitServed() {
@@ -154,7 +152,7 @@ class RaftAuthorityTest {
     awaitServed();
     await().atMost(PATIENCE).until(() -> owners().size() == 3);
     Set<String> before = owners();
-    nodes.forEach(RaftAuthority::close);
+    closeAll();
     nodes.clear();
     settings.clear();
     startSix(); // the same directories, other ports

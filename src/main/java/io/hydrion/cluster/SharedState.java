@@ -1,0 +1,166 @@
+package io.hydrion.cluster;
+
+import io.hydrion.access.Rights;
+import io.hydrion.access.RuleException;
+import io.hydrion.access.User;
+import io.hydrion.access.Users;
+import io.hydrion.config.Settings;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The users and settings that all nodes share. The topology has an entry for each one that a
+ * command has changed, which overrides the node's own configuration. Methods that change entries
+ * wait for the cluster, and return the error to reply, or null. Thread-safe.
+ */
+public final class SharedState {
+  private static final Logger LOG = LogManager.getLogger(SharedState.class);
+
+  private static final String USER = "user ";
+  private static final String DELETED = "deleted";
+  private static final int ATTEMPTS_MAX = 20;
+
+  /** How many characters a change may have, so that it fits into an entry of the Raft log. */
+  private static final int CHANGE_MAX = 100_000;
+
+  private static final Set<String> SETTINGS =
+      Set.of(
+          "cluster-acks",
+          "cluster-node-timeout",
+          "cluster-rebalance",
+          "cluster-replicas",
+          "cluster-require-full-coverage",
+          "cluster-split-commands",
+          "min-replicas-sync");
+
+  private final Cluster cluster;
+  private final Users users;
+  private final Settings settings;
+
+  /** Guarded by this. */
+  private Map<String, String> applied = Map.of();
+
+  SharedState(Cluster cluster, Users users, Settings settings) {
+    this.cluster = cluster;
+    this.users = users;
+    this.settings = settings;
+  }
+
+  /** Without a secret, anybody who reaches the port of the cluster could add a user. */
+  boolean isOn() {
+    return !settings.text("cluster-secret").isEmpty();
+  }
+
+  static long size(Map<String, String> entries) {
+    return entries.entrySet().stream()
+        .mapToLong(e -> e.getKey().length() + e.getValue().length())
+        .sum();
+  }
+
+  /** Applies the entries that have changed. */
+  synchronized void adopt() {
+    Map<String, String> before = applied;
+    applied = cluster.view().topology().shared();
+    if (isOn()) {
+      applied.forEach(
+          (key, value) -> {
+            if (!value.equals(before.get(key))) {
+              apply(key, value);
+            }
+          });
+    }
+  }
+
+  private void apply(String key, String value) {
+    String error = null;
+    if (SETTINGS.contains(key)) {
+      error = settings.set(key, value);
+    } else if (key.startsWith(USER) && value.equals(DELETED)) {
+      users.remove(key.substring(USER.length()));
+    } else if (key.startsWith(USER)) {
+      error = users.define(key.substring(USER.length()), value);
+    }
+    if (error != null) {
+      LOG.error("Cannot apply '{}' of the cluster: {}", key, error);
+    }
+  }
+
+  private @Nullable String share(Map<String, String> values, Map<String, String> expected) {
+    return size(values) + size(expected) > CHANGE_MAX
+        ? "ERR The change is too large for the cluster"
+        : cluster.change(new Change.Share(values, expected));
+  }
+
+  /** Creates or changes a user on all nodes (ACL SETUSER). */
+  public @Nullable String setUser(String name, List<String> rules) {
+    String key = USER + name;
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      String expected;
+      String definition;
+      synchronized (this) {
+        expected = applied.getOrDefault(key, "");
+        try {
+          definition = users.rightsAfter(name, rules).definition();
+        } catch (RuleException e) {
+          return "ERR " + e.getMessage();
+        }
+      }
+      String error = share(Map.of(key, definition), Map.of(key, expected));
+      if (!Change.Share.CONFLICT.equals(error)) {
+        return error;
+      }
+      error = share(Map.of(), Map.of()); // fetches the newest entries
+      if (error != null) {
+        return error;
+      }
+    }
+    return Change.Share.CONFLICT;
+  }
+
+  /** Deletes users on all nodes (ACL DELUSER). */
+  public @Nullable String deleteUsers(List<String> names) {
+    Map<String, String> values = new HashMap<>();
+    names.forEach(name -> values.put(USER + name, DELETED));
+    return share(values, Map.of());
+  }
+
+  /** Replaces the users on all nodes by those of this node's file (ACL LOAD). */
+  public @Nullable String loadUsers() {
+    Map<String, Rights> loaded = new HashMap<>();
+    String error = users.read(loaded);
+    if (error != null) {
+      return "ERR " + error;
+    }
+    Map<String, String> values = new HashMap<>();
+    users.all().forEach(user -> values.put(USER + user.name(), DELETED));
+    loaded.forEach((name, rights) -> values.put(USER + name, rights.definition()));
+    return share(values, Map.of());
+  }
+
+  /** The entries among the names and values that CONFIG SET has just set on this node. */
+  public Map<String, String> entries(List<String> pairs) {
+    Map<String, String> values = new HashMap<>();
+    for (int i = 0; i < pairs.size(); i += 2) {
+      String name = pairs.get(i).toLowerCase(Locale.ROOT);
+      if (SETTINGS.contains(name)) {
+        values.put(name, pairs.get(i + 1));
+      } else if (name.equals("requirepass")) {
+        User user = users.defaultUser();
+        values.put(USER + user.name(), user.rights().definition());
+      }
+    }
+    return values;
+  }
+
+  /** Gives {@link #entries} to all nodes. */
+  public @Nullable String publish(Map<String, String> entries) {
+    String error = share(entries, Map.of());
+    return error == null ? null : error + "; the new value may hold on this node only";
+  }
+}

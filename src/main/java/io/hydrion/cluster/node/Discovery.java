@@ -1,0 +1,141 @@
+package io.hydrion.cluster.node;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.cluster.Topology;
+import io.hydrion.cluster.node.Bus.Kind;
+import io.hydrion.cluster.node.Gossip.Card;
+import io.hydrion.config.ClusterFile;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.Settings;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Finds a cluster for a node that has none, or decides to found one. Belongs to one thread. */
+final class Discovery {
+  private static final Logger LOG = LogManager.getLogger(Discovery.class);
+
+  private static final long ANSWER_MILLIS = 5000;
+
+  /** For how long no further node may have been found before a cluster is founded. */
+  private static final long QUIET_NANOS = 1_000_000_000;
+
+  /** Makes this node a member of a cluster. */
+  interface Joiner {
+    void join(String cluster) throws IOException;
+  }
+
+  private final String id;
+  private final @Nullable ClusterFile file;
+  private final Settings settings;
+  private final Bus bus;
+  private final Gossip gossip;
+  private final Seeds seeds;
+  private final Executor loop;
+  private final Joiner joiner;
+  private final Runnable founder;
+  private @Nullable Set<String> known;
+  private long knownSinceNanos;
+  private boolean isFounding;
+  private boolean isComparing;
+  private boolean hasRefused;
+
+  Discovery(
+      String id,
+      @Nullable ClusterFile file,
+      Settings settings,
+      Bus bus,
+      Gossip gossip,
+      Seeds seeds,
+      Executor loop,
+      Joiner joiner,
+      Runnable founder) {
+    this.id = id;
+    this.file = file;
+    this.settings = settings;
+    this.bus = bus;
+    this.gossip = gossip;
+    this.seeds = seeds;
+    this.loop = loop;
+    this.joiner = joiner;
+    this.founder = founder;
+  }
+
+  /** Takes the next step; called until the node has a cluster. */
+  void search(long now) throws IOException {
+    if (isFounding) {
+      return;
+    }
+    Map<String, Card> there = new HashMap<>();
+    gossip.others().forEach(card -> there.put(card.id(), card));
+    seeds.reached().forEach(card -> there.put(card.id(), card));
+    there.remove(id);
+    boolean isFirst = true;
+    for (Card other : there.values()) {
+      if (other.cluster() != null) {
+        join(other);
+        return;
+      }
+      isFirst &= !other.founds() || id.compareTo(other.id()) < 0;
+    }
+    if (!there.keySet().equals(known)) {
+      known = there.keySet();
+      knownSinceNanos = now;
+    }
+    boolean isQuiet = now - knownSinceNanos > QUIET_NANOS || seeds.areAllListedReached();
+    boolean mayFound = !Seeds.areIn(settings) || (isFirst && isQuiet && seeds.areMostReached());
+    if (mayFound) {
+      isFounding = true;
+      Thread.startVirtualThread(
+          () -> {
+            founder.run();
+            loop.execute(() -> isFounding = false);
+          });
+    }
+  }
+
+  /** Joins the cluster of another node, unless the file that all have in common differs here. */
+  private void join(Card other) throws IOException {
+    String theirs = Objects.requireNonNull(other.cluster());
+    if (file == null) {
+      joiner.join(theirs);
+    } else if (!isComparing) {
+      isComparing = true;
+      bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
+          .whenComplete((json, failure) -> loop.execute(() -> compare(theirs, json)));
+    }
+  }
+
+  private void compare(String with, byte @Nullable [] json) {
+    isComparing = false;
+    ClusterFile own = file;
+    if (json == null || own == null || isFounding) {
+      return;
+    }
+    try {
+      Topology there = Wire.read(json, Topology.class);
+      String theirs = there.file();
+      if (theirs == null && there.nodes().stream().noneMatch(node -> there.hasSlots(node.id()))) {
+        return; // it has just been founded, and may get a file before it serves anything
+      }
+      List<String> differences =
+          theirs == null ? List.of() : own.differences(ClusterFile.parse(theirs.getBytes(UTF_8)));
+      if (differences.isEmpty()) {
+        joiner.join(with);
+      } else if (!hasRefused) {
+        hasRefused = true;
+        LOG.error("This node does not join: its cluster-file differs: {}", differences);
+      }
+    } catch (IOException | ConfigException e) {
+      LOG.error("Cannot join cluster {}: {}", with, e.getMessage());
+    }
+  }
+}

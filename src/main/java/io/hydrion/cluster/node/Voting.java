@@ -1,0 +1,141 @@
+package io.hydrion.cluster.node;
+
+import io.hydrion.cluster.Topology;
+import io.hydrion.cluster.node.Bus.Kind;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Starts and ends this node's {@link Voter}, and asks other nodes to do so. Thread-safe. */
+final class Voting {
+  private static final Logger LOG = LogManager.getLogger(Voting.class);
+
+  /** A voter loads many classes when it starts. */
+  private static final long VOTER_MILLIS = 20_000;
+
+  /** Tells a node to begin to vote, or to end it. */
+  private record Ballot(String cluster, boolean votes) {}
+
+  private final String id;
+  private final Path directory;
+  private final Bus bus;
+  private final Function<String, @Nullable String> addresses;
+  private final Supplier<@Nullable String> cluster;
+  private final LongSupplier leaseMillis;
+  private final Consumer<Topology> listener;
+  private volatile @Nullable Voter voter;
+  private boolean isClosed;
+
+  Voting(
+      String id,
+      Path directory,
+      Bus bus,
+      Function<String, @Nullable String> addresses,
+      Supplier<@Nullable String> cluster,
+      LongSupplier leaseMillis,
+      Consumer<Topology> listener) {
+    this.id = id;
+    this.directory = directory;
+    this.bus = bus;
+    this.addresses = addresses;
+    this.cluster = cluster;
+    this.leaseMillis = leaseMillis;
+    this.listener = listener;
+  }
+
+  /** The voter of this cluster; null when this node has none. */
+  @Nullable Voter voter() {
+    Voter current = voter;
+    return current != null && current.cluster().equals(cluster.get()) ? current : null;
+  }
+
+  synchronized void start(String of, Voter.Start start) throws IOException {
+    if (voter == null && !isClosed) {
+      voter =
+          new Voter(
+              id,
+              UUID.fromString(of),
+              directory,
+              start,
+              Math.max(100, leaseMillis.getAsLong() / 3),
+              new BusRpc.Link(bus, addresses, Math.max(100, leaseMillis.getAsLong() / 2)),
+              next -> {
+                if (of.equals(cluster.get())) {
+                  listener.accept(next);
+                }
+              });
+    }
+  }
+
+  /** Ends voting for good; may take a while. */
+  synchronized void end(String of) {
+    Voter old = voter;
+    voter = null;
+    if (old != null) {
+      old.close();
+    }
+    Voter.delete(directory, UUID.fromString(of));
+  }
+
+  CompletableFuture<byte[]> answer(byte[] question) {
+    CompletableFuture<byte[]> done = new CompletableFuture<>();
+    Thread.startVirtualThread(
+        () -> {
+          try {
+            Ballot ballot = Wire.read(question, Ballot.class);
+            if (!ballot.cluster.equals(cluster.get())) {
+              throw new IOException("another cluster");
+            }
+            if (ballot.votes) {
+              start(ballot.cluster, Voter.Start.JOIN);
+            } else {
+              end(ballot.cluster);
+            }
+            done.complete(new byte[0]);
+          } catch (IOException | RuntimeException e) {
+            LOG.warn("This node cannot vote: {}", e.toString());
+            done.completeExceptionally(e);
+          }
+        });
+    return done;
+  }
+
+  /** How the leader of a cluster starts and ends the voters of other nodes. */
+  Leader.Ballots ballots(String of) {
+    return new Leader.Ballots() {
+      @Override
+      public CompletableFuture<Void> begin(String node) {
+        return send(node, new Ballot(of, true));
+      }
+
+      @Override
+      public void end(String node) {
+        var unused = send(node, new Ballot(of, false));
+      }
+    };
+  }
+
+  private CompletableFuture<Void> send(String node, Ballot ballot) {
+    String address = addresses.apply(node);
+    return address == null
+        ? CompletableFuture.failedFuture(new IOException(node + " is not there"))
+        : bus.ask(address, Kind.VOTE, Wire.write(ballot), VOTER_MILLIS).thenAccept(done -> {});
+  }
+
+  /** Stops the voter, and keeps its log. */
+  synchronized void close() {
+    isClosed = true;
+    Voter current = voter;
+    if (current != null) {
+      current.close();
+    }
+  }
+}

@@ -1,0 +1,25 @@
+package io.hydrion.event;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** The stores that divide the streams among them, as one of them sees it. Thread-safe. */
+public interface Peers {
+  /** Whether a stream belongs to this store. */
+  boolean owns(byte[] stream);
+
+  /** Whether this store may also read the stream and append to it just now. */
+  boolean serves(byte[] stream);
+
+  /** A number that changes when streams get another owner. */
+  long layout();
+
+  /** Calls {@link EventStore#answer} at the owner of a stream. */
+  CompletableFuture<byte[]> askOwner(byte[] stream, byte[] question);
+
+  /** Calls {@link EventStore#answer} at all stores that own streams. */
+  List<CompletableFuture<byte[]>> askAll(byte[] question);
+
+  /** Completed when what has been appended here may be acknowledged. */
+  CompletableFuture<Void> confirm();
+}
