@@ -12,7 +12,7 @@ RUN mvn -B -ntp -q -Dquick package && docker/runtime-image /opt/java \
  && mkdir -p /opt/hydrion/target \
  && cp -p hydrion docker/healthcheck docker/node /opt/hydrion/ \
  && cp -pr target/hydrion.jar target/lib /opt/hydrion/target/ \
- && HYDRION_JAVA_HOME=/opt/java /opt/hydrion/hydrion build \
+ && HYDRION_JAVA_HOME=/opt/java /opt/hydrion/hydrion build cluster \
  && ls /opt/hydrion/target/hydrion-*.aot
 
 FROM debian:bookworm-slim

@@ -6,22 +6,27 @@ import threading
 import time
 
 from common import say
-from nodes import Cluster
+from nodes import Cluster, slot_of
 
 WRITERS, KEYS = 4, 8
+NODES_MAX = 8
 
-# Writes are acknowledged before replicas have them. So a fault may cost those of the second before it, and of the time
+# A write that has timed out may run after later ones. This keeps the values of a register ascending all the same.
+RAISE = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end"
+
+# With cluster-acks async, a fault may cost the writes of the second before it, and those of the time
 # for which a primary that is cut off still serves.
 BEFORE_S, AFTER_S = 1.0, 2.5
 
 
 class Writer(threading.Thread):
-    """Writes ascending numbers to registers, lists and counters that nobody else writes, and reads them."""
+    """Writes ascending numbers to registers, lists and counters that nobody else writes, and reads all registers."""
 
-    def __init__(self, cluster, number, seed):
+    def __init__(self, cluster, number, seed, latest):
         super().__init__(daemon=True)
         self.cluster, self.number, self.random = cluster, number, random.Random(seed)
         self.is_over = False
+        self.latest = latest # of all writers; key: (when, number) of a value that was acknowledged or read
         self.sent = {} # key: how many writes may have run
         self.acknowledged = {} # key: [(when, number)]
         self.reads = [] # (key, when it began, what had been acknowledged then, what was read)
@@ -34,7 +39,7 @@ class Writer(threading.Thread):
             key = f"{kind}:{self.number}:{self.random.randrange(KEYS)}"
             try:
                 if kind == "register" and self.random.random() < 0.3:
-                    self.read(client, key)
+                    self.read(client, f"register:{self.random.randrange(WRITERS)}:{self.random.randrange(KEYS)}")
                 else:
                     self.write(client, kind, key)
             except (OSError, RuntimeError):
@@ -47,31 +52,34 @@ class Writer(threading.Thread):
     def write(self, client, kind, key):
         n = self.sent.get(key, 0) + 1
         self.sent[key] = n
-        command = {"register": ("SET", key, n), "list": ("RPUSH", key, n), "counter": ("INCR", key)}[kind]
+        command = {"register": ("EVAL", RAISE, 1, key, n), "list": ("RPUSH", key, n), "counter": ("INCR", key)}[kind]
         client.call(key, *command)
         self.acknowledged.setdefault(key, []).append((time.monotonic(), n))
+        self.latest[key] = (time.monotonic(), n)
 
     def read(self, client, key):
-        known = self.acknowledged.get(key)
-        began_s, latest = time.monotonic(), known[-1] if known else None
-        value = client.call(key, "GET", key)
+        began_s, latest = time.monotonic(), self.latest.get(key)
+        value = int(client.call(key, "GET", key) or 0)
         if latest:
-            self.reads.append((key, began_s, latest, int(value or 0)))
+            self.reads.append((key, began_s, latest, value))
+        if not latest or value > latest[1]:
+            self.latest[key] = (time.monotonic(), value)
 
 
 class History:
-    def __init__(self, command, seconds, seed):
+    def __init__(self, command, seconds, seed, acks):
         self.seconds, self.seed, self.random = seconds, seed, random.Random(seed)
         self.faults = [] # (begin, end)
         self.problems, self.lost = [], 0
         say(f"seed {seed}")
-        self.cluster = Cluster("hydrion", command)
+        self.acks, self.latest = acks, {}
+        self.cluster = Cluster("hydrion", command, args=["--cluster-acks", acks])
 
     def run(self):
         """Returns 0 when all that the clients saw was as promised."""
         with contextlib.closing(self.cluster) as c:
             c.await_replicas()
-            writers = [Writer(c, i, self.seed + i) for i in range(WRITERS)]
+            writers = [Writer(c, i, self.seed + i, self.latest) for i in range(WRITERS)]
             for writer in writers:
                 writer.start()
             end_s = time.monotonic() + self.seconds
@@ -100,7 +108,7 @@ class History:
     def disturb(self):
         c, node = self.cluster, self.random.choice(self.cluster.nodes)
         others = [n for n in c.nodes if n is not node]
-        fault = self.random.choice(["kill", "pause", "isolate", "halves", "one way", "restart"])
+        fault = self.random.choice(["kill", "pause", "isolate", "halves", "bridge", "one way", "restart", "move", "join"])
         length_s = self.random.uniform(0.3, 4)
         say(f"{fault} {node.number} for {length_s:.1f} s")
         begin_s = time.monotonic()
@@ -111,14 +119,21 @@ class History:
         elif fault == "restart":
             node.stop()
             node.start()
+        elif fault == "move":
+            self.move()
+        elif fault == "join":
+            if len(c.nodes) < NODES_MAX:
+                c.add()
         elif fault == "pause":
             node.signal(signal.SIGSTOP)
             time.sleep(length_s)
             node.signal(signal.SIGCONT)
         else:
-            half = {node} if fault != "halves" else {node, self.random.choice(others)}
+            half = {node} if fault not in ("halves", "bridge") else {node, self.random.choice(others)}
             pairs = [(a, b) for a in half for b in c.nodes if b not in half]
-            if fault == "halves":
+            if fault == "bridge": # one node still reaches both sides
+                pairs = [(a, b) for a, b in pairs if b is not pairs[0][1]]
+            if fault in ("halves", "bridge"):
                 pairs += [(b, a) for a, b in pairs]
             elif fault == "one way":
                 pairs = pairs[: self.random.randint(1, len(pairs))]
@@ -131,10 +146,19 @@ class History:
         c.await_ok()
         c.await_replicas()
 
+    def move(self):
+        """Starts to move slots that are in use; the next fault may hit the moves."""
+        primaries = [line[0] for line in self.cluster.lines() if len(line) > 8]
+        for i in range(KEYS):
+            key = f"list:{i % WRITERS}:{i}"
+            with contextlib.suppress(OSError, RuntimeError): # the slot may be there already
+                self.cluster.owner(key).call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot_of(key), slot_of(key), "NODE",
+                                             primaries[i % len(primaries)])
+
     # ---- the check
 
     def may_lose(self, when):
-        return any(begin - BEFORE_S <= when <= end + AFTER_S for begin, end in self.faults)
+        return self.acks == "async" and any(begin - BEFORE_S <= when <= end + AFTER_S for begin, end in self.faults)
 
     def check(self, writer, client):
         for key, acknowledged in writer.acknowledged.items():
@@ -156,7 +180,9 @@ class History:
     def check_list(self, key, acknowledged, sent, values):
         if len(set(values)) < len(values):
             self.problems.append(f"{key} has values twice")
-        if values != sorted(values):
+        numbers = {n for _, n in acknowledged} # the others have no end, and may run at any later time
+        ordered = [v for v in values if v in numbers]
+        if ordered != sorted(ordered):
             self.problems.append(f"{key} is out of order")
         if any(v > sent for v in values):
             self.problems.append(f"{key} has values that nobody wrote")

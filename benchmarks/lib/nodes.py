@@ -1,8 +1,10 @@
 """Clusters of server processes, each in a network namespace of its own, and clients that know them. Needs root."""
 import contextlib
 import ctypes
+import itertools
 import os
 import pathlib
+import random
 import shutil
 import signal
 import socket
@@ -15,6 +17,7 @@ from common import encode, fail, read_reply
 PORT = 6379
 SLOTS = 16384
 CLONE_NEWNET = 0x40000000
+NETS = itertools.count()
 CRC = []
 for byte in range(256):
     crc = byte << 8
@@ -45,7 +48,7 @@ class Net:
     """A bridge, and for each node a namespace with a cable to it. Close it to remove everything."""
 
     def __init__(self):
-        self.tag = f"hy{os.getpid() % 10000}"
+        self.tag = f"hy{os.getpid() % 10000}x{next(NETS)}" # the kernel removes old cables in the background
         self.subnet = f"10.{77 + os.getpid() % 100}.0"
         self.names = {}
         run("ip", "link", "add", self.tag, "type", "bridge")
@@ -99,6 +102,19 @@ class Node:
                                         start_new_session=True)
         log.close()
 
+    def restart_elsewhere(self, others):
+        """Stops the server, and starts it with its files at a new address."""
+        self.stop()
+        run("ip", "link", "set", self.net.names[self.address], "down")
+        self.address = self.net.add(len(self.net.names))
+        if "--cluster-seeds" in self.args: # as a DNS name would follow the nodes
+            self.args[self.args.index("--cluster-seeds") + 1] = " ".join(f"{n.address}:{PORT}" for n in others)
+        self.start()
+
+    def call(self, *args):
+        with contextlib.closing(Connection(self.address, 30)) as connection:
+            return connection.call(*args)
+
     def signal(self, number):
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.process.pid, number)
@@ -115,8 +131,8 @@ class Node:
         except subprocess.TimeoutExpired:
             self.kill()
 
-    def last_words(self):
-        return (pathlib.Path(self.dir) / "log").read_text(errors="replace")[-2000:]
+    def log(self):
+        return (pathlib.Path(self.dir) / "log").read_text(errors="replace")
 
 
 class Connection:
@@ -127,6 +143,8 @@ class Connection:
 
     def call(self, *args):
         self.socket.sendall(encode(*args))
+        if not self.file.peek(1):
+            raise ConnectionError("closed by the server")
         return read_reply(self.file)
 
     def close(self):
@@ -154,11 +172,10 @@ class Client:
 
     def learn(self):
         """Asks for the owners of all slots."""
-        for address in self.addresses:
+        for address in random.sample(self.addresses, len(self.addresses)):
             try:
                 for first, last, owner, *_ in self.at(address).call("CLUSTER", "SLOTS"):
-                    for slot in range(first, last + 1):
-                        self.owners[slot] = owner[0].decode()
+                    self.owners.update(dict.fromkeys(range(first, last + 1), owner[0].decode()))
                 return
             except (OSError, RuntimeError, ValueError):
                 self.drop(address)
@@ -202,12 +219,12 @@ class Cluster:
         self.net, self.nodes = Net(), []
         began_s = time.monotonic()
         try:
-            options = ["--cluster-enabled", "yes", *args]
+            options = ["--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0", *args]
             if timeout_ms:
                 options += ["--cluster-node-timeout", str(timeout_ms)]
             if not self.is_redis:
                 seeds = " ".join(f"{self.net.subnet}.{i + 10}:{PORT}" for i in range(size))
-                options += ["--cluster-seeds", seeds, "--http-port", "0"]
+                options += ["--cluster-seeds", seeds, "--cluster-secret", self.net.tag, "--http-port", "0"]
             self.options = options
             for i in range(size):
                 self.nodes.append(Node(self.net, i, command, options))
@@ -215,6 +232,9 @@ class Cluster:
                 self.create()
             self.await_ok()
             self.formed_s = time.monotonic() - began_s
+            if not self.is_redis: # voters are added one by one, while clients are served already
+                voters = f"The cluster has {size - 1 | 1} voters"
+                self.until(lambda: any(voters in node.log() for node in self.nodes), "all voters have started")
         except BaseException:
             self.close()
             raise
@@ -227,20 +247,20 @@ class Cluster:
 
     def add(self):
         """Starts one more node."""
-        node = Node(self.net, len(self.nodes), self.command, self.options)
+        node = Node(self.net, len(self.net.names), self.command, self.options)
         self.nodes.append(node)
         return node
 
-    def until(self, holds, what, limit_s=120):
+    def until(self, holds, what, limit_s=90):
         end = time.monotonic() + limit_s
         while True:
             with contextlib.suppress(OSError, RuntimeError, ValueError):
                 if holds():
                     return
             if time.monotonic() > end:
-                words = "\n".join(f"--- {n.address}\n{n.last_words()}" for n in self.nodes)
-                fail(f"{self.name}: not in {limit_s} s: {what}\n{words}")
-            time.sleep(0.01)
+                words = "\n".join(f"--- {n.address}\n{n.log()[-2000:]}" for n in self.nodes)
+                raise TimeoutError(f"{self.name}: not in {limit_s} s: {what}\n{words}")
+            time.sleep(0.05)
 
     def info(self, node):
         connection = Connection(node.address, 1)

@@ -135,4 +135,18 @@ class ClusterEventsTest extends TwoNodes {
 
     assertThat(append(first, "a", 0)).contains("UNCONFIRMED");
   }
+
+  @Test
+  void replica_passesAppendsOn_andHasMovedStreamsWhenItTakesOver() throws Exception {
+    Hydrion replica = join();
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    call(first, "CONFIG SET cluster-acks in-sync");
+    await().atMost(PATIENCE).until(() -> call(second, "INFO replication").contains("state=online"));
+    assertThat(append(replica, "b", 0)).contains("\"version\":0");
+    move("b", first, second);
+
+    assertThat(call(replica, "CLUSTER FAILOVER")).isEqualTo("OK");
+
+    assertThat(read(first, "/streams/b")).containsExactly("b0");
+  }
 }

@@ -11,12 +11,14 @@ import io.hydrion.cluster.LocalAuthority;
 import io.hydrion.config.Config;
 import io.hydrion.config.RealRedis;
 import io.hydrion.util.Slots;
+import io.lettuce.core.RedisURI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -24,6 +26,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -245,6 +248,12 @@ class ClusterTest {
       for (int i = 0; i < KEYS; i++) {
         jedis.set("key" + i, "" + i);
       }
+      List<String> moved =
+          IntStream.range(0, 20_000)
+              .mapToObj(i -> "moved" + i)
+              .filter(key -> Slots.of(key.getBytes(UTF_8), 0, key.length()) < 20)
+              .toList();
+      moved.forEach(key -> jedis.set(key, key));
       for (int to = 1; to >= 0; to--) { // there and back again
         String output =
             run(
@@ -257,11 +266,12 @@ class ClusterTest {
                 "--cluster-to",
                 id(to),
                 "--cluster-slots",
-                "200",
+                "20",
                 "--cluster-yes");
         assertThat(run(cli.toString(), "--cluster", "check", address))
             .as(output)
             .contains("All nodes agree about slots", "All 16384 slots covered");
+        assertThat(moved).isNotEmpty().allMatch(key -> key.equals(jedis.get(key)));
       }
       for (int i = 0; i < KEYS; i++) {
         assertThat(jedis.get("key" + i)).isEqualTo("" + i);
@@ -340,5 +350,32 @@ class ClusterTest {
     subscriber.unsubscribe();
     subscription.get(10, TimeUnit.SECONDS);
     assertThat(received).isEmpty();
+  }
+
+  @Test
+  void slotStats_countTheKeysOfOwnSlots() {
+    try (Jedis jedis = plain(0)) {
+      jedis.mset("b", "1", "{b}2", "2");
+
+      assertThat(TwoNodes.call(jedis, "CLUSTER SLOT-STATS ORDERBY key-count LIMIT 2"))
+          .isEqualTo("[[3300, [key-count, 2]], [0, [key-count, 0]]]");
+      assertThat(TwoNodes.call(jedis, "CLUSTER SLOT-STATS SLOTSRANGE 5460 5470"))
+          .isEqualTo("[[5460, [key-count, 0]]]");
+      assertThat(TwoNodes.call(jedis, "CLUSTER SLOT-STATS SLOTSRANGE 2 1")).startsWith("ERR Start");
+    }
+  }
+
+  @Test
+  void lettuce_findsAllKeys() {
+    RedisURI first = RedisURI.create("127.0.0.1", SERVERS.get(0).port());
+    try (var client = io.lettuce.core.cluster.RedisClusterClient.create(first);
+        var connection = client.connect()) {
+      connection.sync().mset(Map.of("a", "1", "b", "2", "c", "3"));
+
+      assertThat(client.getPartitions()).hasSize(NODES);
+      assertThat(connection.sync().mget("c", "a", "b"))
+          .extracting(pair -> pair.getValue())
+          .containsExactly("3", "1", "2");
+    }
   }
 }

@@ -78,6 +78,9 @@ public sealed interface Change {
     static final String CONFLICT = "ERR Another node has changed the same user, try again";
   }
 
+  /** Gives the primaries of a new cluster their slots, all in one step. */
+  record Place(Map<String, BitSet> slots) implements Change {}
+
   record Failed(String id, boolean hasFailed) implements Change {}
 
   /** States which replicas of a primary have all acknowledged writes. */

@@ -232,6 +232,11 @@ public final class Topology {
         case Change.Join join -> join(join.id(), join.info());
         case Change.Forget forget -> forget(known(forget.id()));
         case Change.Assign assign -> assign(assign);
+        case Change.Place place -> {
+          for (Map.Entry<String, BitSet> each : place.slots().entrySet()) {
+            assign(new Change.Assign(each.getValue(), each.getKey(), false));
+          }
+        }
         case Change.Move move -> move(move);
         case Change.HandOver handOver -> handOver(handOver);
         case Change.Replicate replicate -> replicate(known(replicate.id()), replicate.primary());

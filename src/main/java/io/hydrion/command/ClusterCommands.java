@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /** CLUSTER, and what clients of a cluster say about their connection. */
 final class ClusterCommands {
   static final String DISABLED = "ERR This instance has cluster support disabled";
-  private static final String BAD_SLOT = "ERR Invalid or out of range slot";
+  static final String BAD_SLOT = "ERR Invalid or out of range slot";
   private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
   private static final int PORT_MAX = 65_535;
   private static final int BUS_PORT_DISTANCE = 10_000;
@@ -166,6 +166,16 @@ final class ClusterCommands {
         .complexity("O(N), N = nodes")
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
+    c.sub(
+            "SLOT-STATS",
+            -4,
+            "8.2.0",
+            STALE,
+            "filter=<slotsrange=[SLOTSRANGE start:integer end:integer] | orderby=[ORDERBY metric"
+                + " [LIMIT limit:integer] order=[ASC | DESC]]>")
+        .complexity("O(N), N = slots")
+        .summary("Returns how many keys the slots of this node have.")
+        .run(onNode(SlotStats::reply));
     report(
             c,
             "SLOTS",

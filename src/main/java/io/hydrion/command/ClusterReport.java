@@ -58,6 +58,8 @@ final class ClusterReport {
             Describes the replicas of a node.
         SHARDS
             Describes the slots and nodes of each shard.
+        SLOT-STATS SLOTSRANGE <start> <end> | ORDERBY key-count [LIMIT <limit>] [ASC | DESC]
+            Counts the keys in the slots of this node.
         SLOTS
             Lists ranges of slots, and which nodes have them.
         ADDSLOTS <slot> [<slot> ...]

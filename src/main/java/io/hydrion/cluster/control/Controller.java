@@ -4,6 +4,7 @@ import io.hydrion.cluster.Change;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.Topology;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -294,8 +295,11 @@ public final class Controller {
     }
     Collection<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
     if (topology.nodes().stream().noneMatch(node -> topology.hasSlots(node.id()))) {
-      Placement.slots(topology, Placement.primaries(alive, rules.replicas))
-          .forEach((id, slots) -> changes.add(new Change.Assign(slots, id, false)));
+      Map<String, BitSet> slots =
+          Placement.slots(topology, Placement.primaries(alive, rules.replicas));
+      if (slots.values().stream().anyMatch(share -> !share.isEmpty())) {
+        changes.add(new Change.Place(slots));
+      }
       return;
     }
     List<Node> primaries = new ArrayList<>();

@@ -59,12 +59,13 @@ public final class Placement {
     String[] ring = ring(primaries);
     keep(topology, open, placed, room, ring, true);
     keep(topology, open, placed, room, ring, false);
+    int at = 0; // nodes in front of it are full, and stay so
     for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
-      int at = slot;
-      while (room.getOrDefault(ring[at], 0) == 0) {
-        at = (at + 1) % Slots.COUNT;
+      at = Math.max(at, slot);
+      while (room.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
+        at++;
       }
-      take(slot, ring[at], placed, room);
+      take(slot, ring[at % Slots.COUNT], placed, room);
     }
     return placed;
   }

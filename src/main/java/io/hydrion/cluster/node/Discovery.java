@@ -28,6 +28,9 @@ final class Discovery {
   /** For how long no further node may have been found before a cluster is founded. */
   private static final long QUIET_NANOS = 1_000_000_000;
 
+  /** For how long a new cluster waits for the nodes that were there when it was founded. */
+  private static final long FOUNDERS_NANOS = 20_000_000_000L;
+
   /** Makes this node a member of a cluster. */
   interface Joiner {
     void join(String cluster) throws IOException;
@@ -44,6 +47,8 @@ final class Discovery {
   private final Runnable founder;
   private @Nullable Set<String> known;
   private long knownSinceNanos;
+  private Set<String> founders = Set.of();
+  private long foundedNanos;
   private boolean isFounding;
   private boolean isComparing;
   private boolean hasRefused;
@@ -94,12 +99,20 @@ final class Discovery {
     boolean mayFound = !Seeds.areIn(settings) || (isFirst && isQuiet && seeds.areMostReached());
     if (mayFound) {
       isFounding = true;
+      foundedNanos = now;
+      founders = Set.copyOf(there.keySet());
       Thread.startVirtualThread(
           () -> {
             founder.run();
             loop.execute(() -> isFounding = false);
           });
     }
+  }
+
+  /** Whether nodes are about to join, so that slots that are placed now would have to move. */
+  boolean awaitsFounders(Topology topology, long now) {
+    return now - foundedNanos < FOUNDERS_NANOS
+        && founders.stream().anyMatch(node -> topology.node(node) == null);
   }
 
   /** Joins the cluster of another node, unless the file that all have in common differs here. */

@@ -93,7 +93,7 @@ final class Gossip implements AutoCloseable {
                 config ->
                     config.seedMembers(SEEDS).syncInterval(5000).syncTimeout(300).suspicionMult(3))
             .failureDetector(config -> config.pingInterval(pingMillis).pingTimeout(pingMillis / 2))
-            .gossip(config -> config.gossipInterval(50))
+            .gossip(config -> config.gossipInterval(200).gossipRepeatMult(2))
             .handler(cluster -> new Listener());
   }
 
@@ -143,7 +143,7 @@ final class Gossip implements AutoCloseable {
         try {
           others.put(event.member().alias(), new Known(member, Wire.read(bytes(card), Card.class)));
         } catch (IOException e) {
-          LOG.warn("Node {} says what nobody understands: {}", event.member(), e.getMessage());
+          LOG.warn("Cannot read the metadata of node {}: {}", event.member(), e.getMessage());
         }
       }
     }

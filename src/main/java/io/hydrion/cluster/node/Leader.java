@@ -29,6 +29,8 @@ final class Leader {
   private static final long PROMOTION_MILLIS = 5000;
 
   private static final long RETRY_MILLIS = 20;
+  private static final long STALL_NANOS = 500_000_000;
+  private static final long VOTERS_SECONDS_MAX = 30;
 
   /** Starts and ends voters on other nodes. */
   interface Ballots {
@@ -48,6 +50,7 @@ final class Leader {
   private final ScheduledExecutorService loop;
   private final Controller controller;
   private long confirmedNanos;
+  private long progressNanos;
   private boolean isConfirming;
   private boolean isChanging;
   private boolean isChangingVoters;
@@ -101,6 +104,13 @@ final class Leader {
       isConfirming = true;
       voter.confirm().whenComplete((done, failure) -> loop.execute(() -> confirmed(now, failure)));
     }
+    if (!isChanging && !isChangingVoters) {
+      progressNanos = now;
+    } else if (now - progressNanos > STALL_NANOS) {
+      // Ratis checks how far a voter is when that confirms a new entry.
+      progressNanos = now;
+      var unused = voter.appendNothing();
+    }
     if (!isChanging) {
       isChanging = true;
       change(controller.decide(topology.get(), now), 0);
@@ -131,6 +141,8 @@ final class Leader {
                     () -> {
                       if (failure != null) {
                         LOG.debug("{} was not accepted: {}", change, failure.toString());
+                      } else if (change instanceof Change.Place place) {
+                        LOG.info("The slots belong to {}", place.slots().keySet());
                       } else if (!(change instanceof Change.InSync)) {
                         LOG.info("{}", change);
                       }
@@ -208,6 +220,7 @@ final class Leader {
             added.stream().map(ballots::begin).toArray(CompletableFuture<?>[]::new));
     ready
         .thenCompose(begun -> voter.setVoters(next))
+        .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)
         .whenComplete(
             (done, failure) ->
                 loop.execute(

@@ -1,6 +1,5 @@
 package io.hydrion.cluster.node;
 
-
 import io.hydrion.cluster.Authority;
 import io.hydrion.cluster.Change;
 import io.hydrion.cluster.Node;
@@ -35,6 +34,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +57,9 @@ public final class RaftAuthority implements Authority {
   private static final long LEASE_MILLIS_MAX = 600_000;
   private static final long ANSWER_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
+
+  /** How often a node may spread news about itself: each costs many messages. */
+  private static final long ANNOUNCE_NANOS = 500_000_000;
 
   private static final long LEAVING_MILLIS = 3000;
   private static final int ID_DIGITS = 40;
@@ -130,6 +133,7 @@ public final class RaftAuthority implements Authority {
 
   private boolean isLeaving;
   private boolean hasServed;
+  private long announcedNanos;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
   private @Nullable String leader;
 
@@ -202,6 +206,7 @@ public final class RaftAuthority implements Authority {
       voting.start(own, Voter.Start.CONTINUE);
     }
     gossip.start();
+    announcedNanos = clock.nanos();
 
     seeds = new Seeds(bus, gossip, settings, random, this::execute);
     discovery =
@@ -256,7 +261,7 @@ public final class RaftAuthority implements Authority {
     return new Controller.Rules(
         TimeUnit.MILLISECONDS.toNanos(leaseMillis()),
         (int) settings.number("cluster-replicas"),
-        Seeds.areIn(settings),
+        Seeds.areIn(settings) && !discovery.awaitsFounders(topology, clock.nanos()),
         settings.flag("cluster-rebalance"),
         !settings.text("cluster-acks").equals("in-sync"));
   }
@@ -376,7 +381,10 @@ public final class RaftAuthority implements Authority {
         lead();
         report(now);
       }
-      gossip.update(card());
+      if (now - announcedNanos > ANNOUNCE_NANOS) {
+        announcedNanos = now;
+        gossip.update(card());
+      }
       if (isLeaving && (!hasSuccessor() || leader() == null)) {
         replaced.complete(null);
       }
@@ -603,16 +611,18 @@ public final class RaftAuthority implements Authority {
     if (isReporting || own == null) {
       return;
     }
-    String to = leader();
     Leader leading = leadership;
     if (leading != null) {
       renew(now, leading.hear(report()));
       claimBroughtSlots();
       return;
     }
-    String address = to == null || to.equals(id) ? anybody() : address(to);
+    String address = leaderAddress();
     if (address == null) {
       leader = null;
+      address = anybody();
+    }
+    if (address == null) {
       return;
     }
     isReporting = true;
@@ -624,7 +634,9 @@ public final class RaftAuthority implements Authority {
   /** The address of any node of this cluster: it may know the leader. */
   private @Nullable String anybody() {
     List<Card> others =
-        gossip.others().stream().filter(card -> Objects.equals(card.cluster(), cluster)).toList();
+        Stream.concat(gossip.others().stream(), seeds.reached().stream())
+            .filter(card -> !card.id().equals(id) && Objects.equals(card.cluster(), cluster))
+            .toList();
     return others.isEmpty() ? null : others.get(random.nextInt(others.size())).address();
   }
 

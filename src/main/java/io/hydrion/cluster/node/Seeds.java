@@ -109,7 +109,10 @@ final class Seeds {
     addresses = found;
     reached.keySet().retainAll(found);
     List<String> asked = new ArrayList<>(found);
-    if (!gossip.others().isEmpty() && reached.size() == found.size() && !found.isEmpty()) {
+    if (!gossip.others().isEmpty()
+        && reached.size() == found.size()
+        && !found.isEmpty()
+        && reached.values().stream().allMatch(card -> card.cluster() != null)) {
       asked = List.of(asked.get(random.nextInt(asked.size()))); // whom gossip may have lost
     }
     for (String address : asked) {

@@ -84,7 +84,9 @@ final class TopologyMachine extends BaseStateMachine {
     byte[] json = entry.getStateMachineLogEntry().getLogData().toByteArray();
     String refusal = "";
     try {
-      set(topology.with(Wire.read(json, Change.class)));
+      if (json.length > 0) {
+        set(topology.with(Wire.read(json, Change.class)));
+      }
     } catch (ChangeRefusedException e) {
       refusal = String.valueOf(e.getMessage());
     } catch (IOException e) {

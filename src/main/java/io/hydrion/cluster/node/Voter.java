@@ -215,6 +215,11 @@ final class Voter implements AutoCloseable {
             });
   }
 
+  /** Appends an entry that changes nothing, on the leader. */
+  CompletableFuture<Void> appendNothing() {
+    return submit(RaftClientRequest.writeRequestType(), Message.EMPTY).thenAccept(reply -> {});
+  }
+
   /** Completed when a majority has confirmed, since the call, that this voter leads. */
   CompletableFuture<Void> confirm() {
     return submit(RaftClientRequest.readRequestType(), Message.EMPTY).thenAccept(reply -> {});

@@ -76,6 +76,7 @@ final class Wire {
     @JsonSubTypes.Type(value = Change.Join.class, name = "join"),
     @JsonSubTypes.Type(value = Change.Forget.class, name = "forget"),
     @JsonSubTypes.Type(value = Change.Assign.class, name = "assign"),
+    @JsonSubTypes.Type(value = Change.Place.class, name = "place"),
     @JsonSubTypes.Type(value = Change.Move.class, name = "move"),
     @JsonSubTypes.Type(value = Change.HandOver.class, name = "hand-over"),
     @JsonSubTypes.Type(value = Change.Replicate.class, name = "replicate"),

@@ -96,6 +96,7 @@ class PlacementTest {
         Placement.Transfer next = Placement.surplus(topology, node.id(), 1000);
         if (next != null) {
           assertThat(next.slots().cardinality()).isBetween(1, 1000);
+          apply(new Change.Receive(next.slots(), next.to()));
           apply(new Change.HandOver(next.slots(), node.id(), next.to(), false));
           moved += next.slots().cardinality();
           isEven = false;

@@ -10,6 +10,7 @@ import io.hydrion.cluster.Topology;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,6 +29,10 @@ class WireTest {
           new Change.Assign(slots(5, 6), "b", true),
           new Change.Assign(slots(6, 7), null, true),
           new Change.Move(7, "b"),
+          new Change.Place(Map.of("a", BitSet.valueOf(new long[] {1}))),
+          new Change.Receive(BitSet.valueOf(new long[] {3}), "b"),
+          new Change.Abandon(BitSet.valueOf(new long[] {1}), "b"),
+          new Change.Share(Map.of("user app", "on\n+get"), Map.of("user app", "")),
           new Change.Replicate("c", "a"),
           new Change.InSync("a", Set.of("c")),
           new Change.Failed("a", true),
