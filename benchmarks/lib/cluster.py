@@ -142,6 +142,7 @@ def move(c):
     stop.set()
     for client in clients:
         client.join()
+    c.owner(tag).call("FLUSHALL")
     kinds = ", ".join(f"{n} × {code}" for code, n in errors.items()) or "no error"
     return f"{kinds}; longest wait {max(waits) * 1000:.0f} ms (p99.9 before: {usual_ms:.1f}); took {took_s:.0f} s"
 
@@ -234,9 +235,9 @@ CASES = {
     "failover": ("primary killed until its slots take writes", "≤ 3 s", failover),
     "minority": (f"primary cut off with its clients for {CUT_S} s: acknowledged writes lost", "≤ 1 s of them", minority),
     "minority-in-sync": ("the same, cluster-acks in-sync", "0", lambda c: minority(c, "in-sync")),
-    "rolling": ("restart of all nodes in turn, with new addresses, under load", "0 errors, 0 lost", rolling),
     "proxy": ("CPU of a command that another node passes on, -P 16", "≤ 2.2 ×", proxy),
     "move": ("move of a slot with 1 M keys under load", "no error, ≤ 20 ms", move),
+    "rolling": ("restart of all nodes in turn, with new addresses, under load", "0 errors, 0 lost", rolling),
     "failover-tuned": ("primary killed, cluster-node-timeout 500 (Redis: 2000)", "≤ 1 s", failover),
     "in-sync": ("in-sync SET on three nodes, relative to async, -P 16", "≥ 0.5 ×", in_sync),
 }

@@ -56,6 +56,7 @@ final class ClusterMember implements AutoCloseable {
               disk,
               temporary == null ? settings.resolve(DIRECTORY) : temporary,
               () -> progress(engine));
+      authority.awaitOwnCluster();
       engine.joinCluster(authority.id(), authority);
       return new ClusterMember(authority, temporary);
     } catch (NoClassDefFoundError e) {

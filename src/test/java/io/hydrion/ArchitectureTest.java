@@ -192,6 +192,7 @@ class ArchitectureTest {
               "server",
               "util",
               "config",
+              "access",
               "protocol",
               "model",
               "persistence.log",

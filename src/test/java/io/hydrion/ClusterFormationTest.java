@@ -152,6 +152,15 @@ class ClusterFormationTest {
     }
   }
 
+  @Test
+  void serverWithoutSeeds_takesSlotsAsSoonAsItHasStarted() {
+    servers.add(
+        Hydrion.start(
+            Config.builder().port(0).bind("127.0.0.1").set("cluster-enabled", "yes").build()));
+
+    assertThat(call(servers.getFirst(), "CLUSTER", "ADDSLOTS", "1")).isEqualTo("OK");
+  }
+
   private static boolean isPrimary(Hydrion server) {
     return call(server, "CLUSTER", "NODES")
         .lines()

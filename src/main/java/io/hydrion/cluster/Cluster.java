@@ -179,7 +179,7 @@ public final class Cluster implements AutoCloseable {
   /** Completed with whether the replicas that may take over have got all changes so far in time. */
   public CompletableFuture<Boolean> confirmInSync() {
     Unconfirmed changes = new Unconfirmed();
-    changes.add(0, 0, environment.journal().changedOffset(), false, true);
+    changes.add(0, 0, replication.history().changedOffset(), false, true);
     CompletableFuture<Boolean> told = new CompletableFuture<>();
     replication.confirmations().await(changes, told::complete);
     return told;

@@ -61,6 +61,7 @@ public final class RaftAuthority implements Authority {
   /** How often a node may spread news about itself: each costs many messages. */
   private static final long ANNOUNCE_NANOS = 500_000_000;
 
+  private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
   private static final int ID_DIGITS = 40;
 
@@ -99,6 +100,7 @@ public final class RaftAuthority implements Authority {
   private final String id;
   private final Bus bus;
   private final boolean hasAnyPort;
+  private final boolean isNew;
   private final Gossip gossip;
   private final Seeds seeds;
   private final Thread watch;
@@ -177,6 +179,7 @@ public final class RaftAuthority implements Authority {
     }
     id = identity.id();
     cluster = identity.cluster();
+    isNew = cluster == null;
     bus = new Bus(settings.text("cluster-secret"), Tls.of(settings));
     boolean isOpen = false;
     try {
@@ -246,6 +249,15 @@ public final class RaftAuthority implements Authority {
   /** The id of this node: 40 hexadecimal digits. */
   public String id() {
     return id;
+  }
+
+  /** Lets a new node without seeds found its cluster: tools send it CLUSTER commands at once. */
+  public void awaitOwnCluster() {
+    if (isNew && !Seeds.areIn(settings)) {
+      propose(new Change.Join(id, info))
+          .completeOnTimeout(topology, FOUNDING_MILLIS, TimeUnit.MILLISECONDS)
+          .join();
+    }
   }
 
   /** The port on which it listens for other nodes. */
