@@ -188,8 +188,9 @@ def rolling(c):
     finally:
         stop.set()
         writer.join()
-    client = c.client(10)
-    lost = sum(client.call(key, "EXISTS", key) == 0 for key in acknowledged)
+    # Each primary is asked directly: a node of Redis may still announce its old address.
+    kept = {key.decode() for n in c.nodes if n.call("ROLE")[0] == b"master" for key in n.call("KEYS", "rolling*")}
+    lost = len(set(acknowledged) - kept)
     return f"{len(errors)} errors, {lost} of {len(acknowledged)} lost"
 
 
