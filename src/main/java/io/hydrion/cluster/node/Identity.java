@@ -4,6 +4,8 @@ import io.hydrion.util.Disk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HexFormat;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,6 +17,20 @@ import org.jspecify.annotations.Nullable;
 record Identity(String id, @Nullable String cluster) {
   private static final String NAME = "node.json";
   private static final int BYTES_MAX = 4096;
+  private static final int ID_BYTES = 20;
+
+  /** Reads it from a directory, or saves a new one there. */
+  static Identity loadOrCreate(Disk disk, Path directory, RandomGenerator random)
+      throws IOException {
+    Identity identity = load(disk, directory);
+    if (identity == null) {
+      byte[] id = new byte[ID_BYTES];
+      random.nextBytes(id);
+      identity = new Identity(HexFormat.of().formatHex(id), null);
+      identity.save(disk, directory);
+    }
+    return identity;
+  }
 
   /** Reads it from a directory; null when none is there. */
   static @Nullable Identity load(Disk disk, Path directory) throws IOException {

@@ -23,12 +23,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -63,7 +60,6 @@ public final class RaftAuthority implements Authority {
 
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
-  private static final int ID_DIGITS = 40;
 
   /**
    * How far a server is with its data.
@@ -108,10 +104,10 @@ public final class RaftAuthority implements Authority {
   private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
 
   /** Decides; never waits for anything. */
-  private final ScheduledThreadPoolExecutor loop = thread("hydrion-cluster");
+  private final Loop loop = new Loop("hydrion-cluster");
 
   /** Calls the listeners, which may take their time. */
-  private final ScheduledThreadPoolExecutor delivery = thread("hydrion-topology");
+  private final Loop delivery = new Loop("hydrion-topology");
 
   private final Voting voting;
   private final Proposals proposals;
@@ -172,11 +168,7 @@ public final class RaftAuthority implements Authority {
     this.progress = progress;
     String path = settings.text("cluster-file");
     file = path.isEmpty() ? null : ClusterFile.load(Path.of(path));
-    Identity identity = Identity.load(disk, directory);
-    if (identity == null) {
-      identity = new Identity(randomHex(ID_DIGITS), null);
-      identity.save(disk, directory);
-    }
+    Identity identity = Identity.loadOrCreate(disk, directory, random);
     id = identity.id();
     cluster = identity.cluster();
     isNew = cluster == null;
@@ -197,11 +189,10 @@ public final class RaftAuthority implements Authority {
         new Voting(
             id, directory, bus, this::address, () -> cluster, this::leaseMillis, this::accept);
     proposals =
-        new Proposals(
-            bus, clock, this::execute, () -> leadership, this::leaderAddress, this::accept);
+        new Proposals(bus, clock, loop, () -> leadership, this::leaderAddress, this::accept);
     bus.serve(Kind.HELLO, question -> CompletableFuture.completedFuture(Wire.write(card())));
     bus.serve(Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(Wire.write(topology)));
-    bus.serve(Kind.REPORT, question -> onLoop(() -> Wire.write(answer(question))));
+    bus.serve(Kind.REPORT, question -> loop.call(() -> Wire.write(answer(question))));
     bus.serve(Kind.PROPOSE, proposals::answer);
     bus.serve(Kind.VOTE, voting::answer);
     String own = cluster;
@@ -211,33 +202,11 @@ public final class RaftAuthority implements Authority {
     gossip.start();
     announcedNanos = clock.nanos();
 
-    seeds = new Seeds(bus, gossip, settings, random, this::execute);
+    seeds = new Seeds(bus, gossip, settings, random, loop);
     discovery =
-        new Discovery(
-            id, file, settings, bus, gossip, seeds, this::execute, this::joinFirst, this::found);
+        new Discovery(id, file, settings, bus, gossip, seeds, loop, this::joinFirst, this::found);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
-  }
-
-  private static ScheduledThreadPoolExecutor thread(String name) {
-    ScheduledThreadPoolExecutor executor =
-        new ScheduledThreadPoolExecutor(
-            1,
-            task -> {
-              Thread thread = new Thread(task, name);
-              thread.setDaemon(true);
-              return thread;
-            });
-    executor.setExecuteExistingDelayedTasksAfterShutdownPolicy(false);
-    return executor;
-  }
-
-  private String randomHex(int digits) {
-    StringBuilder hex = new StringBuilder(digits);
-    for (int i = 0; i < digits; i++) {
-      hex.append(Character.forDigit(random.nextInt(16), 16));
-    }
-    return hex.toString();
   }
 
   private NodeInfo withPort(NodeInfo of) {
@@ -283,27 +252,6 @@ public final class RaftAuthority implements Authority {
         id, info, cluster, topology.nodes().size(), cluster == null && Seeds.areIn(settings));
   }
 
-  private <T> CompletableFuture<T> onLoop(Callable<T> task) {
-    CompletableFuture<T> result = new CompletableFuture<>();
-    execute(
-        () -> {
-          try {
-            result.complete(task.call());
-          } catch (Exception e) {
-            result.completeExceptionally(e);
-          }
-        });
-    return result;
-  }
-
-  private void execute(Runnable task) {
-    try {
-      loop.execute(task);
-    } catch (RejectedExecutionException e) {
-      LOG.debug("Closed"); // nobody waits for it any more
-    }
-  }
-
   // ---- the topology
 
   @Override
@@ -325,9 +273,7 @@ public final class RaftAuthority implements Authority {
   private synchronized void accept(Topology next) {
     if (next.epoch() > topology.epoch()) {
       topology = next;
-      if (!delivery.isShutdown()) {
-        delivery.execute(this::deliver);
-      }
+      delivery.execute(this::deliver);
     }
   }
 
@@ -403,17 +349,11 @@ public final class RaftAuthority implements Authority {
     } catch (IOException | RuntimeException e) {
       LOG.error("This node's part in the cluster failed; trying again", e);
     } finally {
-      if (!isClosed) {
-        try {
-          var unused =
-              loop.schedule(
-                  this::tick,
-                  Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX),
-                  TimeUnit.MILLISECONDS);
-        } catch (RejectedExecutionException e) {
-          LOG.debug("Closed");
-        }
-      }
+      var unused =
+          loop.schedule(
+              this::tick,
+              Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX),
+              TimeUnit.MILLISECONDS);
     }
   }
 
@@ -426,7 +366,7 @@ public final class RaftAuthority implements Authority {
       isSharing = true;
       leading
           .propose(new Change.Configure(own.toJson()))
-          .whenComplete((done, failure) -> execute(() -> isSharing = false));
+          .whenComplete((done, failure) -> loop.execute(() -> isSharing = false));
     }
   }
 
@@ -473,7 +413,7 @@ public final class RaftAuthority implements Authority {
           && isSmaller(topology.nodes().size(), own, other.size(), theirs)) {
         isUniting = true;
         bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
-            .whenComplete((json, failure) -> execute(() -> move(theirs, json)));
+            .whenComplete((json, failure) -> loop.execute(() -> move(theirs, json)));
         return;
       }
     }
@@ -640,7 +580,7 @@ public final class RaftAuthority implements Authority {
     isReporting = true;
     byte[] question = Wire.write(new Question(own, report()));
     bus.ask(address, Kind.REPORT, question, leaseMillis() / 3)
-        .whenComplete((json, failure) -> execute(() -> answered(now, json, failure)));
+        .whenComplete((json, failure) -> loop.execute(() -> answered(now, json, failure)));
   }
 
   /** The address of any node of this cluster: it may know the leader. */
@@ -723,9 +663,7 @@ public final class RaftAuthority implements Authority {
   /** Shows the new cluster to clients, now that it is complete. */
   private void endMove() {
     isMoving = false;
-    if (!delivery.isShutdown()) {
-      delivery.execute(this::deliver);
-    }
+    delivery.execute(this::deliver);
   }
 
   // ---- proposals
@@ -738,7 +676,7 @@ public final class RaftAuthority implements Authority {
         return proposals.submit(new Change.Join(id, info));
       }
       CompletableFuture<Topology> result = new CompletableFuture<>();
-      execute(() -> awaitSelf(result));
+      loop.execute(() -> awaitSelf(result));
       return result;
     }
     return proposals.submit(change);
@@ -779,7 +717,7 @@ public final class RaftAuthority implements Authority {
     if (isClosed) {
       return;
     }
-    execute(
+    loop.execute(
         () -> {
           lease.end();
           isLeaving = true;
