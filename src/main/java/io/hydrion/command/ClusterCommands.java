@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /** CLUSTER, and what clients of a cluster say about their connection. */
 final class ClusterCommands {
   static final String DISABLED = "ERR This instance has cluster support disabled";
-  private static final String BAD_SLOT = "ERR Invalid or out of range slot";
+  static final String BAD_SLOT = "ERR Invalid or out of range slot";
   private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
   private static final int PORT_MAX = 65_535;
   private static final int BUS_PORT_DISTANCE = 10_000;
@@ -166,6 +166,16 @@ final class ClusterCommands {
         .complexity("O(N), N = nodes")
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
+    c.sub(
+            "SLOT-STATS",
+            -4,
+            "8.2.0",
+            STALE,
+            "filter=<slotsrange=[SLOTSRANGE start:integer end:integer] | orderby=[ORDERBY metric"
+                + " [LIMIT limit:integer] order=[ASC | DESC]]>")
+        .complexity("O(N), N = slots")
+        .summary("Returns how many keys the slots of this node have.")
+        .run(onNode(SlotStats::reply));
     report(
             c,
             "SLOTS",
@@ -284,7 +294,7 @@ final class ClusterCommands {
                 + " node-id | STABLE>")
         .complexity("O(1)")
         .summary("Begins, ends or cancels the move of a slot.")
-        .run(onNode(ClusterCommands::setSlot));
+        .run(onNode(this::setSlot));
   }
 
   // ---- what this node has
@@ -420,7 +430,7 @@ final class ClusterCommands {
   // ---- changes
 
   /** Changes the cluster without blocking other clients, and replies OK or an error. */
-  private static void change(Request q, RespWriter out, Supplier<@Nullable String> task) {
+  static void change(Request q, RespWriter out, Supplier<@Nullable String> task) {
     PersistenceCommands.done(
         q,
         out,
@@ -619,7 +629,7 @@ final class ClusterCommands {
     }
   }
 
-  private static void setSlot(Cluster cluster, Request q, RespWriter out) {
+  private void setSlot(Cluster cluster, Request q, RespWriter out) {
     if (!q.isLong(2) || !isSlot(q.longAt(2))) {
       out.error(BAD_SLOT);
       return;
@@ -637,7 +647,7 @@ final class ClusterCommands {
   }
 
   /** Begins to move a slot; both nodes are told, and the second one changes nothing. */
-  private static void move(Cluster cluster, Request q, int slot, RespWriter out) {
+  private void move(Cluster cluster, Request q, int slot, RespWriter out) {
     boolean leaves = q.is(3, "migrating");
     Node owner = cluster.view().topology().owner(slot);
     Node other = cluster.view().topology().node(q.text(4));
@@ -651,7 +661,15 @@ final class ClusterCommands {
     } else if (!other.isPrimary()) {
       out.error("ERR Target node is not a master");
     } else {
-      change(cluster, q, out, new Change.Move(slot, leaves ? other.id() : cluster.id()));
+      Change move = new Change.Move(slot, leaves ? other.id() : cluster.id());
+      change(
+          q,
+          out,
+          () -> {
+            String refusal = leaves ? moves().refuseMoveByKeys(slot) : null;
+            String error = cluster.change(refusal == null ? move : new Change.Move(slot, null));
+            return refusal == null ? error : refusal;
+          });
     }
   }
 

@@ -4,6 +4,7 @@ import io.hydrion.cluster.Change;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.Topology;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -110,7 +111,7 @@ public final class Controller {
     Seen seen = seen(report.id());
     seen.heardNanos = nowNanos;
     seen.report = report;
-    seen.isRestarted |= report.epoch() == 0;
+    seen.isRestarted |= report.isRestarted();
     if (report.isLeaving()) {
       seen.leaseEndNanos = nowNanos;
       return STOP;
@@ -125,7 +126,7 @@ public final class Controller {
     }
     boolean isUpToDate = report.hasLease() || report.epoch() >= topology.epoch();
     long left = confirmedNanos + rules.leaseNanos - nowNanos;
-    if (node == null || !isUpToDate || left <= 0) {
+    if (node == null || !isUpToDate || left <= 0 || awaitsReplica(node, topology, nowNanos)) {
       return 0;
     }
     seen.isRestarted = false;
@@ -140,6 +141,18 @@ public final class Controller {
     }
     Node next = successor(node, topology, nowNanos);
     return next != null && offset(next.id()) > offset(node.id());
+  }
+
+  /** Whether a restarted primary must wait for the report of a replica that may have more. */
+  private boolean awaitsReplica(Node node, Topology topology, long nowNanos) {
+    return seen(node.id()).isRestarted
+        && topology.replicas(node.id()).stream()
+            .filter(Node::isInSync)
+            .anyMatch(
+                replica ->
+                    isSilent(replica.id(), nowNanos, 1)
+                        ? !rules.mayLose
+                        : seen(replica.id()).report == null);
   }
 
   /** Whether nothing has been heard of a node for so many leases. */
@@ -223,8 +236,8 @@ public final class Controller {
   /** States which replicas are in sync, as their primary says. */
   private void updateReplicas(Node primary, Topology topology, List<Change> changes) {
     Report report = seen(primary.id()).report;
-    if (report == null) {
-      return;
+    if (report == null || seen(primary.id()).isRestarted) {
+      return; // a restarted primary has no replicas yet, but they may have what it has lost
     }
     Set<String> stated = new HashSet<>();
     Set<String> actual = new HashSet<>();
@@ -282,8 +295,11 @@ public final class Controller {
     }
     Collection<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
     if (topology.nodes().stream().noneMatch(node -> topology.hasSlots(node.id()))) {
-      Placement.slots(topology, Placement.primaries(alive, rules.replicas))
-          .forEach((id, slots) -> changes.add(new Change.Assign(slots, id, false)));
+      Map<String, BitSet> slots =
+          Placement.slots(topology, Placement.primaries(alive, rules.replicas));
+      if (slots.values().stream().anyMatch(share -> !share.isEmpty())) {
+        changes.add(new Change.Place(slots));
+      }
       return;
     }
     List<Node> primaries = new ArrayList<>();
