@@ -1,12 +1,12 @@
 package io.hydrion.event;
 
 /**
- * Tells of most hashes that were never added that they were not, and never so of one that was: of a
- * hundred unknown ones it lets about one pass. All bits of a hash lie in one cache line (Putze,
- * Sanders, Singler: Cache-, Hash- and Space-Efficient Bloom Filters, 2007).
+ * A set of hashes without false negatives, and with about one false positive in a thousand. All
+ * bits of a hash lie in one cache line (Putze, Sanders, Singler: Cache-, Hash- and Space-Efficient
+ * Bloom Filters, 2007).
  */
 final class BloomFilter {
-  private static final int BITS_PER_HASH = 12;
+  private static final int BITS_PER_HASH = 16;
   private static final int BLOCK_WORDS = 8;
   private static final int PROBES = 6;
 
@@ -30,15 +30,15 @@ final class BloomFilter {
     }
   }
 
+  /** Does not branch on single bits, so that the cache misses of several filters overlap. */
   boolean mayContain(long hash) {
     int block = block(hash);
     long bits = bits(hash);
+    long found = 1;
     for (int i = 0; i < PROBES; i++, bits >>>= 9) {
-      if ((words[block + (int) (bits >>> 6 & 7)] & 1L << bits) == 0) {
-        return false;
-      }
+      found &= words[block + (int) (bits >>> 6 & 7)] >>> bits;
     }
-    return true;
+    return found != 0;
   }
 
   private int block(long hash) {

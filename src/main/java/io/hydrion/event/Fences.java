@@ -3,7 +3,7 @@ package io.hydrion.event;
 import java.io.IOException;
 import java.util.Arrays;
 
-/** Where to begin to look for a hash in sorted entries: the places of one in about a page. */
+/** Where to begin to look for a hash in sorted entries: the first entry of each page. */
 final class Fences {
   private long[] hashes = new long[16];
   private long[] addresses = new long[16];
@@ -11,7 +11,8 @@ final class Fences {
 
   /** Is told of each entry, in order. */
   void entry(long hash, long address) {
-    if (count == 0 || address - addresses[count - 1] >= PageWriter.PAGE_INTS) {
+    if (count == 0
+        || address / PageWriter.PAGE_INTS > addresses[count - 1] / PageWriter.PAGE_INTS) {
       add(hash, address);
     }
   }
