@@ -298,6 +298,8 @@ final class Appender {
       long nextVersion = OpenFiles.read(() -> index.nextVersion(stream));
       if (!request.kind.isOfSnapshots()) {
         check(request, nextVersion);
+      } else if (request.kind == Kind.SNAPSHOT) {
+        checkSnapshot(request);
       }
       accept(request, next, nextVersion, clock.millis());
     } catch (AppendException e) {
@@ -360,10 +362,25 @@ final class Appender {
     return isSame ? new Appended(position, found.version(), true) : null;
   }
 
+  private long deletedBefore(Digest stream) {
+    Long deletedNow = deletions.get(stream);
+    return deletedNow != null ? deletedNow : index.deletedBefore(stream);
+  }
+
+  /** Refuses a snapshot of a version that the stream lacks: its readers would skip events. */
+  private void checkSnapshot(Request request) throws IOException {
+    long first = deletedBefore(request.stream);
+    long nextVersion = OpenFiles.read(() -> index.nextVersion(request.stream));
+    if (nextVersion <= first) {
+      throw new AppendException(Reason.STREAM_NOT_FOUND, "stream not found", 0);
+    } else if (request.version < first || request.version >= nextVersion) {
+      throw new AppendException(
+          Reason.WRONG_VERSION, "the stream has no such version", nextVersion);
+    }
+  }
+
   private void check(Request request, long nextVersion) {
-    Long deletedNow = deletions.get(request.stream);
-    long deletedBefore = deletedNow != null ? deletedNow : index.deletedBefore(request.stream);
-    boolean exists = nextVersion > deletedBefore;
+    boolean exists = nextVersion > deletedBefore(request.stream);
     long current = exists ? nextVersion : 0;
     long expected = request.version;
     if (expected == EventStore.NO_STREAM && exists) {

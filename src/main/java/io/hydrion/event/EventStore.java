@@ -220,7 +220,7 @@ public final class EventStore implements Closeable {
   }
 
   private static byte[] text(String text) {
-    byte[] bytes = Bytes.utf8(text);
+    byte[] bytes = Bytes.utf8(Bytes.requireUnicode(text));
     if (bytes.length > EventRecord.TEXT_MAX) {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
@@ -300,7 +300,7 @@ public final class EventStore implements Closeable {
   /**
    * Saves a snapshot of a stream in place of the last one.
    *
-   * @param version of the last event that is in it
+   * @param version of the last event that is in it; the stream must have that event
    */
   public CompletableFuture<Appended> saveSnapshot(String stream, long version, byte[] data) {
     byte[] name = name(stream);

@@ -284,4 +284,20 @@ public final class Bytes {
     a[last] = (byte) ('0' + (value - tenth * 10));
     return last + 1;
   }
+
+  /**
+   * Returns a text if UTF-8 can encode it without loss.
+   *
+   * @throws IllegalArgumentException when it has half a surrogate pair
+   */
+  public static String requireUnicode(String text) {
+    for (int i = 0; i < text.length(); i++) {
+      char c = text.charAt(i);
+      if (Character.isSurrogate(c)
+          && (++i == text.length() || !Character.isSurrogatePair(c, text.charAt(i)))) {
+        throw new IllegalArgumentException("a text has half a surrogate pair");
+      }
+    }
+    return text;
+  }
 }

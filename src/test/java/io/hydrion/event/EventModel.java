@@ -45,7 +45,11 @@ final class EventModel {
 
   Outcome take(Step step) {
     if (step.action == Action.SNAPSHOT) {
-      return add(step, step.version);
+      long first = deletedBefore(step.stream);
+      long next = count(step.stream);
+      return step.version >= first && step.version < next
+          ? add(step, step.version)
+          : new Outcome(null, next > first ? Reason.WRONG_VERSION : Reason.STREAM_NOT_FOUND);
     }
     for (int i = 0; i < entries.size() && step.action == Action.APPEND; i++) {
       Entry before = entries.get(i);

@@ -341,6 +341,15 @@ class HydraDbTest {
   }
 
   @Test
+  void snapshots_ofVersionsThatDoNotExist_areRefused() {
+    assertThat(test.refusal(test.store.saveSnapshot("a", 0, Bytes.EMPTY)))
+        .isEqualTo(Reason.STREAM_NOT_FOUND);
+    test.append("a", "1");
+    assertThat(test.refusal(test.store.saveSnapshot("a", 1, Bytes.EMPTY)))
+        .isEqualTo(Reason.WRONG_VERSION);
+  }
+
+  @Test
   void snapshots_goWithTheirStream() throws IOException {
     test.append("a", "1");
     test.done(test.store.saveSnapshot("a", 0, Bytes.of("one")));

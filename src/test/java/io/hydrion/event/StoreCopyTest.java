@@ -80,7 +80,9 @@ class StoreCopyTest {
       switch (random.nextInt(20)) {
         case 0 -> original.refusal(original.store.delete(stream, -1));
         case 1, 2 ->
-            original.done(original.store.saveSnapshot(stream, random.nextInt(9), Bytes.of("" + i)));
+            original.refusal(
+                original.store.saveSnapshot(
+                    stream, original.store.versions(stream).first(), Bytes.of("" + i)));
         case 3 -> original.done(original.store.deleteSnapshot(stream));
         case 4 -> original.done(original.store.scavenge());
         case 5 -> copy.done(copy.store.scavenge());
