@@ -232,7 +232,7 @@ class MainTest {
 
   /** What memstore has besides: a program with a port, a configuration file, and a journal. */
   @Test
-  void memstore_servesHttpOnAPort_asItsFileSays_andKeepsWhatItHas() throws Exception {
+  void memstore_cliConfigFileAndJournal_serveAndKeepTransactions() throws Exception {
     int port = freePort();
     int httpPort = freePort();
     Files.writeString(

@@ -2,124 +2,108 @@ package io.hydrion;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.cluster.Change;
 import io.hydrion.cluster.LocalAuthority;
 import io.hydrion.config.Config;
-import io.hydrion.config.RealRedis;
+import io.hydrion.util.Slots;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.BitSet;
+import java.util.concurrent.FutureTask;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
  * memstore's shards come and go while it runs. Here these are the nodes of a cluster; the number of
- * shards within a node changes at a start ({@code MemstoreTest}).
+ * shards within a node changes at a start ({@code MemstoreTest}); see decision 43.
  */
 @Timeout(120)
 class MemstoreShardingTest {
-  private static final int KEYS = 300;
+  private static final int PAIRS = 50;
 
+  private final LocalAuthority authority = new LocalAuthority();
   private final HttpClient http = HttpClient.newHttpClient();
 
-  /** Runs a transaction of one command, and returns its result. */
-  private String execute(Hydrion node, String command) throws Exception {
+  /** The value that both keys of each pair have. */
+  private String value = "";
+
+  private Hydrion join() {
+    Config.Builder config = Config.builder().port(0).bind("127.0.0.1").httpPort(0);
+    config.set("shards", "4").set("cluster-enabled", "yes").set("cluster-node-timeout", "100");
+    return Hydrion.start(config.build(), authority);
+  }
+
+  private static String id(Hydrion node) {
+    return new String((byte[]) node.client().call("CLUSTER", "MYID"), UTF_8);
+  }
+
+  private static int slotOf(int pair) {
+    byte[] tag = Integer.toString(pair).getBytes(UTF_8);
+    return Slots.of(tag, 0, tag.length);
+  }
+
+  private String execute(Hydrion node, String... commands) throws Exception {
     URI uri = URI.create("http://127.0.0.1:" + node.httpPort() + "/v1/execute");
-    String body = "{\"commands\":[{" + command + "}]}";
+    String body = "{\"commands\":[" + String.join(",", commands) + "]}";
     HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.ofString(body)).build();
     return http.send(request, BodyHandlers.ofString()).body();
   }
 
-  private String set(Hydrion node, int key, int value) throws Exception {
-    return execute(
-        node, "\"cmd_type\":\"SET\",\"key\":\"key" + key + "\",\"value\":\"" + value + "\"");
+  private static String set(String key, String value) {
+    return "{\"cmd_type\":\"SET\",\"key\":\"" + key + "\",\"value\":\"" + value + "\"}";
   }
 
-  private String get(Hydrion node, int key) throws Exception {
-    return execute(node, "\"cmd_type\":\"GET\",\"key\":\"key" + key + "\"");
+  private static String get(String key) {
+    return "{\"cmd_type\":\"GET\",\"key\":\"" + key + "\"}";
   }
 
-  private static String text(Hydrion server, String... command) {
-    Object reply = server.client().call(command);
-    return reply instanceof byte[] bytes ? new String(bytes, UTF_8) : String.valueOf(reply);
+  /** Checks and replaces the values of each pair, in one transaction per pair. */
+  private void updateAll(Hydrion node) throws Exception {
+    String next = value + "x";
+    String results = "{\"results\":[\"" + String.join("\",\"", value, value, next, next) + "\"]}";
+    for (int i = 0; i < PAIRS; i++) {
+      String a = "{" + i + "}a";
+      String b = "{" + i + "}b";
+      assertThat(execute(node, get(a), get(b), set(a, next), set(b, next))).isEqualTo(results);
+    }
+    value = next;
   }
 
   @Test
-  void sharding_aShardIsAddedAtRunTime_andGetsItsShareOfTheKeys() throws Exception {
-    Path cli = RealRedis.referenceFolder().resolve("bin/redis-cli");
-    assumeTrue(Files.isExecutable(cli), "redis-cli is not installed");
-    LocalAuthority authority = new LocalAuthority();
-    Config config =
-        Config.builder()
-            .port(0)
-            .bind("127.0.0.1")
-            .httpPort(0)
-            .set("cluster-enabled", "yes")
-            .build();
+  void sharding_shardsJoinAndLeaveAtRunTime_andAreRebalancedUnderTransactions() throws Exception {
     try (http;
-        Hydrion first = Hydrion.start(config, authority)) {
-      text(first, "CLUSTER", "ADDSLOTSRANGE", "0", "16383");
-      for (int i = 0; i < KEYS; i++) {
-        assertThat(set(first, i, i)).isEqualTo("{\"results\":[\"" + i + "\"]}");
-      }
-      try (Hydrion second = Hydrion.start(config, authority)) {
-        AtomicBoolean isOver = new AtomicBoolean();
-        AtomicInteger last = new AtomicInteger();
-        Thread client = // which goes on meanwhile
-            Thread.startVirtualThread(
-                () -> {
-                  try {
-                    for (int i = 1; !isOver.get(); i++) {
-                      if (!set(first, 0, i).equals("{\"results\":[\"" + i + "\"]}")) {
-                        throw new IllegalStateException();
-                      }
-                      last.set(i);
-                    }
-                  } catch (Exception e) {
-                    last.set(-1);
-                  }
-                });
-        move(cli, first, second);
-        isOver.set(true);
-        client.join();
-        assertThat(last.get()).isPositive();
-        for (Hydrion node : new Hydrion[] {first, second}) {
-          assertThat(node.store().size()).isBetween(1L, KEYS - 1L);
-          assertThat(get(node, 0)).isEqualTo("{\"results\":[\"" + last + "\"]}");
-          for (int i = 1; i < KEYS; i++) {
-            assertThat(get(node, i)).isEqualTo("{\"results\":[\"" + i + "\"]}");
-          }
+        Hydrion first = join()) {
+      BitSet all = new BitSet();
+      all.set(0, Slots.COUNT);
+      authority.propose(new Change.Assign(all, id(first), false)).get();
+      updateAll(first);
+      try (Hydrion second = join()) {
+        while (authority.topology().slots(id(second)).cardinality() < Slots.COUNT / 2) {
+          updateAll(first);
         }
+        updateAll(second);
+        BitSet share = authority.topology().slots(id(second));
+        assertThat(share.cardinality()).isEqualTo(Slots.COUNT / 2);
+        long pairs = IntStream.range(0, PAIRS).filter(i -> share.get(slotOf(i))).count();
+        assertThat(second.store().size()).isEqualTo(2 * pairs);
+        assertThat(execute(first, set("a", "1"), set("b", "1"))).contains("CROSSSLOT");
+
+        FutureTask<Object> leaving =
+            new FutureTask<>(() -> first.client().call("CLUSTER", "LEAVE"));
+        Thread.startVirtualThread(leaving);
+        while (!leaving.isDone()) {
+          updateAll(second);
+        }
+        assertThat(leaving.get()).isEqualTo("OK");
+        updateAll(second);
+        assertThat(first.store().size()).isZero();
+        assertThat(second.store().size()).isEqualTo(2L * PAIRS);
       }
     }
-  }
-
-  /** Moves half of the slots. */
-  private static void move(Path cli, Hydrion from, Hydrion to) throws Exception {
-    Process process =
-        new ProcessBuilder(
-                cli.toString(),
-                "--cluster",
-                "reshard",
-                "127.0.0.1:" + from.port(),
-                "--cluster-from",
-                text(from, "CLUSTER", "MYID"),
-                "--cluster-to",
-                text(to, "CLUSTER", "MYID"),
-                "--cluster-slots",
-                "8192",
-                "--cluster-yes")
-            .redirectErrorStream(true)
-            .start();
-    process.getOutputStream().close();
-    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
-    assertThat(process.waitFor()).as(output).isZero();
   }
 }

@@ -129,7 +129,7 @@ class MemstoreTest {
   // ---- sharding, journal
 
   @Test
-  void sharding_numberOfShardsMayChange_andTheJournalKeepsTransactions(@TempDir Path directory) {
+  void sharding_numberOfShards_mayChangeAtARestart(@TempDir Path directory) {
     for (int shards : new int[] {1, 64, 7}) {
       Config config =
           Config.builder()
