@@ -206,6 +206,7 @@ class ArchitectureTest {
               "util",
               "config",
               "protocol",
+              "model",
               "access",
               "event",
               "event.remote",

@@ -82,6 +82,11 @@ public interface ConfigView {
     return (int) Math.min(number("http-max-body-size"), Integer.MAX_VALUE);
   }
 
+  /** The milliseconds between two heartbeats in a stream of server-sent events. */
+  default long httpHeartbeatInterval() {
+    return number("http-heartbeat-interval");
+  }
+
   /** How many seconds an HTTP client may take to send its next request; 0 for any time. */
   default int httpTimeout() {
     return (int) Math.min(number("http-timeout"), Integer.MAX_VALUE);

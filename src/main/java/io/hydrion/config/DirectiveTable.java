@@ -85,6 +85,7 @@ final class DirectiveTable {
   private static void http(List<Directive> rows) {
     rows.add(number("http-port", 0, 65535, 9080).immutable().hiddenName());
     rows.add(text("http-cors-origin", "").hiddenName());
+    rows.add(number("http-heartbeat-interval", 1, INT_MAX, 15_000).hiddenName());
     rows.add(bytes("http-max-body-size", 1024, INT_MAX / 8, 64 * MIB).hiddenName());
     rows.add(number("http-timeout", 0, INT_MAX / 1000, 75).hiddenName());
   }

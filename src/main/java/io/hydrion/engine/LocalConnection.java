@@ -34,6 +34,11 @@ public final class LocalConnection implements Outlet, AutoCloseable {
       return 0;
     }
 
+    /** See {@link Outlet#isBusy}. */
+    default boolean isBusy() {
+      return false;
+    }
+
     /** The server has closed the client. */
     default void closed() {}
   }
@@ -61,6 +66,8 @@ public final class LocalConnection implements Outlet, AutoCloseable {
 
   /** How many bytes of replies the current call has so far, if they are limited. */
   private volatile int repliesBytes;
+
+  private volatile long heldBytes;
 
   /** Commands passed in one call, and their replies so far. */
   private static final class Call {
@@ -114,6 +121,11 @@ public final class LocalConnection implements Outlet, AutoCloseable {
   /** Closes the client when the replies to one call are longer than this; by default they may. */
   public void limitReplies(int bytes) {
     repliesMax = bytes;
+  }
+
+  /** Sets how many bytes wait elsewhere to be sent to the client; they count as its memory. */
+  public void setHeldBytes(long bytes) {
+    heldBytes = bytes;
   }
 
   public Session session() {
@@ -304,7 +316,12 @@ public final class LocalConnection implements Outlet, AutoCloseable {
 
   @Override
   public long pendingBytes() {
-    return repliesBytes + user.pendingBytes();
+    return repliesBytes + heldBytes + user.pendingBytes();
+  }
+
+  @Override
+  public boolean isBusy() {
+    return user.isBusy();
   }
 
   @Override

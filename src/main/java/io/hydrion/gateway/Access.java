@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /** Decides which requests are served: those with the password, and not those of foreign pages. */
 final class Access {
   /** Paths that need no password, for those who watch over the server. */
-  private static final Set<String> PUBLIC = Set.of("/health", "/ready", "/openapi.json");
+  private static final Set<String> PUBLIC = Set.of("/", "/health", "/ready", "/openapi.json");
 
   private static final String WRONG_PASSWORD = "WRONGPASS invalid or missing auth token";
 
@@ -50,6 +50,10 @@ final class Access {
     ClientConnection connection = ClientConnection.of(context.request());
     connection.begin(context.request().version());
     context.addEndHandler(any -> connection.end());
+    String query = context.request().query();
+    if (query != null) {
+      var unused = PathCommand.decode(query, true); // refuses malformed escapes
+    }
     if (!answersBrowser(context)) {
       if (!isPublic(context.request())) {
         context.put(USER, authenticate(context.request()));
@@ -61,7 +65,9 @@ final class Access {
   /** The page for browsers asks for the password itself. */
   private static boolean isPublic(HttpServerRequest request) {
     String path = request.path();
-    return PUBLIC.contains(path) || (path.equals("/") && request.method().equals(HttpMethod.GET));
+    HttpMethod method = request.method();
+    return (method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD))
+        && PUBLIC.contains(path);
   }
 
   // ---- users
@@ -69,13 +75,6 @@ final class Access {
   /** The user of a request, as which its commands run. */
   static User userOf(RoutingContext context) {
     return context.get(USER);
-  }
-
-  /** Refuses users who may not do everything: for paths that run no commands. */
-  static void refuseLimited(RoutingContext context) {
-    if (userOf(context).isLimited()) {
-      throw new HttpException(403, "NOPERM this path is for users who may do everything");
-    }
   }
 
   private User authenticate(HttpServerRequest request) {

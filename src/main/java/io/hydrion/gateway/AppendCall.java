@@ -1,14 +1,19 @@
 package io.hydrion.gateway;
 
-import com.google.protobuf.DynamicMessage;
 import io.hydrion.engine.Events;
+import io.hydrion.event.AppendException;
 import io.hydrion.event.Appended;
-import io.hydrion.event.remote.EventMessages;
+import io.hydrion.event.EventStore;
+import io.hydrion.event.remote.AppendCodec;
+import io.hydrion.event.remote.AppendCodec.Accepted;
+import io.hydrion.event.remote.AppendCodec.Append;
+import io.hydrion.event.remote.AppendCodec.Refused;
+import io.hydrion.event.remote.AppendCodec.Result;
 import io.hydrion.event.remote.Refusal;
-import io.vertx.grpc.server.GrpcServerRequest;
-import io.vertx.grpc.server.GrpcServerResponse;
+import io.vertx.ext.web.handler.HttpException;
+import io.vertx.grpc.common.GrpcStatus;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -19,114 +24,118 @@ import java.util.concurrent.atomic.AtomicInteger;
  * next ones are read while the store is busy with the last. Belongs to an event loop.
  */
 final class AppendCall {
-  /** How many batches may wait for the store; then the client has to. */
+  /** How many batches may wait for the store, or for the client to read their responses. */
   private static final int PENDING_MAX = 16;
 
-  /** What has become of a batch: the results of its events, and how many are missing. */
-  private record Batch(List<CompletableFuture<Appended>> results, AtomicInteger missing) {}
+  /** About how much memory the result of an event takes. */
+  private static final int RESULT_BYTES = 128;
 
-  private final GrpcServerRequest<DynamicMessage, DynamicMessage> request;
-  private final GrpcServerResponse<DynamicMessage, DynamicMessage> response;
-  private final ClientConnection connection;
+  /** The results of a batch's events, and how many of them are missing. */
+  private record Batch(List<Result> results, AtomicInteger missing) {}
+
+  private final GrpcCall call;
+  private final Events events;
   private final Deque<Batch> pending = new ArrayDeque<>();
-  private boolean isPaused;
+
+  /** Completes when the latest batch has been submitted; keeps the order while the store opens. */
+  private CompletableFuture<?> submitted = CompletableFuture.completedFuture(null);
+
   private boolean hasEnded;
-  private boolean isOver;
 
-  private AppendCall(GrpcServerRequest<DynamicMessage, DynamicMessage> request) {
-    this.request = request;
-    response = request.response();
-    connection = ClientConnection.of(request.connection());
+  AppendCall(GrpcCall call, Events events) {
+    this.call = call;
+    this.events = events;
   }
 
-  /** Serves a call as soon as the store is open. */
-  static void begin(GrpcServerRequest<DynamicMessage, DynamicMessage> request, Events events) {
-    AppendCall call = new AppendCall(request);
-    request.pause();
-    request.exceptionHandler(gone -> call.isOver = true);
-    call.response.exceptionHandler(gone -> call.isOver = true);
-    events
-        .whenOpen()
-        .whenComplete(
-            (store, failure) ->
-                call.connection.execute(
-                    () -> {
-                      if (failure == null) {
-                        call.begin(events);
-                      } else {
-                        EventFailure.of(failure).send(call.response);
-                      }
-                    }));
-  }
-
-  private void begin(Events to) {
-    request.handler(batch -> append(to, EventMessages.events(batch)));
-    request.endHandler(
+  void begin() {
+    call.request.pause();
+    call.receiveEach(message -> take(AppendCodec.batch(message)));
+    call.request.endHandler(
         end -> {
           hasEnded = true;
           respond();
         });
-    request.resume();
+    call.request.fetch(PENDING_MAX);
   }
 
-  private void append(Events to, List<DynamicMessage> events) {
-    List<CompletableFuture<Appended>> results = new ArrayList<>(events.size());
-    Batch batch = new Batch(results, new AtomicInteger(events.size() + 1));
+  private void take(List<Append> appends) {
+    int count = appends.size();
+    Batch batch = new Batch(Arrays.asList(new Result[count]), new AtomicInteger(count + 1));
     pending.add(batch);
-    for (DynamicMessage event : events) {
-      CompletableFuture<Appended> result =
-          to.whenOpen().thenCompose(store -> EventMessages.append(store, event));
-      results.add(result);
-      result.whenComplete((where, failure) -> arrived(batch));
+    call.exchange.hold((long) RESULT_BYTES * count);
+    CompletableFuture<EventStore> opened = submitted.thenCompose(any -> events.whenOpen());
+    submitted =
+        opened.whenCompleteAsync(
+            (store, failure) -> {
+              if (failure == null) {
+                submit(store, appends, batch);
+              } else {
+                call.fail(failure);
+                batch.missing.set(0);
+                respond();
+              }
+            },
+            call.exchange::execute);
+  }
+
+  private void submit(EventStore store, List<Append> appends, Batch batch) {
+    for (int i = 0; i < appends.size(); i++) {
+      int index = i;
+      append(store, appends.get(i))
+          .whenComplete(
+              (where, failure) -> {
+                batch.results.set(index, failure == null ? new Accepted(where) : refused(failure));
+                arrived(batch);
+              });
     }
     arrived(batch);
-    if (pending.size() >= PENDING_MAX && !isPaused) {
-      isPaused = true;
-      request.pause();
+  }
+
+  private CompletableFuture<Appended> append(EventStore store, Append append) {
+    try {
+      EventRight.APPEND.check(call.exchange, append.stream());
+      return store.append(append.stream(), append.event(), append.expectedVersion());
+    } catch (IllegalArgumentException | HttpException e) {
+      return CompletableFuture.failedFuture(e);
     }
   }
 
   /** Notes that one more result of a batch is there, or that all its events are submitted. */
   private void arrived(Batch batch) {
     if (batch.missing.decrementAndGet() == 0) {
-      connection.execute(this::respond);
+      call.exchange.execute(this::respond);
     }
   }
 
-  /** Sends what is ready, and reads on if the client reads too. */
+  /** Sends the responses that are ready. Another batch is read for each one that has left. */
   private void respond() {
-    while (!isOver && !pending.isEmpty() && pending.peek().missing.get() == 0) {
-      var unused = response.write(results(pending.remove()));
-    }
-    if (isOver) {
-      return;
+    while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
+      List<Result> results = pending.remove().results;
+      long held = (long) RESULT_BYTES * results.size();
+      if (call.isOver()) {
+        sent(held);
+      } else {
+        call.write(AppendCodec.encode(results)).onComplete(any -> sent(held));
+      }
     }
     if (hasEnded && pending.isEmpty()) {
-      isOver = true;
-      response.end();
-    } else if (response.writeQueueFull()) {
-      response.drainHandler(drained -> respond());
-    } else if (isPaused && pending.size() < PENDING_MAX) {
-      isPaused = false;
-      request.resume();
+      call.end();
     }
   }
 
-  private static DynamicMessage results(Batch batch) {
-    List<DynamicMessage> results = new ArrayList<>(batch.results.size());
-    for (CompletableFuture<Appended> result : batch.results) {
-      results.add(
-          result.isCompletedExceptionally()
-              ? refusal(EventFailure.of(result.exceptionNow()))
-              : EventMessages.result(result.join()));
-    }
-    return EventMessages.results(results);
+  private void sent(long heldBytes) {
+    call.exchange.free(heldBytes);
+    call.request.fetch(1);
   }
 
-  private static DynamicMessage refusal(EventFailure failure) {
-    return failure.refusal() == null
-        ? EventMessages.refusal(Refusal.INVALID, failure.text(), -1)
-        : EventMessages.refusal(
-            failure.refusal().reason().name(), failure.text(), failure.refusal().currentVersion());
+  private static Refused refused(Throwable thrown) {
+    EventFailure failure = EventFailure.of(thrown);
+    AppendException refusal = failure.refusal();
+    if (refusal != null) {
+      return new Refused(refusal.reason().name(), failure.text(), refusal.currentVersion());
+    }
+    GrpcStatus status = failure.grpcStatus();
+    String reason = status == GrpcStatus.INVALID_ARGUMENT ? Refusal.INVALID : status.name();
+    return new Refused(reason, failure.text(), -1);
   }
 }

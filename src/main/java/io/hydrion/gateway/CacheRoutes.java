@@ -28,6 +28,9 @@ final class CacheRoutes implements Routes {
 
   private static final Pattern TTL = Pattern.compile("(\\d{1,12})(ms|s|m|h|d|)");
 
+  /** What a header can carry; any client may have written the key with the type. */
+  private static final Pattern TYPE = Pattern.compile("[!-~][\t -~]{0,1023}");
+
   private final Gateway gateway;
 
   CacheRoutes(Gateway gateway) {
@@ -75,8 +78,11 @@ final class CacheRoutes implements Routes {
             response.putHeader("x-ttl", Long.toString((millis + 999) / 1000));
           }
           response.putHeader("x-content-type-options", "nosniff");
+          // A page in this server's origin could run any command.
+          response.putHeader("content-security-policy", "sandbox");
           String type = replies.get(1) instanceof byte[] known ? Bytes.string(known) : BINARY;
-          exchange.respond(200, type, Buffer.buffer(document));
+          exchange.respond(
+              200, TYPE.matcher(type).matches() ? type : BINARY, Buffer.buffer(document));
         });
   }
 
@@ -84,6 +90,10 @@ final class CacheRoutes implements Routes {
     HttpServerRequest request = context.request();
     byte[] key = key(request);
     long millis = millis(request.getParam("ttl"));
+    String encoding = request.getHeader("content-encoding");
+    if (encoding != null && !encoding.equalsIgnoreCase("identity")) {
+      throw new HttpException(415, "ERR documents cannot have a content encoding");
+    }
     String type = request.getHeader("content-type");
     boolean isTyped = type != null && !type.equals(BINARY) && !type.equals(FORM);
     Exchange exchange = Exchange.begin(context, gateway);
@@ -134,14 +144,18 @@ final class CacheRoutes implements Routes {
     if (number == 0) {
       throw new HttpException(400, "ERR ttl must be a duration, such as 90 (seconds), 500ms or 2h");
     }
-    return number
-        * switch (matcher.group(2)) {
+    long unit =
+        switch (matcher.group(2)) {
           case "ms" -> 1;
           case "m" -> 60_000;
           case "h" -> 3_600_000;
           case "d" -> 86_400_000;
           default -> 1000;
         };
+    if (number > Long.MAX_VALUE / 2 / unit) {
+      throw new HttpException(400, "ERR ttl is too long");
+    }
+    return number * unit;
   }
 
   /** Runs commands as a transaction, and passes their replies on if none is an error. */

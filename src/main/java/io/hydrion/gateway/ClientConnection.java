@@ -15,14 +15,20 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.socket.ChannelOutputShutdownEvent;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.util.ReferenceCountUtil;
+import io.vertx.core.Handler;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.http.impl.HttpServerConnection;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +51,7 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   private final Engine engine;
   private final LoopWorkers workers;
   private final Deque<LocalConnection> idle = new ArrayDeque<>();
+  private final Set<LocalConnection> busy = new HashSet<>();
   private @Nullable ChannelHandlerContext context;
   private @Nullable Channel channel;
   private @Nullable Worker worker;
@@ -52,6 +59,15 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   private @Nullable String refusal;
   private boolean isRefused;
   private int requests;
+  private volatile boolean hasRequests;
+
+  /** How many requests there have been. */
+  private long begun;
+
+  private @Nullable Future<?> timeoutCheck;
+
+  /** Serves the request that waits until the client reads earlier responses. */
+  private @Nullable Runnable deferred;
 
   /** The session of the latest request that runs commands. */
   private @Nullable LocalConnection current;
@@ -130,7 +146,9 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
-      closeWhenAnswered(ctx);
+      closeWhenAnswered(ctx, -1);
+    } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
+      ctx.close(); // a write has failed
     } else {
       ctx.fireUserEventTriggered(event);
     }
@@ -139,17 +157,23 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   /**
    * Closes the connection once the requests that have come are answered. It can't be seen whether a
    * client that sends no more still reads, so nothing waits for it: no command, no request's end.
+   *
+   * @param begunBefore {@link #begun} at the last check if the connection was idle then, else -1;
+   *     it also looks idle for a moment between two pipelined requests
    */
-  private void closeWhenAnswered(ChannelHandlerContext ctx) {
+  private void closeWhenAnswered(ChannelHandlerContext ctx, long begunBefore) {
+    boolean isIdle =
+        deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
     Session.Halt halt = current == null ? Session.Halt.NONE : current.session().halt();
     if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
       ctx.close();
-    } else if (requests == 0 || waitingSinceNanos != 0) {
-      ctx.channel().close(); // after the responses
-    } else {
+    } else if (isIdle && begun == begunBefore) {
+      ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> ctx.channel().close());
+    } else if (ctx.channel().isActive()) {
+      long seen = isIdle ? begun : -1;
       var unused =
           ctx.executor()
-              .schedule(() -> closeWhenAnswered(ctx), ANSWER_CHECK_MS, TimeUnit.MILLISECONDS);
+              .schedule(() -> closeWhenAnswered(ctx, seen), ANSWER_CHECK_MS, TimeUnit.MILLISECONDS);
     }
   }
 
@@ -157,7 +181,37 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   public void channelInactive(ChannelHandlerContext ctx) {
     idle.forEach(LocalConnection::close);
     idle.clear();
+    busy.forEach(LocalConnection::close);
+    busy.clear();
+    deferred = null;
+    if (timeoutCheck != null) {
+      timeoutCheck.cancel(false);
+    }
     ctx.fireChannelInactive();
+  }
+
+  /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
+  @Override
+  public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+    if (cause instanceof IOException) {
+      ctx.close();
+    } else {
+      ctx.fireExceptionCaught(cause);
+    }
+  }
+
+  @Override
+  public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+    ctx.fireChannelWritabilityChanged();
+    if (deferred != null && ctx.channel().isWritable()) {
+      ctx.executor().execute(this::serveDeferred);
+    }
+  }
+
+  private void serveDeferred() {
+    if (deferred != null) {
+      deferred.run();
+    }
   }
 
   /** Closes the connection when the client keeps the server waiting for too long. */
@@ -175,7 +229,7 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   }
 
   private void checkLater(ChannelHandlerContext ctx, long nanos) {
-    var unused = ctx.executor().schedule(() -> check(ctx), nanos, TimeUnit.NANOSECONDS);
+    timeoutCheck = ctx.executor().schedule(() -> check(ctx), nanos, TimeUnit.NANOSECONDS);
   }
 
   private long timeoutNanos() {
@@ -185,9 +239,32 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
 
   // ---- its requests
 
+  /**
+   * Serves a request once the client reads the earlier responses, so that those of a pipeline
+   * cannot pile up. HTTP/2 limits the number of requests itself.
+   */
+  void serve(HttpServerRequest request, Handler<HttpServerRequest> router) {
+    Channel socket = requireNonNull(channel);
+    if (socket.isWritable() || request.version() == HttpVersion.HTTP_2) {
+      router.handle(request);
+      return;
+    }
+    request.pause();
+    deferred =
+        () -> {
+          deferred = null;
+          serve(request, router);
+          if (deferred == null) {
+            request.resume();
+          }
+        };
+  }
+
   /** A request has begun; {@link #end} follows. */
   void begin(HttpVersion version) {
     requests++;
+    begun++;
+    hasRequests = true;
     waitingSinceNanos = 0;
     isEndless |= version == HttpVersion.HTTP_2; // where a stream ends, not the connection
   }
@@ -210,6 +287,7 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   /** A request has been answered, or given up. */
   void end() {
     if (--requests == 0) {
+      hasRequests = false;
       waitingSinceNanos = System.nanoTime();
     }
   }
@@ -232,15 +310,21 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
       admit();
     }
     current = idle.poll();
+    if (current != null) {
+      busy.add(current);
+    }
     return current;
   }
 
   /** Takes back what {@link #acquire} has returned. */
-  void release(LocalConnection session) {
+  void release(LocalConnection session, boolean isReusable) {
     if (current == session) {
       current = null;
     }
-    if (session.session().isPristine() && requireNonNull(channel).isActive()) {
+    if (!busy.remove(session)) {
+      return; // closed with the connection
+    }
+    if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
       session.session().queryCapacity = 0;
       idle.push(session);
     } else {
@@ -276,6 +360,11 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
             user);
     session.limitReplies(engine.settings().httpMaxBodySize());
     return session;
+  }
+
+  @Override
+  public boolean isBusy() {
+    return hasRequests;
   }
 
   /** Messages have no place in a response; a command that subscribes is refused afterwards. */

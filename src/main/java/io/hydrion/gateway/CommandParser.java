@@ -10,9 +10,13 @@ import io.vertx.ext.web.handler.HttpException;
 final class CommandParser {
   private static final char END = '\0';
 
+  /** How many all commands of a request may have; each takes more memory than its JSON. */
+  private static final int ARGUMENTS_MAX = 1_000_000;
+
   private final byte[] json;
   private final Output commands;
   private int at;
+  private int arguments;
 
   private CommandParser(byte[] json) {
     this.json = json;
@@ -33,13 +37,15 @@ final class CommandParser {
    * @param commands what precedes them
    * @return how many there are
    */
-  static int commands(byte[] json, Output commands) {
+  static int commands(byte[] json, Output commands, boolean isTransaction) {
     CommandParser parser = new CommandParser(json, commands);
     int count = 0;
     parser.expect('[');
     if (parser.peek() != ']') {
       do {
+        int start = commands.length();
         parser.command();
+        RefusedCommands.check(commands, start, isTransaction);
         count++;
       } while (parser.skip(','));
     }
@@ -66,6 +72,9 @@ final class CommandParser {
   }
 
   private void argument() {
+    if (++arguments > ARGUMENTS_MAX) {
+      throw new HttpException(413, "ERR a request has more than " + ARGUMENTS_MAX + " arguments");
+    }
     char next = peek();
     if (next == '"') {
       at++;

@@ -4,6 +4,7 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.remote.Refusal;
 import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.server.GrpcServerResponse;
 import java.util.NoSuchElementException;
@@ -36,6 +37,11 @@ record EventFailure(
         case NOT_WRITTEN, FAILED, CLOSED, READ_ONLY, DIVERGED ->
             new EventFailure(503, GrpcStatus.UNAVAILABLE, text, refusal);
       };
+    }
+    if (why instanceof HttpException refused) {
+      int status = refused.getStatusCode();
+      GrpcStatus grpc = status == 403 ? GrpcStatus.PERMISSION_DENIED : GrpcStatus.UNAVAILABLE;
+      return new EventFailure(status, grpc, refused.getPayload(), null);
     }
     if (why instanceof IllegalArgumentException) {
       return new EventFailure(400, GrpcStatus.INVALID_ARGUMENT, text, null);
@@ -74,9 +80,9 @@ record EventFailure(
   }
 
   /** Ends a call; the text has the current version where it is the matter. */
-  void send(GrpcServerResponse<?, ?> response) {
+  void send(GrpcServerResponse<?, ?> response, boolean hasSentHeaders) {
     long version = currentVersion();
-    putReason(response.headers()); // as long as nothing has been sent
+    putReason(hasSentHeaders ? response.trailers() : response.headers());
     response
         .status(grpcStatus)
         .statusMessage(version < 0 ? text : text + ", the current version is " + version)

@@ -6,19 +6,22 @@ import static io.hydrion.event.remote.EventMessages.flag;
 import static io.hydrion.event.remote.EventMessages.number;
 import static io.hydrion.event.remote.EventMessages.text;
 
-import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
+import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.Parser;
 import io.hydrion.engine.Events;
 import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
 import io.hydrion.event.remote.EventMessages;
+import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
-import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcMessageDecoder;
 import io.vertx.grpc.common.GrpcMessageEncoder;
 import io.vertx.grpc.common.ServiceMethod;
@@ -27,13 +30,12 @@ import io.vertx.grpc.health.HealthService;
 import io.vertx.grpc.reflection.ReflectionService;
 import io.vertx.grpc.server.GrpcServer;
 import io.vertx.grpc.server.GrpcServerOptions;
-import io.vertx.grpc.server.GrpcServerRequest;
-import io.vertx.grpc.server.GrpcServerResponse;
 import io.vertx.grpc.server.Service;
 import io.vertx.grpc.server.ServiceBuilder;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +48,9 @@ final class EventGrpc implements Routes {
 
   /** Made by the first call, as most servers get none. */
   private @Nullable GrpcServer server;
+
+  /** The exchange of the call that {@link #server} is passing to its handler. */
+  private @Nullable Exchange arriving;
 
   EventGrpc(Gateway gateway) {
     this.gateway = gateway;
@@ -62,13 +67,21 @@ final class EventGrpc implements Routes {
       context.next();
       return;
     }
-    Access.refuseLimited(context);
+    boolean isOurs = context.request().path().startsWith("/eventstore.EventStore/");
+    String encoding = context.request().getHeader("grpc-encoding");
+    // The services of Vert.x would decompress without a limit.
+    if (encoding != null && !encoding.equals("identity") && !(isOurs && encoding.equals("gzip"))) {
+      context.response().putHeader("grpc-accept-encoding", isOurs ? "gzip" : "identity");
+      throw new HttpException(404, "ERR this service does not support that compression");
+    }
     GrpcServer made = server;
     if (made == null) {
       made = server(context.vertx());
       server = made;
     }
+    arriving = Exchange.begin(context, gateway);
     made.handle(context.request());
+    arriving = null;
   }
 
   private GrpcServer server(Vertx vertx) {
@@ -76,13 +89,11 @@ final class EventGrpc implements Routes {
     ServiceName name = ServiceName.create(descriptor.getFullName());
     ServiceBuilder service = Service.service(name, descriptor);
     for (MethodDescriptor method : descriptor.getMethods()) {
-      ServiceMethod<DynamicMessage, DynamicMessage> bound =
+      ServiceMethod<Buffer, Buffer> bound =
           ServiceMethod.server(
-              name,
-              method.getName(),
-              GrpcMessageEncoder.encoder(),
-              GrpcMessageDecoder.decoder(DynamicMessage.getDefaultInstance(method.getInputType())));
-      service.bind(bound, handler(method));
+              name, method.getName(), GrpcMessageEncoder.IDENTITY, GrpcMessageDecoder.IDENTITY);
+      service.bind(
+          bound, request -> serve(method, new GrpcCall(Objects.requireNonNull(arriving), request)));
     }
     return GrpcServer.server(
             vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
@@ -91,44 +102,30 @@ final class EventGrpc implements Routes {
         .addService(ReflectionService.v1());
   }
 
-  private Handler<GrpcServerRequest<DynamicMessage, DynamicMessage>> handler(
-      MethodDescriptor method) {
+  private void serve(MethodDescriptor method, GrpcCall call) {
     if (method.isClientStreaming()) {
-      return request -> AppendCall.begin(request, events);
+      new AppendCall(call, events).begin();
+    } else {
+      Parser<DynamicMessage> parser =
+          DiscardUnknownFieldsParser.wrap(
+              DynamicMessage.getDefaultInstance(method.getInputType()).getParserForType());
+      call.receiveOne(message -> handle(method, call, parser.parseFrom(message)));
     }
-    return request ->
-        request.handler(
-            message -> {
-              try {
-                handle(method, request, message);
-              } catch (IllegalArgumentException e) {
-                EventFailure.of(e).send(request.response());
-              }
-            });
   }
 
-  private void handle(
-      MethodDescriptor method,
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request,
-      DynamicMessage message) {
-    Descriptor reply = method.getOutputType();
+  private void handle(MethodDescriptor method, GrpcCall call, DynamicMessage message) {
     switch (method.getName()) {
-      case "Append" -> append(request, message);
-      case "Delete" -> delete(request, message);
-      case "Health" -> request.response().end(EventMessages.message(reply, "status", "ok"));
-      case "ReadStream" -> send(request, stream(message), count(message), false);
-      case "ReadAll" -> send(request, all(message), count(message), false);
-      case "SubscribeToStream" -> send(request, stream(message), 0, true);
-      case "SubscribeToAll" -> send(request, all(message), 0, true);
-      case "SaveSnapshot" -> saveSnapshot(request, message, reply);
-      case "LoadSnapshot" -> loadSnapshot(request, message);
-      case "DeleteSnapshot" -> {
-        String stream = text(message, "stream_id");
-        respond(
-            request,
-            events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)),
-            done -> EventMessages.message(reply));
-      }
+      case "Append" -> append(call, message);
+      case "Delete" -> delete(call, message);
+      case "Health" ->
+          call.end(EventMessages.message(method.getOutputType(), "status", "ok").toByteArray());
+      case "ReadStream" -> send(call, stream(message), count(message), false);
+      case "ReadAll" -> send(call, all(message), count(message), false);
+      case "SubscribeToStream" -> send(call, stream(message), 0, true);
+      case "SubscribeToAll" -> send(call, all(message), 0, true);
+      case "SaveSnapshot" -> saveSnapshot(call, message);
+      case "LoadSnapshot" -> loadSnapshot(call, message);
+      case "DeleteSnapshot" -> deleteSnapshot(call, message);
       default -> throw new IllegalStateException(method.getFullName());
     }
   }
@@ -154,77 +151,80 @@ final class EventGrpc implements Routes {
 
   // ---- calls with one response
 
-  /** Responds with what comes of an operation. */
-  private static <T> void respond(
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request,
-      CompletableFuture<T> operation,
-      Function<T, DynamicMessage> toMessage) {
-    ClientConnection connection = ClientConnection.of(request.connection());
+  /** Goes on with the result of an operation on the call's event loop, or fails the call. */
+  private static <T> void await(GrpcCall call, CompletableFuture<T> operation, Consumer<T> next) {
     operation.whenComplete(
         (result, failure) ->
-            connection.execute(
+            call.exchange.execute(
                 () -> {
                   if (failure == null) {
-                    request.response().end(toMessage.apply(result));
+                    next.accept(result);
                   } else {
-                    EventFailure.of(failure).send(request.response());
+                    call.fail(failure);
                   }
                 }));
   }
 
-  private void append(
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request, DynamicMessage message) {
-    respond(
-        request,
+  /** The stream that a message names, if the client has the right to it. */
+  private static String allowed(GrpcCall call, EventRight right, DynamicMessage message) {
+    String stream = text(message, "stream_id");
+    right.check(call.exchange, stream);
+    return stream;
+  }
+
+  private void append(GrpcCall call, DynamicMessage message) {
+    EventRight.APPEND.check(call.exchange, text(message, "stream_id"));
+    await(
+        call,
         events.whenOpen().thenCompose(store -> EventMessages.append(store, message)),
-        EventMessages::of);
+        where -> call.end(EventMessages.of(where).toByteArray()));
   }
 
-  private void delete(
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request, DynamicMessage message) {
-    String stream = text(message, "stream_id");
+  private void delete(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventRight.DELETE, message);
     long expected = expectedVersion(message);
-    respond(
-        request,
+    await(
+        call,
         events.whenOpen().thenCompose(store -> store.delete(stream, expected)),
-        EventMessages::of);
+        where -> call.end(EventMessages.of(where).toByteArray()));
   }
 
-  private void saveSnapshot(
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request,
-      DynamicMessage message,
-      Descriptor reply) {
-    String stream = text(message, "stream_id");
+  private void saveSnapshot(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventRight.SAVE_SNAPSHOT, message);
     long version = number(message, "version");
     byte[] data = bytes(message, "data");
-    respond(
-        request,
+    await(
+        call,
         events.whenOpen().thenCompose(store -> store.saveSnapshot(stream, version, data)),
-        done -> EventMessages.message(reply));
+        where -> call.end(Bytes.EMPTY));
   }
 
-  private void loadSnapshot(
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request, DynamicMessage message) {
-    String stream = text(message, "stream_id");
-    respond(request, events.call(store -> Existing.snapshot(store, stream)), EventMessages::of);
+  private void loadSnapshot(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventRight.LOAD_SNAPSHOT, message);
+    await(
+        call,
+        events.call(store -> Existing.snapshot(store, stream)),
+        snapshot -> call.end(EventMessages.of(snapshot).toByteArray()));
+  }
+
+  private void deleteSnapshot(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventRight.DELETE_SNAPSHOT, message);
+    await(
+        call,
+        events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)),
+        where -> call.end(Bytes.EMPTY));
   }
 
   // ---- calls with many responses
 
-  private void send(
-      GrpcServerRequest<DynamicMessage, DynamicMessage> request,
-      Selection which,
-      int count,
-      boolean isLive) {
-    GrpcServerResponse<DynamicMessage, DynamicMessage> response = request.response();
-    ClientConnection connection = ClientConnection.of(request.connection());
+  private void send(GrpcCall call, Selection which, int count, boolean isLive) {
     EventStream stream =
-        new EventStream(connection::execute) {
+        new EventStream(call.exchange, which.stream(), isLive) {
           @Override
           Future<Void> write(List<Event> page) {
             Future<Void> last = Future.succeededFuture();
             for (Event event : page) {
-              last = response.write(EventMessages.of(event)); // they leave in order
+              last = call.write(EventMessages.of(event).toByteArray()); // they leave in order
             }
             return last;
           }
@@ -232,28 +232,22 @@ final class EventGrpc implements Routes {
           @Override
           void end(@Nullable Throwable failure) {
             if (failure == null) {
-              response.end();
+              call.end();
             } else {
-              EventFailure.of(failure).send(response);
+              call.fail(failure);
             }
           }
         };
-    request.exceptionHandler(gone -> stream.cancel());
-    response.exceptionHandler(gone -> stream.cancel());
-    events
-        .call(store -> isLive ? store : Existing.stream(store, which))
-        .whenComplete(
-            (store, failure) ->
-                connection.execute(
-                    () -> {
-                      if (failure != null) {
-                        EventFailure.of(failure).send(response);
-                      } else if (count > 0) {
-                        stream.send(events.call(open -> open.read(which, count)));
-                      } else {
-                        response.writeHead(); // there may be no event for long
-                        store.pages(which, isLive).subscribe(stream);
-                      }
-                    }));
+    await(
+        call,
+        events.call(store -> isLive ? store : Existing.stream(store, which)),
+        store -> {
+          if (count > 0) {
+            stream.send(events.call(open -> open.read(which, count)));
+          } else {
+            call.sendHeaders(); // there may be no event for long
+            store.pages(which, isLive).subscribe(stream);
+          }
+        });
   }
 }

@@ -23,6 +23,21 @@ final class EventLoopServer extends VerticleBase {
   /** How much an HTTP/2 client may send before it is read. */
   private static final int WINDOW = 1 << 20;
 
+  /** Paths that are not taken for commands when no route serves the request's method. */
+  private static final List<String> NO_COMMANDS =
+      List.of(
+          "/pipeline",
+          "/multi-exec",
+          "/v1/execute",
+          "/cache/*",
+          "/streams/:id",
+          "/streams/:id/snapshot",
+          "/all",
+          "/metrics",
+          "/health",
+          "/ready",
+          "/openapi.json");
+
   private final Gateway gateway;
   private final List<ListenAddress> addresses;
   private int port;
@@ -66,6 +81,7 @@ final class EventLoopServer extends VerticleBase {
             new ConfigRoutes(gateway),
             new StatusRoutes(gateway));
     all.forEach(routes -> routes.mount(router));
+    NO_COMMANDS.forEach(path -> router.route(path).handler(context -> context.fail(405)));
     redis.mountPaths(router);
     return router;
   }
@@ -81,12 +97,14 @@ final class EventLoopServer extends VerticleBase {
                     .setMaxConcurrentStreams(STREAMS_MAX)
                     .setInitialWindowSize(WINDOW))
             .setHttp2ConnectionWindowSize(WINDOW)
+            .setPerFrameWebSocketCompressionSupported(false)
+            .setPerMessageWebSocketCompressionSupported(false)
             .setTcpKeepAlive(true)
             .setAcceptBacklog(gateway.engine().settings().tcpBacklog());
     HttpServer server =
         vertx
             .createHttpServer(options)
-            .requestHandler(router)
+            .requestHandler(request -> ClientConnection.of(request).serve(request, router))
             .invalidRequestHandler(HttpErrors::refuseInvalid);
     return server
         .listen(port, address.host())

@@ -1,8 +1,7 @@
 package io.hydrion.gateway;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.hydrion.engine.Events;
 import io.hydrion.event.Appended;
 import io.hydrion.event.Event;
@@ -10,13 +9,15 @@ import io.hydrion.event.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
-import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -28,13 +29,6 @@ import org.jspecify.annotations.Nullable;
  * events, whose ids tell where to go on after an interruption.
  */
 final class EventRoutes implements Routes {
-  private static final ObjectMapper JSON = new ObjectMapper();
-
-  /** As for other streams of messages: finds clients that have gone. */
-  private static final long HEARTBEAT_MS = 15_000;
-
-  private static final Buffer HEARTBEAT = Buffer.buffer(":\n\n");
-
   private final Gateway gateway;
   private final Events events;
 
@@ -45,39 +39,41 @@ final class EventRoutes implements Routes {
 
   @Override
   public void mount(Router router) {
-    for (String path : List.of("/streams/*", "/all", "/subscribe/all", "/subscribe/streams/*")) {
-      router
-          .route(path)
-          .handler(
-              context -> {
-                Access.refuseLimited(context);
-                context.next();
-              });
-    }
     router.post("/streams/:id").handler(this::append);
     router.delete("/streams/:id").handler(this::delete);
-    router.get("/streams/:id").handler(this::read);
-    router
-        .get("/all")
-        .handler(context -> send(context, selection(context, null), count(context), false));
+    router.get("/streams/:id").handler(context -> read(context, stream(context)));
+    router.get("/all").handler(context -> read(context, null));
     router.put("/streams/:id/snapshot").handler(this::saveSnapshot);
     router.get("/streams/:id/snapshot").handler(this::loadSnapshot);
     router.delete("/streams/:id/snapshot").handler(this::deleteSnapshot);
     // By GET, as browsers do it; Upstash's clients subscribe to channels by POST.
     router.get("/subscribe/all").handler(context -> subscribe(context, null));
-    router
-        .get("/subscribe/streams/:id")
-        .handler(context -> subscribe(context, context.pathParam("id")));
+    router.get("/subscribe/streams/:id").handler(context -> subscribe(context, stream(context)));
+  }
+
+  /** The stream that the path names. Names that are not UTF-8 would collide when decoded. */
+  private static String stream(RoutingContext context) {
+    byte[] path = PathCommand.decode(context.request().path(), false);
+    if (!Arrays.equals(path, Bytes.utf8(new String(path, StandardCharsets.UTF_8)))) {
+      throw new HttpException(400, "ERR the name of a stream must be UTF-8");
+    }
+    return context.pathParam("id");
+  }
+
+  private Exchange begin(RoutingContext context, EventRight right, String stream) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    right.check(exchange, stream);
+    return exchange;
   }
 
   // ---- appending
 
   private void append(RoutingContext context) {
-    String stream = context.pathParam("id");
-    Exchange.begin(context, gateway)
+    String stream = stream(context);
+    begin(context, EventRight.APPEND, stream)
         .body(
             body -> {
-              JsonNode json = parse(body);
+              JsonNode json = JsonBody.object(body);
               NewEvent event =
                   new NewEvent(
                       text(json, "eventId", "event_id"),
@@ -92,7 +88,8 @@ final class EventRoutes implements Routes {
   }
 
   private void delete(RoutingContext context) {
-    String stream = context.pathParam("id");
+    String stream = stream(context);
+    begin(context, EventRight.DELETE, stream);
     long expected = number(context, "expectedVersion", EventStore.ANY_VERSION);
     respond(context, 200, events.whenOpen().thenCompose(store -> store.delete(stream, expected)));
   }
@@ -138,22 +135,10 @@ final class EventRoutes implements Routes {
         .add("{\"position\":" + where.position() + ",\"version\":" + where.version() + "}");
   }
 
-  private static JsonNode parse(byte[] body) {
-    try {
-      JsonNode json = JSON.readTree(body);
-      if (json.isObject()) {
-        return json;
-      }
-    } catch (JsonProcessingException e) {
-      throw new HttpException(400, "ERR invalid JSON: " + e.getOriginalMessage());
-    } catch (IOException e) {
-      throw new HttpException(400, "ERR invalid JSON: " + e.getMessage());
-    }
-    throw new HttpException(400, "ERR an event must be a JSON object");
-  }
-
+  /** A field by one of its two names; null counts as missing. */
   private static JsonNode field(JsonNode json, String name, String otherName) {
-    return json.has(name) ? json.get(name) : json.path(otherName);
+    JsonNode value = json.hasNonNull(name) ? json.get(name) : json.path(otherName);
+    return value.isNull() ? MissingNode.getInstance() : value;
   }
 
   private static String text(JsonNode json, String name, String otherName) {
@@ -161,7 +146,7 @@ final class EventRoutes implements Routes {
     if (!value.isTextual() && !value.isMissingNode()) {
       throw new HttpException(400, "ERR " + name + " must be a string");
     }
-    return value.asText();
+    return JsonBody.text(value);
   }
 
   private static byte[] data(JsonNode json) {
@@ -187,11 +172,11 @@ final class EventRoutes implements Routes {
   // ---- snapshots
 
   private void saveSnapshot(RoutingContext context) {
-    String stream = context.pathParam("id");
-    Exchange.begin(context, gateway)
+    String stream = stream(context);
+    begin(context, EventRight.SAVE_SNAPSHOT, stream)
         .body(
             body -> {
-              JsonNode json = parse(body);
+              JsonNode json = JsonBody.object(body);
               long version = number(json.path("version"), "version");
               byte[] data = data(json);
               respondEmpty(
@@ -203,7 +188,8 @@ final class EventRoutes implements Routes {
   }
 
   private void deleteSnapshot(RoutingContext context) {
-    String stream = context.pathParam("id");
+    String stream = stream(context);
+    begin(context, EventRight.DELETE_SNAPSHOT, stream);
     respondEmpty(context, events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)));
   }
 
@@ -212,11 +198,12 @@ final class EventRoutes implements Routes {
   }
 
   private void loadSnapshot(RoutingContext context) {
-    String stream = context.pathParam("id");
+    String stream = stream(context);
+    Exchange exchange = begin(context, EventRight.LOAD_SNAPSHOT, stream);
     await(
         context,
         events.call(store -> Existing.snapshot(store, stream)),
-        snapshot -> respond(context.response(), 200, json(snapshot)));
+        snapshot -> exchange.respondJson(200, json(snapshot)));
   }
 
   private static Output json(StoredSnapshot snapshot) {
@@ -247,8 +234,7 @@ final class EventRoutes implements Routes {
     return (int) count;
   }
 
-  private static Selection selection(RoutingContext context, @Nullable String stream) {
-    long from = number(context, "from", 0);
+  private static Selection selection(RoutingContext context, @Nullable String stream, long from) {
     if (from < 0) {
       throw new HttpException(400, "ERR from must not be negative");
     }
@@ -256,80 +242,77 @@ final class EventRoutes implements Routes {
         stream, from, Boolean.parseBoolean(context.request().getParam("includeDeleted")));
   }
 
-  private void read(RoutingContext context) {
-    String stream = context.pathParam("id");
-    Selection which = selection(context, stream);
+  private void read(RoutingContext context, @Nullable String stream) {
+    Selection which = selection(context, stream, number(context, "from", 0));
     int count = count(context);
+    EventStream response = response(context, stream, false);
     await(
         context,
         events.call(store -> Existing.stream(store, which)),
-        store -> send(context, which, count, false));
-  }
-
-  private void subscribe(RoutingContext context, @Nullable String stream) {
-    String last = context.request().getHeader("last-event-id");
-    Selection which = selection(context, stream);
-    if (last != null) {
-      try {
-        which = new Selection(stream, Long.parseLong(last) + 1, which.includesDeleted());
-      } catch (IllegalArgumentException e) {
-        throw new HttpException(400, "ERR Last-Event-ID must be the id of an event");
-      }
-    }
-    send(context, which, 0, true);
-  }
-
-  /**
-   * @param count how many events at the most; 0 for all
-   * @param isLive whether to go on with new events, as server-sent events; else as lines
-   */
-  private void send(RoutingContext context, Selection which, int count, boolean isLive) {
-    HttpServerResponse response = context.response();
-    ClientConnection connection = ClientConnection.of(context.request());
-    EventStream stream =
-        new EventStream(connection::execute) {
-          @Override
-          Future<Void> write(List<Event> page) {
-            Output out = new Output(1024);
-            page.forEach(event -> EventRoutes.write(out, event, which.stream() == null, isLive));
-            return response.write(out.toBuffer());
-          }
-
-          @Override
-          void end(@Nullable Throwable failure) {
-            if (failure == null) {
-              response.end();
-            } else {
-              EventFailure.of(failure); // logs it; the client sees that the response is cut off
-              response.reset();
-            }
-          }
-        };
-    context.addEndHandler(any -> stream.cancel());
-    await(
-        context,
-        events.whenOpen(),
         store -> {
-          begin(context, isLive);
+          context.response().setChunked(true).putHeader("content-type", "application/x-ndjson");
           if (count == 0) {
-            store.pages(which, isLive).subscribe(stream);
+            store.pages(which, false).subscribe(response);
           } else {
-            stream.send(events.call(open -> open.read(which, count)));
+            response.send(events.call(open -> open.read(which, count)));
           }
         });
   }
 
-  private static void begin(RoutingContext context, boolean isLive) {
-    HttpServerResponse response = context.response();
-    response
-        .setChunked(true)
-        .putHeader("content-type", isLive ? "text/event-stream" : "application/x-ndjson");
-    if (isLive) {
-      ClientConnection.of(context.request()).expectNoEnd();
-      response.putHeader("cache-control", "no-cache").writeHead(); // there may be no event for long
-      long heartbeat = context.vertx().setPeriodic(HEARTBEAT_MS, any -> response.write(HEARTBEAT));
-      context.addEndHandler(any -> context.vertx().cancelTimer(heartbeat));
+  private void subscribe(RoutingContext context, @Nullable String stream) {
+    String last = context.request().getHeader("last-event-id");
+    boolean isNewOnly = last == null && "$".equals(context.request().getParam("from"));
+    long from = last != null ? after(last) : isNewOnly ? 0 : number(context, "from", 0);
+    Selection which = selection(context, stream, from);
+    EventStream response = response(context, stream, true);
+    await(
+        context,
+        events.call(store -> store.pages(isNewOnly ? newOnly(store, which) : which, true)),
+        pages -> {
+          ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
+          pages.subscribe(response);
+        });
+  }
+
+  private static long after(String lastEventId) {
+    try {
+      return Long.parseLong(lastEventId) + 1;
+    } catch (NumberFormatException e) {
+      throw new HttpException(400, "ERR Last-Event-ID must be the id of an event");
     }
+  }
+
+  private static Selection newOnly(EventStore store, Selection which) throws IOException {
+    String stream = which.stream();
+    long end = stream == null ? store.end() : store.versions(stream).next();
+    return new Selection(stream, end, which.includesDeleted());
+  }
+
+  /**
+   * @param isLive whether to write server-sent events; else lines
+   */
+  private EventStream response(RoutingContext context, @Nullable String stream, boolean isLive) {
+    HttpServerResponse response = context.response();
+    return new EventStream(Exchange.begin(context, gateway), stream, isLive) {
+      @Override
+      Future<Void> write(List<Event> page) {
+        Output out = new Output(size(page));
+        page.forEach(event -> EventRoutes.write(out, event, stream == null, isLive));
+        return response.write(out.toBuffer());
+      }
+
+      @Override
+      void end(@Nullable Throwable failure) {
+        if (failure == null) {
+          response.end();
+          return;
+        }
+        EventFailure.of(failure).send(response);
+        if (!response.ended()) { // too late for a status: the client sees that it is cut off
+          response.reset();
+        }
+      }
+    };
   }
 
   private static void write(Output out, Event event, boolean isOfAll, boolean isLive) {

@@ -2,26 +2,47 @@ package io.hydrion.gateway;
 
 import io.hydrion.event.Event;
 import io.vertx.core.Future;
+import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Sends events to a client, a page at a time: the next is read when the last has left, so a client
- * that reads slowly costs a page at the most. Belongs to an event loop.
+ * that reads slowly costs a page at the most, which counts as its memory. The user's rights are
+ * checked again for each page. Belongs to an event loop.
  */
 abstract class EventStream implements Flow.Subscriber<List<Event>> {
-  private final Executor loop;
+  /** About how many bytes an encoded event has besides its data and names. */
+  private static final int EVENT_OVERHEAD = 160;
+
+  private final Exchange exchange;
+  private final @Nullable String stream;
+  private final EventRight right;
   private Flow.@Nullable Subscription subscription;
   private boolean isOver;
 
   /**
-   * @param loop runs tasks on the client's event loop
+   * @param stream null for all streams
+   * @throws HttpException when the client may not read it
    */
-  EventStream(Executor loop) {
-    this.loop = loop;
+  EventStream(Exchange exchange, @Nullable String stream, boolean isLive) {
+    this.exchange = exchange;
+    this.stream = stream;
+    right = EventRight.toRead(stream, isLive);
+    right.check(exchange, stream);
+    exchange.onEnd(this::cancel);
+  }
+
+  /** About how many bytes a page has when it is encoded. */
+  static int size(List<Event> events) {
+    int size = 0;
+    for (Event event : events) {
+      size += EVENT_OVERHEAD + event.data().length / 3 * 4;
+      size += event.stream().length() + event.id().length() + event.type().length();
+    }
+    return size;
   }
 
   /** Sends events; succeeds when they have left. */
@@ -33,20 +54,16 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   /** Sends these events only. */
   void send(CompletableFuture<List<Event>> page) {
     page.whenComplete(
-        (events, failure) ->
-            loop.execute(
-                () -> {
-                  if (failure != null) {
-                    finish(failure);
-                  } else if (!isOver) {
-                    write(events);
-                    finish(null);
-                  }
-                }));
+        (events, failure) -> {
+          if (failure == null) {
+            onNext(events);
+          }
+          exchange.execute(() -> finish(failure));
+        });
   }
 
   /** The client has gone. */
-  void cancel() {
+  private void cancel() {
     isOver = true;
     if (subscription != null) {
       subscription.cancel();
@@ -55,7 +72,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
 
   @Override
   public void onSubscribe(Flow.Subscription made) {
-    loop.execute(
+    exchange.execute(
         () -> {
           subscription = made;
           if (isOver) {
@@ -68,12 +85,31 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
 
   @Override
   public void onNext(List<Event> events) {
-    loop.execute(
-        () -> {
-          if (!isOver) {
-            write(events).onComplete(sent -> more(sent.succeeded()));
-          }
-        });
+    int size = size(events);
+    exchange.hold(size);
+    if (!exchange.isClosing()) {
+      exchange.execute(
+          () ->
+              writeIfAllowed(events)
+                  .onComplete(
+                      sent -> {
+                        exchange.free(size);
+                        more(sent.succeeded());
+                      }));
+    }
+  }
+
+  private Future<Void> writeIfAllowed(List<Event> events) {
+    if (isOver || exchange.isClosing()) {
+      return Future.failedFuture("the response has ended");
+    }
+    try {
+      right.checkUser(exchange, stream);
+      return write(events);
+    } catch (HttpException e) {
+      finish(e);
+      return Future.failedFuture(e);
+    }
   }
 
   private void more(boolean isSent) {
@@ -86,16 +122,16 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
 
   @Override
   public void onError(Throwable thrown) {
-    loop.execute(() -> finish(thrown));
+    exchange.execute(() -> finish(thrown));
   }
 
   @Override
   public void onComplete() {
-    loop.execute(() -> finish(null));
+    exchange.execute(() -> finish(null));
   }
 
   private void finish(@Nullable Throwable failure) {
-    if (!isOver) {
+    if (!isOver && !exchange.isClosing()) { // else a cut-off response might look complete
       isOver = true;
       end(failure);
     }

@@ -1,12 +1,18 @@
 package io.hydrion.gateway;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.access.User;
+import io.hydrion.engine.Engine;
 import io.hydrion.engine.LocalConnection;
 import io.hydrion.session.ClientMemory;
+import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,19 +28,31 @@ final class Exchange {
   private final ClientMemory clientMemory;
   private final LocalConnection session;
   private final int bodyMax;
+  private final Engine engine;
+  private final User user;
   private boolean isRunning;
+  private boolean hasEnded;
+
+  /** What {@link #hold} has counted. */
+  @GuardedBy("this")
+  private long heldBytes;
+
+  @GuardedBy("this")
+  private boolean isReleased;
 
   private Exchange(RoutingContext context, Gateway gateway) {
     this.context = context;
-    clientMemory = gateway.engine().clientMemory();
-    bodyMax = gateway.engine().settings().httpMaxBodySize();
+    engine = gateway.engine();
+    user = Access.userOf(context);
+    clientMemory = engine.clientMemory();
+    bodyMax = engine.settings().httpMaxBodySize();
     connection = ClientConnection.of(context.request());
     LocalConnection acquired = connection.acquire();
     if (acquired == null) {
       throw new HttpException(503, "ERR max number of clients reached");
     }
     session = acquired;
-    session.session().login(Access.userOf(context));
+    session.session().login(user);
     context.addEndHandler(any -> end());
   }
 
@@ -43,12 +61,59 @@ final class Exchange {
     return new Exchange(context, gateway);
   }
 
-  private void end() {
-    if (isRunning) {
-      session.close(); // the client has gone, and may have left a command that waits
-    } else {
-      connection.release(session);
+  private synchronized void end() {
+    hasEnded = true;
+    if (isReleased || heldBytes > 0) {
+      return;
     }
+    isReleased = true;
+    connection.release(session, !isRunning); // a client that has gone may leave a blocked command
+  }
+
+  /**
+   * Counts bytes as the client's memory until {@link #free} is called. If all clients together hold
+   * too much, the largest are closed. Any thread may call it.
+   */
+  void hold(long bytes) {
+    synchronized (this) {
+      if (isReleased) {
+        return;
+      }
+      heldBytes += bytes;
+      session.setHeldBytes(heldBytes);
+    }
+    clientMemory.update(session.session()); // without the lock, as it may close other clients
+  }
+
+  /** Stops counting bytes that have been sent or dropped. */
+  void free(long bytes) {
+    hold(-bytes);
+    if (hasEnded) {
+      end();
+    }
+  }
+
+  /** Whether the server has closed the client. Any thread may call it. */
+  boolean isClosing() {
+    return session.session().isClosing();
+  }
+
+  /** Runs a step on the client's event loop. Any thread may call it. */
+  void execute(Runnable step) {
+    connection.execute(step);
+  }
+
+  /** Runs a step when the response has ended, or the client has gone. */
+  void onEnd(Runnable step) {
+    context.addEndHandler(any -> step.run());
+  }
+
+  Engine engine() {
+    return engine;
+  }
+
+  User user() {
+    return user;
   }
 
   HttpServerRequest request() {
@@ -143,7 +208,20 @@ final class Exchange {
   // ---- the response
 
   void respond(int status, String contentType, Buffer body) {
-    context.response().setStatusCode(status).putHeader("content-type", contentType).end(body);
+    HttpServerResponse response =
+        context.response().setStatusCode(status).putHeader("content-type", contentType);
+    send(body, response::end);
+  }
+
+  /** Sends bytes; if they are many, they count as the client's memory until they have left. */
+  void send(Buffer bytes, Function<Buffer, Future<Void>> sender) {
+    int length = bytes.length();
+    if (length <= UNCOUNTED_MAX) {
+      var unused = sender.apply(bytes);
+    } else {
+      hold(length);
+      sender.apply(bytes).onComplete(sent -> free(length));
+    }
   }
 
   /** Responds that it is done. */

@@ -1,5 +1,6 @@
 package io.hydrion.gateway;
 
+import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 
@@ -13,8 +14,8 @@ final class MessageRoutes implements Routes {
 
   @Override
   public void mount(Router router) {
-    router.routeWithRegex("(?i)/(p|s)?subscribe/.+").handler(this::open);
-    router.routeWithRegex("(?i)/monitor").handler(this::open);
+    router.getWithRegex("(?i)/(p|s)?subscribe/.+").method(HttpMethod.POST).handler(this::open);
+    router.getWithRegex("(?i)/monitor").method(HttpMethod.POST).handler(this::open);
   }
 
   private void open(RoutingContext context) {

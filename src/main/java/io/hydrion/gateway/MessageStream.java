@@ -5,12 +5,12 @@ import io.hydrion.engine.LocalConnection;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.session.OutputGuard;
 import io.hydrion.util.Bytes;
-import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -19,9 +19,10 @@ import org.jspecify.annotations.Nullable;
  * events. An event's data is the message, its parts separated by commas.
  */
 final class MessageStream implements LocalConnection.User {
-  /** Comments keep proxies from closing a stream without messages, and find dead clients. */
-  private static final long HEARTBEAT_MS = 15_000;
+  /** All that ends a line for a browser; a message could otherwise forge events. */
+  private static final Pattern LINE_END = Pattern.compile("\r\n|\r|\n");
 
+  private final RoutingContext context;
   private final Gateway gateway;
   private final HttpServerResponse response;
   private final ClientConnection connection;
@@ -30,6 +31,7 @@ final class MessageStream implements LocalConnection.User {
   private final AtomicLong unsentBytes = new AtomicLong();
 
   MessageStream(RoutingContext context, Gateway gateway) {
+    this.context = context;
     this.gateway = gateway;
     response = context.response();
     connection = ClientConnection.of(context.request());
@@ -43,12 +45,7 @@ final class MessageStream implements LocalConnection.User {
     outputGuard =
         new OutputGuard(session.session(), engine.sessions(), engine.settings(), engine.clock());
     connection.expectNoEnd();
-    long heartbeat = context.vertx().setPeriodic(HEARTBEAT_MS, any -> beat());
-    context.addEndHandler(
-        any -> {
-          context.vertx().cancelTimer(heartbeat);
-          session.close();
-        });
+    context.addEndHandler(any -> session.close());
   }
 
   /** Runs the command that starts the messages; an error is the response. */
@@ -63,11 +60,8 @@ final class MessageStream implements LocalConnection.User {
       HttpErrors.send(response, 503, "ERR the client has been closed");
     } else if (replies[0] == '-') {
       HttpErrors.send(response, 400, Bytes.string(replies, 1, replies.length - 3));
-    } else {
-      response
-          .setChunked(true)
-          .putHeader("content-type", "text/event-stream")
-          .putHeader("cache-control", "no-cache");
+    } else if (!response.closed()) {
+      ServerSentEvents.begin(context, gateway, this::canWrite);
       unsentBytes.addAndGet(replies.length);
       write(replies);
     }
@@ -94,12 +88,6 @@ final class MessageStream implements LocalConnection.User {
     connection.closed();
   }
 
-  private void beat() {
-    if (canWrite()) {
-      response.write(Buffer.buffer(":\n\n"));
-    }
-  }
-
   /** Whether the client still gets messages; closes it when it does not read them. */
   private boolean canWrite() {
     if (outputGuard.cutsOff(unsentBytes.get())) {
@@ -116,7 +104,10 @@ final class MessageStream implements LocalConnection.User {
     RespReader reader = new RespReader(messages, messages.length);
     while (reader.hasNext()) {
       String text = text(reader.next());
-      events.add("data: ").add(Bytes.utf8(text.replace("\n", "\ndata: "))).add("\n\n");
+      events
+          .add("data: ")
+          .add(Bytes.utf8(LINE_END.matcher(text).replaceAll("\ndata: ")))
+          .add("\n\n");
     }
     response.write(events.toBuffer()).onComplete(any -> unsentBytes.addAndGet(-messages.length));
     gateway.engine().clientMemory().update(session.session());

@@ -4,6 +4,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
@@ -25,7 +26,7 @@ final class MetricsRoutes implements Routes {
 
   @Override
   public void mount(Router router) {
-    router.get("/metrics").handler(this::metrics);
+    router.get("/metrics").method(HttpMethod.HEAD).handler(this::metrics);
   }
 
   private void metrics(RoutingContext context) {
@@ -48,6 +49,7 @@ final class MetricsRoutes implements Routes {
     }
     PrometheusText out = new PrometheusText();
     out.gauge("up", "1");
+    out.gauge("start_time_seconds", Long.toString(gateway.engine().startMillis() / 1000));
     InfoMetrics.add(Bytes.string(info), out);
     if (reader.next() instanceof Long length) {
       out.gauge("slowlog_length", length.toString());

@@ -53,7 +53,13 @@ final class Output {
   }
 
   Output add(String ascii) {
-    return add(Bytes.of(ascii));
+    int count = ascii.length();
+    reserve(count);
+    for (int i = 0; i < count; i++) {
+      bytes[length + i] = (byte) ascii.charAt(i);
+    }
+    length += count;
+    return this;
   }
 
   Output add(byte[] a) {
@@ -171,6 +177,20 @@ final class Output {
     }
     endArray(start, arguments.length);
     return this;
+  }
+
+  /** Whether the arguments of the command at an offset begin with any of these, ignoring case. */
+  boolean beginsWithAny(int command, String[] lowerCaseResp) {
+    int at = Bytes.indexOf(bytes, command, length, '\n') + 1;
+    for (String resp : lowerCaseResp) {
+      int count = resp.length();
+      if (bytes[at + 1] == resp.charAt(1)
+          && length - at >= count
+          && Bytes.equalIgnoreCase(bytes, at, count, resp)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Begins an array whose size is not known yet; returns what {@link #endArray} needs. */

@@ -1,5 +1,7 @@
 package io.hydrion.gateway;
 
+import static io.hydrion.gateway.RefusedCommands.NOT_ONE_REPLY_EACH;
+
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.ext.web.Router;
@@ -12,10 +14,6 @@ import org.jspecify.annotations.Nullable;
  * transaction as JSON, or a command as a path.
  */
 final class RedisRoutes implements Routes {
-  private static final String NOT_ONE_REPLY_EACH =
-      "ERR subscriptions need /subscribe, /psubscribe or /monitor, and CLIENT REPLY a connection of"
-          + " its own";
-
   /** How a client wants its replies. */
   private enum Format {
     JSON,
@@ -61,6 +59,7 @@ final class RedisRoutes implements Routes {
   }
 
   private static void runOne(Exchange exchange, Output command) {
+    RefusedCommands.check(command, 0, false);
     Format format = format(exchange.request());
     exchange.run(
         command,
@@ -88,8 +87,8 @@ final class RedisRoutes implements Routes {
     Format format = format(exchange.request());
     exchange.body(
         body -> {
-          Output commands = new Output(body.length + 64);
-          int count = CommandParser.commands(body, commands);
+          Output commands = new Output(body.length + Math.min(body.length, 16_384));
+          int count = CommandParser.commands(body, commands, false);
           exchange.run(commands, replies -> respond(exchange, format, replies, count));
         });
   }
@@ -125,7 +124,7 @@ final class RedisRoutes implements Routes {
     exchange.body(
         body -> {
           Output commands = new Output(body.length + 64).command("MULTI");
-          int count = CommandParser.commands(body, commands);
+          int count = CommandParser.commands(body, commands, true);
           exchange.run(
               commands,
               replies -> {
@@ -146,7 +145,7 @@ final class RedisRoutes implements Routes {
       } else if (reader.isError()) {
         return reader.error();
       } else if (!reader.isStatus(i < 0 ? "OK" : "QUEUED")) {
-        return "ERR a command is not allowed inside a transaction";
+        return RefusedCommands.NOT_IN_TRANSACTION;
       }
       reader.skipLine();
     }

@@ -2,6 +2,7 @@ package io.hydrion.gateway;
 
 import io.hydrion.engine.Engine;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
@@ -27,13 +28,18 @@ final class StatusRoutes implements Routes {
 
   @Override
   public void mount(Router router) {
-    router.get("/health").handler(context -> respond(context, "{\"status\":\"ok\"}"));
-    router.get("/ready").handler(this::ready);
+    router
+        .get("/health")
+        .method(HttpMethod.HEAD)
+        .handler(context -> respond(context, "{\"status\":\"ok\"}"));
+    router.get("/ready").method(HttpMethod.HEAD).handler(this::ready);
     router
         .get("/openapi.json")
+        .method(HttpMethod.HEAD)
         .handler(context -> respond(context, "openapi.json", "application/json"));
     router
         .get("/")
+        .method(HttpMethod.HEAD)
         .handler(
             context -> {
               context.response().putHeader("content-security-policy", OWN_ONLY);

@@ -1,13 +1,10 @@
 package io.hydrion.gateway;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.hydrion.util.Bytes;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -16,30 +13,22 @@ import java.util.List;
  * are the values read and written; a missing one is an empty string.
  */
 final class TransactionRoutes implements Routes {
-  /** Checks the keys to be read first, so that nothing is changed when one holds no string. */
+  /** Reads before it writes, so that nothing is changed when a read fails. */
   private static final String SCRIPT =
       """
       local written, results = {}, {}
       for i, key in ipairs(KEYS) do
         if ARGV[i] ~= '' then
-          written[key] = true
-        elseif not written[key] then
-          local value = redis.pcall('GET', key)
-          if type(value) == 'table' then return value end
+          written[key] = string.sub(ARGV[i], 2)
         end
+        results[i] = written[key] or redis.pcall('GET', key) or ''
+        if type(results[i]) == 'table' then return results[i] end
       end
       for i, key in ipairs(KEYS) do
-        if ARGV[i] == '' then
-          results[i] = redis.call('GET', key) or ''
-        else
-          results[i] = string.sub(ARGV[i], 2)
-          redis.call('SET', key, results[i])
-        end
+        if ARGV[i] ~= '' then redis.call('SET', key, results[i]) end
       end
       return results
       """;
-
-  private static final ObjectMapper JSON = new ObjectMapper();
 
   /** A command; its operand is empty for GET, and for SET an equals sign and the value. */
   private record Operation(byte[] key, byte[] operand) {}
@@ -69,14 +58,7 @@ final class TransactionRoutes implements Routes {
   }
 
   private static List<Operation> parse(byte[] body) {
-    JsonNode commands;
-    try {
-      commands = JSON.readTree(body).path("commands");
-    } catch (JsonProcessingException e) {
-      throw new HttpException(400, "ERR invalid JSON: " + e.getOriginalMessage());
-    } catch (IOException e) {
-      throw new HttpException(400, "ERR invalid JSON: " + e.getMessage());
-    }
+    JsonNode commands = JsonBody.object(body).path("commands");
     if (!commands.isArray()) {
       throw new HttpException(400, "ERR commands must be an array");
     }
@@ -101,7 +83,7 @@ final class TransactionRoutes implements Routes {
     if (!value.isValueNode() || value.isNull()) {
       throw new HttpException(400, "ERR " + field + " must be a string");
     }
-    return value.asText();
+    return JsonBody.text(value);
   }
 
   private static Output script(List<Operation> operations) {
@@ -120,7 +102,8 @@ final class TransactionRoutes implements Routes {
     ReplyWriter writer = new ReplyWriter(replies, out, false);
     if (writer.isError()) {
       String error = writer.error();
-      exchange.respondJson(HttpErrors.status(error), HttpErrors.body(error));
+      int status = error.startsWith("ERR ACL failure") ? 403 : HttpErrors.status(error);
+      exchange.respondJson(status, HttpErrors.body(error));
     } else {
       out.add("{\"results\":");
       writer.writeValue();

@@ -288,6 +288,7 @@ public final class RespServer implements AutoCloseable {
     long now = engine.clock().millis();
     for (Session session : engine.sessions().all()) {
       if (now - session.lastActiveMillis() > timeoutMillis
+          && !session.outlet().isBusy()
           && !session.isBlocked()
           && !session.isServedInBackground()
           && !session.isSubscribed()

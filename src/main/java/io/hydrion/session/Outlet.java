@@ -90,4 +90,9 @@ public interface Outlet {
    * no thread of its own.
    */
   void execute(Runnable task);
+
+  /** Whether the client is being served without running commands, so that it is not idle. */
+  default boolean isBusy() {
+    return false;
+  }
 }

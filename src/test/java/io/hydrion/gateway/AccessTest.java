@@ -106,4 +106,13 @@ class AccessTest {
       assertThat(http.exchange(request + "example.com\r\n\r\n")).startsWith("HTTP/1.1 200 ");
     }
   }
+
+  @Test
+  void transactionWithAForbiddenCommand_is403() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "x", "on", ">p", "~*", "+@all", "-set");
+      String set = "{\"commands\":[{\"cmd_type\":\"SET\",\"key\":\"a\",\"value\":\"1\"}]}";
+      assertThat(http.post("/v1/execute", set, "Authorization", basic("x:p"))).startsWith("403 ");
+    }
+  }
 }

@@ -39,6 +39,7 @@ class DocumentsTest {
     HttpResponse<String> got = HTTP.send(HTTP.request("/cache/a/b"));
     assertThat(got.body()).isEqualTo("<p>");
     assertThat(got.headers().firstValue("content-type")).contains("text/html");
+    assertThat(got.headers().firstValue("content-security-policy")).contains("sandbox");
     assertThat(got.headers().firstValue("x-ttl")).contains("90");
     assertThat(HTTP.server.client().get("a/b")).isEqualTo("<p>");
     assertThat(put("/cache/a%2Fb", "", "raw")).isEqualTo(204);
@@ -56,6 +57,9 @@ class DocumentsTest {
     assertThat(put("/cache/a?ttl=soon", "", "x")).isEqualTo(400);
     assertThat(put("/cache/a?ttl=0", "", "x")).isEqualTo(400);
     assertThat(put("/cache/a?ttl=999999999999d", "", "x")).isEqualTo(400);
+    assertThat(put("/cache/a?ttl=213503982335d", "", "x")).isEqualTo(400);
+    var zipped = HTTP.request("/cache/a").header("content-encoding", "gzip");
+    assertThat(HTTP.send(zipped.PUT(BodyPublishers.ofString("x"))).statusCode()).isEqualTo(415);
     assertThat(put("/cache/", "", "x")).isEqualTo(404);
     HTTP.server.client().call("LPUSH", "list", "x");
     assertThat(HTTP.get("/cache/")).isEqualTo("404 {\"error\":\"ERR no such path\"}");

@@ -296,4 +296,39 @@ class EventClientTest {
           .isInstanceOf(IllegalArgumentException.class);
     }
   }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void limitedUser_mayDoWhatTheCommandsWouldBeAllowed(String scheme) {
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client =
+            EventClient.open(URI.create(scheme + "://x:p@127.0.0.1:" + http.server.httpPort()))) {
+      http.server.client().call("ACL SETUSER x on >p +@all -event.delete ~a* %R~b*".split(" "));
+      client.append("a", event("1"), 0).join();
+      client.saveSnapshot("a", 0, Bytes.EMPTY).join();
+      assertThat(client.read(Selection.stream("a", 0), 9).join()).hasSize(1);
+      assertThat(client.loadSnapshot("b").join()).isNull();
+      List<CompletableFuture<?>> refused =
+          List.of(
+              client.append("b", event("1"), 0),
+              client.delete("a", -1),
+              client.read(Selection.stream("c", 0), 9),
+              client.read(Selection.all(0), 9),
+              client.saveSnapshot("b", 0, Bytes.EMPTY),
+              client.loadSnapshot("c"),
+              client.deleteSnapshot("b"));
+      refused.forEach(each -> assertThat(failure(each)).hasMessageContaining("NOPERM"));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "grpc"})
+  void longestEvent_isAppendedAndRead(String scheme) {
+    try (HttpServerFixture http = new HttpServerFixture();
+        EventClient client = EventClient.open(uri(scheme, http.server.httpPort()))) {
+      client.append("a", new NewEvent("", "", new byte[EventStore.DATA_MAX]), 0).join();
+      Event read = client.read(Selection.all(0), 1).join().getFirst();
+      assertThat(read.data().length).isEqualTo(EventStore.DATA_MAX);
+    }
+  }
 }

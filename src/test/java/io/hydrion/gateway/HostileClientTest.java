@@ -7,6 +7,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -99,6 +100,9 @@ class HostileClientTest {
       assertThat(http.exchange("GET /set/a/%4" + end))
           .contains(" 400 ")
           .contains("{\"error\":\"ERR ");
+      for (String path : List.of("/ping?_token=%zz", "/all?from=%", "/streams/a?count=%")) {
+        assertThat(http.exchange("GET " + path + end)).contains(" 400 ", "{\"error\":\"ERR ");
+      }
       assertThat(http.exchange("GET /" + "x".repeat(100_000) + end))
           .contains(" 414 ")
           .contains("{\"error\":\"ERR ");
@@ -164,6 +168,36 @@ class HostileClientTest {
         assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n"))
             .startsWith("HTTP/1.1 503 ")
             .endsWith("{\"error\":\"ERR max number of clients reached\"}");
+      }
+    }
+  }
+
+  @Test
+  void bodiesOfManySmallValues_areRefused() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String objects = "{\"commands\":[],\"z\":[" + "{},".repeat(200_000) + "{}]}";
+      assertThat(http.post("/streams/a", objects)).startsWith("400 ");
+      assertThat(http.post("/v1/execute", objects)).startsWith("400 ");
+      assertThat(http.post("/pipeline", "[" + "[1],".repeat(1_000_000) + "[1]]"))
+          .startsWith("413 ");
+    }
+  }
+
+  @Test
+  void pipelinedRequests_waitUntilTheClientReads() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("maxmemory-clients", "8mb")) {
+      http.server.client().set("a", "x".repeat(1 << 20));
+      try (Socket socket = http.getWithoutReading("/cache/a", 40)) {
+        String last =
+            "POST /set/b HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+                + "Content-Length: 2\r\n\r\nok";
+        socket.getOutputStream().write(Bytes.of(last));
+        await()
+            .atMost(Duration.ofMinutes(1))
+            .until(() -> http.info("mem_clients_normal") >= 1 << 20);
+        assertThat(http.server.client().get("b")).isNull();
+        assertThat(socket.getInputStream().readAllBytes().length).isGreaterThan(40 << 20);
+        assertThat(http.server.client().get("b")).isEqualTo("ok");
       }
     }
   }

@@ -2,6 +2,7 @@ package io.hydrion.gateway;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.util.Bytes;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -71,6 +72,20 @@ final class HttpServerFixture implements AutoCloseable {
 
   Socket connect() throws IOException {
     return new Socket("127.0.0.1", server.httpPort());
+  }
+
+  /** Sends a GET so many times on a new connection, and reads nothing. */
+  Socket getWithoutReading(String path, int times) throws IOException {
+    Socket socket = connect();
+    String request = "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    socket.getOutputStream().write(Bytes.of(request.repeat(times)));
+    return socket;
+  }
+
+  /** A number in the reply to INFO. */
+  long info(String field) {
+    String info = Bytes.string((byte[]) server.client().call("INFO"));
+    return Long.parseLong(info.split("\n" + field + ":")[1].split("\r")[0]);
   }
 
   /** Sends raw bytes; returns all that comes until the server closes the connection. */

@@ -8,7 +8,9 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.DynamicMessage;
+import io.hydrion.event.remote.AppendCodec;
 import io.hydrion.event.remote.EventMessages;
+import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -222,14 +224,61 @@ class HydraDbGrpcTest {
   }
 
   @Test
-  void health_ownAndStandard() {
+  void grpc_wrongMessages_endTheCallWithAStatus() {
+    for (String method : List.of("Append", "AppendMany")) {
+      assertThat(status(method, "identity", new byte[] {10, 63})).isEqualTo("INVALID_ARGUMENT");
+    }
+    byte[] append = {10, 1, 'a'};
+    assertThat(status("Append", "identity", append, append)).isEqualTo("INVALID_ARGUMENT");
+    assertThat(http.get("/all")).isEqualTo("200 ");
+    assertThat(status("Append", "gzip", append)).isEqualTo("OK");
+    assertThat(status("Append", "gzip", new byte[20 << 20])).isEqualTo("RESOURCE_EXHAUSTED");
+    byte[] tooMany = Bytes.of("\n\0".repeat(AppendCodec.EVENTS_MAX + 1));
+    assertThat(status("AppendMany", "identity", tooMany)).isEqualTo("INVALID_ARGUMENT");
+  }
+
+  /** The status of a call with these messages. */
+  private String status(String method, String encoding, byte[]... messages) {
+    return await(
+            client
+                .request(server())
+                .compose(
+                    request -> {
+                      request.serviceName(ServiceName.create(service.getFullName()));
+                      request.methodName(method).encoding(encoding);
+                      for (byte[] message : messages) {
+                        request.write(Buffer.buffer(message));
+                      }
+                      request.end();
+                      return request.response();
+                    })
+                .compose(response -> response.end().otherwiseEmpty().map(end -> response.status())))
+        .name();
+  }
+
+  @Test
+  void grpc_cancelledSubscriptions_leaveNoSessionBehind() {
+    append("a", "1");
+    long clients = http.info("connected_clients");
+    for (int i = 0; i < 20; i++) {
+      var request = await(open("SubscribeToAll"));
+      Descriptor input = service.findMethodByName("SubscribeToAll").getInputType();
+      await(request.send(EventMessages.message(input)));
+      request.cancel();
+      append("a", "1");
+    }
+    assertThat(http.info("connected_clients")).isLessThan(clients + 10);
+  }
+
+  @Test
+  void grpc_health_ownAndStandard() {
     assertThat(field((DynamicMessage) call("Health").getFirst(), "status")).isEqualTo("ok");
     assertThat(raw("grpc.health.v1.Health", "Check", new byte[0]).getBytes())
         .containsExactly(8, 1); // SERVING
   }
 
   @Test
-  void reflection_tellsTheServicesAndTheFile() {
+  void grpc_reflection_tellsTheServicesAndTheFile() {
     byte[] listServices = {0x3a, 0};
     assertThat(raw("grpc.reflection.v1.ServerReflection", "ServerReflectionInfo", listServices))
         .asString()

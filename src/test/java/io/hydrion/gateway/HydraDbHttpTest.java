@@ -1,19 +1,27 @@
 package io.hydrion.gateway;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import io.hydrion.util.Bytes;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.net.Socket;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The rows of HydraDB, by HTTP. */
 @Timeout(60)
@@ -191,6 +199,77 @@ class HydraDbHttpTest {
       assertThat(next(all)).isEqualTo("2 \"2\"");
     }
     assertThat(http.get("/subscribe/all", "last-event-id", "x")).startsWith("400 ");
+  }
+
+  @Test
+  void subscribe_heartbeats_comeBetweenEvents() throws Exception {
+    http.server.client().call("CONFIG", "SET", "http-heartbeat-interval", "5");
+    try (BufferedReader all = subscribe("/subscribe/all")) {
+      assertThat(all.lines().limit(4)).containsExactly(":", "", ":", "");
+      append("a", "\"eventId\":\"1\"");
+      assertThat(next(all)).isEqualTo("0 \"1\"");
+      assertThat(all.lines().limit(3)).containsExactly("", ":", "");
+    }
+  }
+
+  @Test
+  void subscribe_outlastsTheTimeoutOfIdleClients() throws Exception {
+    try (BufferedReader all = subscribe("/subscribe/all");
+        Socket idle = new Socket("127.0.0.1", http.server.port())) {
+      idle.getOutputStream().write(Bytes.of("CONFIG SET timeout 1\r\n"));
+      assertThat(idle.getInputStream().readAllBytes()).asString().isEqualTo("+OK\r\n");
+      append("a", "\"eventId\":\"1\"");
+      assertThat(next(all)).isEqualTo("0 \"1\"");
+    }
+  }
+
+  @Test
+  void subscribe_fromDollar_getsOnlyNewEvents() throws Exception {
+    append("a", "\"eventId\":\"1\"");
+    try (BufferedReader one = subscribe("/subscribe/streams/a?from=$")) {
+      append("a", "\"eventId\":\"2\"");
+      assertThat(next(one)).isEqualTo("1 \"2\"");
+    }
+  }
+
+  @Test
+  void subscribe_stuckSubscribers_shareTheMemoryLimitOfClients() throws Exception {
+    http.server.client().call("CONFIG", "SET", "maxmemory-clients", "30mb");
+    http.server.client().call("EVENT.APPEND", "large", "x".repeat(15 << 20));
+    try (Socket first = http.getWithoutReading("/subscribe/all", 1);
+        Socket second = http.getWithoutReading("/subscribe/all", 1);
+        BufferedReader healthy = subscribe("/subscribe/streams/a")) {
+      await().atMost(Duration.ofMinutes(1)).until(() -> http.info("evicted_clients") == 1);
+      append("a", "\"eventId\":\"1\"");
+      assertThat(next(healthy)).isEqualTo("0 \"1\"");
+    }
+  }
+
+  @Test
+  void append_takesNullForMissing_andRefusesNamesThatWouldCollide() {
+    assertThat(append("a", "\"eventId\":null,\"expectedVersion\":null")).startsWith("201 ");
+    assertThat(append("%ff", "\"eventId\":\"1\"")).startsWith("400 ");
+    assertThat(append("a", "\"eventId\":\"\\ud800\"")).startsWith("400 ");
+    assertThat(http.post("/streams/a", "{} {}")).startsWith("400 ");
+  }
+
+  @Test
+  void read_onAStaleReplica_isRefused() {
+    http.server.client().call("CONFIG", "SET", "replica-serve-stale-data", "no");
+    http.server.client().call("REPLICAOF", "127.0.0.1", "1");
+    assertThat(http.get("/all")).startsWith("503 {\"error\":\"MASTERDOWN ");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"ACL DELUSER x", "ACL SETUSER x resetkeys", "CLIENT KILL USER x"})
+  void access_thatIsRevoked_endsSubscriptions(String revocation) throws Exception {
+    http.server.client().call("ACL", "SETUSER", "x", "on", ">p", "+@all", "~*", "&*");
+    String login = "Basic " + Base64.getEncoder().encodeToString(Bytes.of("x:p"));
+    try (BufferedReader one = subscribe("/subscribe/streams/a", "authorization", login)) {
+      http.server.client().call(revocation.split(" "));
+      http.server.client().call("EVENT.APPEND", "a", "secret");
+      assertThatThrownBy(() -> next(one)).isInstanceOf(IOException.class);
+    }
   }
 
   @Test

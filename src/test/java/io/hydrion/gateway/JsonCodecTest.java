@@ -57,7 +57,7 @@ class JsonCodecTest {
                   .with(com.fasterxml.jackson.core.JsonGenerator.Feature.ESCAPE_NON_ASCII)
                   .writeValueAsString(commands);
       Output read = new Output(16);
-      assertThat(CommandParser.commands(Bytes.utf8(json), read)).isEqualTo(commands.size());
+      assertThat(CommandParser.commands(Bytes.utf8(json), read, false)).isEqualTo(commands.size());
       assertThat(read.toBytes()).as("seed %d: %s", seed, json).isEqualTo(expected.toBytes());
     }
   }

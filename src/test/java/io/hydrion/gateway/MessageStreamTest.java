@@ -49,6 +49,9 @@ class MessageStreamTest {
         http.post("/publish/chat", "two\nlines");
         assertThat(events.readLine()).isEqualTo("data: message,chat,two");
         assertThat(events.readLine()).isEqualTo("data: lines");
+        http.post("/publish/chat", "x\rid: 7");
+        assertThat(events.lines().limit(3))
+            .containsExactly("", "data: message,chat,x", "data: id: 7");
       }
       await().until(() -> http.get("/publish/chat/x").equals("200 {\"result\":0}"));
     }
@@ -106,6 +109,16 @@ class MessageStreamTest {
       } catch (IOException e) {
         assertThat(e).hasMessageContaining("closed");
       }
+    }
+  }
+
+  @Test
+  void quietSubscriber_getsHeartbeats() throws Exception {
+    http.server.client().call("CONFIG", "SET", "http-heartbeat-interval", "5");
+    try (http;
+        BufferedReader events = open("/subscribe/chat")) {
+      assertEvents(events, "subscribe,chat,1");
+      assertThat(events.lines().limit(4)).containsExactly(":", "", ":", "");
     }
   }
 }

@@ -35,6 +35,7 @@ class OpenApiTest {
     try (http) {
       page = JSON.readTree(http.send(http.request("/openapi.json")).body());
       assertThat(page.at("/info/version").asText()).isEqualTo(Version.text());
+      http.server.client().call("EVENT.APPEND", "account-1", "x"); // the examples read it
       List<String> called = new ArrayList<>();
       for (var path : page.get("paths").properties()) {
         for (var operation : path.getValue().properties()) {

@@ -9,6 +9,7 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
@@ -59,7 +60,25 @@ class RedisRoutesTest {
   }
 
   @Test
+  void connectionCommands_areRefused_beforeAnythingRuns() {
+    for (String name : List.of("exec", "DISCARD", "Reset", "QUIT", "SYNC", "POST")) {
+      String commands = "[[\"INCR\",\"a\"],[\"" + name + "\"],[\"INCR\",\"b\"]]";
+      assertThat(HTTP.post("/multi-exec", commands)).startsWith("400 ");
+    }
+    assertThat(HTTP.post("/pipeline", "[[\"INCR\",\"a\"],[\"SYNC\"]]")).startsWith("400 ");
+    assertThat(HTTP.server.store().size()).isZero();
+  }
+
+  @Test
   void otherMethods_areRefused() {
+    for (String path : List.of("/health", "/all", "/streams/a", "/v1/execute")) {
+      assertThat(HTTP.send(HTTP.request(path).PUT(BodyPublishers.noBody())).statusCode())
+          .isEqualTo(405);
+    }
+    for (String path : List.of("/", "/health", "/ready", "/metrics")) {
+      assertThat(HTTP.send(HTTP.request(path).HEAD()).statusCode()).isEqualTo(200);
+    }
+    assertThat(HTTP.send(HTTP.request("/subscribe/all").DELETE()).statusCode()).isEqualTo(405);
     assertThat(HTTP.send(HTTP.request("/get/foo").DELETE()).statusCode()).isEqualTo(405);
     assertThat(HTTP.send(HTTP.request("/get/foo").HEAD()).statusCode()).isEqualTo(200);
     assertThat(HTTP.send(HTTP.request("/set/foo").PUT(BodyPublishers.ofString("v"))).statusCode())

@@ -1,11 +1,17 @@
 package io.hydrion.event.remote;
 
-import com.google.protobuf.DynamicMessage;
 import io.hydrion.event.Appended;
+import io.hydrion.event.EventStore;
 import io.hydrion.event.NewEvent;
+import io.hydrion.event.remote.AppendCodec.Accepted;
+import io.hydrion.event.remote.AppendCodec.Append;
+import io.hydrion.event.remote.AppendCodec.Refused;
+import io.hydrion.event.remote.AppendCodec.Result;
+import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.grpc.client.GrpcClientRequest;
 import io.vertx.grpc.client.GrpcClientResponse;
 import java.io.IOException;
@@ -26,10 +32,10 @@ final class AppendStream {
   private static final int BATCH_BYTES = 128 * 1024;
 
   private final Vertx vertx;
-  private final Supplier<Future<GrpcClientRequest<DynamicMessage, DynamicMessage>>> opener;
+  private final Supplier<Future<GrpcClientRequest<Buffer, Buffer>>> opener;
 
   /** What has not been sent, and who waits for it. */
-  private List<DynamicMessage> events = new ArrayList<>();
+  private List<Append> events = new ArrayList<>();
 
   private List<Promise<Appended>> waiting = new ArrayList<>();
   private int bytes;
@@ -37,7 +43,18 @@ final class AppendStream {
   private boolean isSendingSoon;
   private @Nullable Call call;
 
-  private record Batch(List<DynamicMessage> events, List<Promise<Appended>> waiting) {
+  private record Batch(List<Append> events, List<Promise<Appended>> waiting) {
+    void complete(List<Result> results) {
+      for (int i = 0; i < results.size(); i++) {
+        Promise<Appended> promise = waiting.get(i);
+        switch (results.get(i)) {
+          case Accepted(Appended where) -> promise.complete(where);
+          case Refused(String reason, String message, long version) ->
+              promise.fail(Refusal.read(reason, Long.toString(version), message));
+        }
+      }
+    }
+
     void fail(Throwable failure) {
       waiting.forEach(promise -> promise.fail(failure));
     }
@@ -46,18 +63,24 @@ final class AppendStream {
   /**
    * @param opener begins the call
    */
-  AppendStream(
-      Vertx vertx, Supplier<Future<GrpcClientRequest<DynamicMessage, DynamicMessage>>> opener) {
+  AppendStream(Vertx vertx, Supplier<Future<GrpcClientRequest<Buffer, Buffer>>> opener) {
     this.vertx = vertx;
     this.opener = opener;
   }
 
   Future<Appended> append(String stream, NewEvent event, long expectedVersion) {
+    Bytes.requireUnicode(event.id());
+    Bytes.requireUnicode(event.type());
+    Append append = new Append(stream, event, expectedVersion);
+    int size = append.size();
+    if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) { // would end the call for all others
+      throw new IllegalArgumentException("an event of more than " + EventStore.DATA_MAX + " bytes");
+    }
     Promise<Appended> promise = Promise.promise();
-    events.add(EventMessages.request(stream, event, expectedVersion));
+    events.add(append);
     waiting.add(promise);
-    bytes += event.data().length + stream.length() + event.id().length() + event.type().length();
-    if (bytes >= BATCH_BYTES) {
+    bytes += size;
+    if (bytes >= BATCH_BYTES || events.size() == AppendCodec.EVENTS_MAX) {
       endBatch();
     }
     if (!isSendingSoon) {
@@ -91,7 +114,7 @@ final class AppendStream {
   /** A call, from the attempt to begin it to its end. */
   private final class Call {
     private final Deque<Batch> sent = new ArrayDeque<>();
-    private @Nullable GrpcClientRequest<DynamicMessage, DynamicMessage> request;
+    private @Nullable GrpcClientRequest<Buffer, Buffer> request;
 
     /** How many responses have come. */
     private long responses;
@@ -116,7 +139,7 @@ final class AppendStream {
               });
     }
 
-    private void listen(GrpcClientResponse<DynamicMessage, DynamicMessage> response) {
+    private void listen(GrpcClientResponse<Buffer, Buffer> response) {
       response.handler(this::take);
       response.end().onComplete(ended -> end(reason(response)));
     }
@@ -127,7 +150,7 @@ final class AppendStream {
     }
 
     void send() {
-      GrpcClientRequest<DynamicMessage, DynamicMessage> to = request;
+      GrpcClientRequest<Buffer, Buffer> to = request;
       while (to != null && !full.isEmpty()) {
         if (to.writeQueueFull()) {
           to.drainHandler(drained -> send());
@@ -135,16 +158,21 @@ final class AppendStream {
         }
         Batch batch = full.remove();
         sent.add(batch);
-        to.write(EventMessages.batch(batch.events)).onFailure(this::end);
+        to.write(Buffer.buffer(AppendCodec.encode(batch.events))).onFailure(this::end);
         watch();
       }
     }
 
-    private void take(DynamicMessage response) {
+    private void take(Buffer response) {
       responses++;
-      Batch batch = sent.poll();
-      if (batch == null || !EventMessages.complete(batch.waiting, response)) {
-        end(new IOException("the server's response does not fit the request"));
+      try {
+        List<Result> results = AppendCodec.results(response.getBytes());
+        if (sent.isEmpty() || sent.getFirst().waiting.size() != results.size()) {
+          throw new IOException("the server's response does not fit the request");
+        }
+        sent.remove().complete(results);
+      } catch (IOException e) {
+        end(e);
       }
     }
 

@@ -8,6 +8,7 @@ import io.hydrion.event.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.util.Bytes;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -15,6 +16,7 @@ import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
 import java.io.IOException;
 import java.net.URI;
+import java.util.Base64;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -56,7 +58,7 @@ public abstract sealed class EventClient implements AutoCloseable
   EventClient(URI server) {
     this.server = server;
     String user = server.getUserInfo();
-    authorization = user == null ? null : "Bearer " + user.substring(user.indexOf(':') + 1);
+    authorization = user == null ? null : basic(user.contains(":") ? user : ":" + user);
     vertx =
         Vertx.vertx(
             new VertxOptions()
@@ -67,6 +69,10 @@ public abstract sealed class EventClient implements AutoCloseable
                         .setClassPathResolvingEnabled(false)
                         .setFileCachingEnabled(false)));
     loop = vertx.getOrCreateContext();
+  }
+
+  private static String basic(String credentials) {
+    return "Basic " + Base64.getEncoder().encodeToString(Bytes.utf8(credentials));
   }
 
   /** Uses a server with 8 connections at the most. */
@@ -80,7 +86,7 @@ public abstract sealed class EventClient implements AutoCloseable
    *
    * @param server {@code http://HOST:PORT} or {@code grpc://HOST:PORT}; {@code https} and {@code
    *     grpcs} for a server behind a proxy with TLS. A password stands before the host: {@code
-   *     grpc://:PASSWORD@HOST:PORT}
+   *     grpc://[USER]:PASSWORD@HOST:PORT}
    * @param connections how many there may be for requests
    */
   public static EventClient open(URI server, int connections) {
@@ -182,7 +188,7 @@ public abstract sealed class EventClient implements AutoCloseable
     if (stream.isEmpty()) {
       throw new IllegalArgumentException("a stream must have a name");
     }
-    return stream;
+    return Bytes.requireUnicode(stream);
   }
 
   /**

@@ -10,12 +10,10 @@ import io.hydrion.event.Event;
 import io.hydrion.event.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.StoredSnapshot;
-import io.vertx.core.Promise;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
@@ -79,22 +77,6 @@ public final class EventMessages {
 
   // ---- appending
 
-  /** The request to append an event. */
-  static DynamicMessage request(String stream, NewEvent event, long expectedVersion) {
-    return message(
-        method("Append").getInputType(),
-        "stream_id",
-        stream,
-        "event_id",
-        event.id(),
-        "event_type",
-        event.type(),
-        "data",
-        ByteString.copyFrom(event.data()),
-        "expected_version",
-        expectedVersion);
-  }
-
   /** The version that a request expects; any, when it doesn't say so. */
   public static long expectedVersion(DynamicMessage request) {
     boolean isExpecting =
@@ -114,88 +96,18 @@ public final class EventMessages {
     }
   }
 
-  private static DynamicMessage list(Descriptor type, List<DynamicMessage> items) {
-    return DynamicMessage.newBuilder(type).setField(type.getFields().getFirst(), items).build();
-  }
+  // ---- what the store has as messages, and back
 
-  @SuppressWarnings("unchecked") // the field is a repeated message
-  private static List<DynamicMessage> items(DynamicMessage list) {
-    return (List<DynamicMessage>) list.getField(list.getDescriptorForType().getFields().getFirst());
-  }
-
-  /** A batch of such requests, in order. */
-  static DynamicMessage batch(List<DynamicMessage> requests) {
-    return list(method("AppendMany").getInputType(), requests);
-  }
-
-  /** The requests of a batch. */
-  public static List<DynamicMessage> events(DynamicMessage batch) {
-    return items(batch);
-  }
-
-  private static Descriptor resultType() {
-    return method("AppendMany").getOutputType().getFields().getFirst().getMessageType();
-  }
-
-  /** The result of one event of a batch. */
-  public static DynamicMessage result(Appended where) {
-    return of(resultType(), where);
-  }
-
-  private static DynamicMessage of(Descriptor type, Appended where) {
+  /** The message for where something was appended. */
+  public static DynamicMessage of(Appended where) {
     return message(
-        type,
+        method("Append").getOutputType(),
         "position",
         where.position(),
         "version",
         where.version(),
         "duplicate",
         where.isDuplicate());
-  }
-
-  /**
-   * The result of one that was not appended.
-   *
-   * @param reason see {@link Refusal}
-   */
-  public static DynamicMessage refusal(String reason, String text, long currentVersion) {
-    return message(
-        resultType(), "refusal", reason, "message", text, "current_version", currentVersion);
-  }
-
-  /** The response to a batch. */
-  public static DynamicMessage results(List<DynamicMessage> results) {
-    return list(method("AppendMany").getOutputType(), results);
-  }
-
-  /**
-   * Tells those who wait for the events of a batch.
-   *
-   * @return false when the response has another number of results
-   */
-  static boolean complete(List<Promise<Appended>> waiting, DynamicMessage response) {
-    List<DynamicMessage> results = items(response);
-    if (results.size() != waiting.size()) {
-      return false;
-    }
-    for (int i = 0; i < waiting.size(); i++) {
-      DynamicMessage result = results.get(i);
-      String refusal = text(result, "refusal");
-      if (refusal.isEmpty()) {
-        waiting.get(i).complete(appended(result));
-      } else {
-        String version = Long.toString(number(result, "current_version"));
-        waiting.get(i).fail(Refusal.read(refusal, version, text(result, "message")));
-      }
-    }
-    return true;
-  }
-
-  // ---- what the store has as messages, and back
-
-  /** The message for where something was appended. */
-  public static DynamicMessage of(Appended where) {
-    return of(method("Append").getOutputType(), where);
   }
 
   static Appended appended(DynamicMessage message) {

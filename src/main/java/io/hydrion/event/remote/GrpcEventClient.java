@@ -45,7 +45,13 @@ final class GrpcEventClient extends EventClient {
     Arrays.setAll(this.connections, i -> connection());
     appends =
         new AppendStream(
-            vertx, () -> open(this.connections[0], EventMessages.method("AppendMany")));
+            vertx,
+            () ->
+                open(
+                    this.connections[0],
+                    EventMessages.method("AppendMany"),
+                    GrpcMessageEncoder.IDENTITY,
+                    GrpcMessageDecoder.IDENTITY));
   }
 
   private GrpcClient connection() {
@@ -67,12 +73,20 @@ final class GrpcEventClient extends EventClient {
 
   private Future<GrpcClientRequest<DynamicMessage, DynamicMessage>> open(
       GrpcClient connection, MethodDescriptor method) {
-    ServiceMethod<DynamicMessage, DynamicMessage> called =
-        ServiceMethod.client(
-            ServiceName.create(method.getService().getFullName()),
-            method.getName(),
-            GrpcMessageEncoder.encoder(),
-            GrpcMessageDecoder.decoder(DynamicMessage.getDefaultInstance(method.getOutputType())));
+    return open(
+        connection,
+        method,
+        GrpcMessageEncoder.encoder(),
+        GrpcMessageDecoder.decoder(DynamicMessage.getDefaultInstance(method.getOutputType())));
+  }
+
+  private <T> Future<GrpcClientRequest<T, T>> open(
+      GrpcClient connection,
+      MethodDescriptor method,
+      GrpcMessageEncoder<T> encoder,
+      GrpcMessageDecoder<T> decoder) {
+    ServiceName service = ServiceName.create(method.getService().getFullName());
+    ServiceMethod<T, T> called = ServiceMethod.client(service, method.getName(), encoder, decoder);
     return connection
         .request(called)
         .onSuccess(

@@ -1,5 +1,7 @@
 package io.hydrion.event.remote;
 
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -30,10 +32,15 @@ import org.jspecify.annotations.Nullable;
 
 /** Uses the event store by HTTP/1.1, with JSON. */
 final class HttpEventClient extends EventClient {
-  private static final ObjectMapper JSON = new ObjectMapper();
-
   /** An event with the longest data, in Base64, and its names. */
   private static final int LINE_MAX = EventStore.DATA_MAX / 3 * 4 + (2 << 20);
+
+  private static final ObjectMapper JSON =
+      new ObjectMapper(
+          JsonFactory.builder()
+              .streamReadConstraints(
+                  StreamReadConstraints.builder().maxStringLength(LINE_MAX).build())
+              .build());
 
   /** What a line with an event begins with, among server-sent events. */
   private static final String DATA = "data: ";
