@@ -5,8 +5,13 @@ import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.remote.EventClient;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.Selector;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -55,9 +60,9 @@ final class EventLoad {
       }
       case "async" -> load.async(Integer.parseInt(args[2]));
       case "open" -> load.open(Integer.parseInt(args[2]));
-      case "live" ->
-          load.live(
-              Integer.parseInt(args[2]), Integer.parseInt(args[3]), Integer.parseInt(args[4]));
+      case "live" -> load.live(Integer.parseInt(args[2]), Double.parseDouble(args[3]));
+      case "many" ->
+          many(URI.create(args[1]), Integer.parseInt(args[2]), Double.parseDouble(args[3]));
       default -> throw new IllegalArgumentException(args[0]);
     }
   }
@@ -87,13 +92,13 @@ final class EventLoad {
 
   /** Clients that each wait for one append before the next. */
   private static void measure(Target store, int clients, double seconds) throws Exception {
-    for (double length : new double[] {2, seconds}) { // the first warms up
+    for (int round = 0; round < 2; round++) { // the first warms up
       AtomicLong count = new AtomicLong();
       long begin = System.nanoTime();
-      long end = begin + (long) (length * 1e9);
+      long end = begin + (long) (seconds * 1e9);
       List<Thread> threads = new ArrayList<>();
       for (int i = 0; i < clients; i++) {
-        String stream = "client-" + i + "-" + length;
+        String stream = "client-" + i + "-" + round;
         threads.add(
             Thread.startVirtualThread(
                 () -> {
@@ -106,7 +111,7 @@ final class EventLoad {
       for (Thread thread : threads) {
         thread.join();
       }
-      if (length == seconds) {
+      if (round == 1) {
         print("appends-per-s", count.get() / ((System.nanoTime() - begin) / 1e9));
       }
     }
@@ -217,13 +222,11 @@ final class EventLoad {
 
   /** Notes how old events are when they come. */
   private static final class Listener implements Flow.Subscriber<Event> {
-    private final boolean isStuck;
     private final long[] ns;
     private final AtomicInteger count;
     private volatile Flow.Subscription subscription;
 
-    Listener(boolean isStuck, long[] ns, AtomicInteger count) {
-      this.isStuck = isStuck;
+    Listener(long[] ns, AtomicInteger count) {
       this.ns = ns;
       this.count = count;
     }
@@ -231,14 +234,12 @@ final class EventLoad {
     @Override
     public void onSubscribe(Flow.Subscription made) {
       subscription = made;
-      made.request(isStuck ? 1 : Long.MAX_VALUE);
+      made.request(Long.MAX_VALUE);
     }
 
     @Override
     public void onNext(Event event) {
-      if (!isStuck) {
-        ns[count.getAndIncrement()] = System.nanoTime() - ByteBuffer.wrap(event.data()).getLong();
-      }
+      ns[count.getAndIncrement()] = System.nanoTime() - ByteBuffer.wrap(event.data()).getLong();
     }
 
     @Override
@@ -250,26 +251,20 @@ final class EventLoad {
     public void onComplete() {}
   }
 
-  /** Appends at a fixed rate, with subscribers to all of it. */
-  private void live(int subscribers, int stuck, int rate) throws Exception {
+  /** Appends at a fixed rate, with one subscriber. */
+  private void live(int rate, double seconds) throws Exception {
     try (EventStore store = EventStore.open(directory, Durability.everySecond())) {
-      measureLive(store, subscribers, stuck, rate, rate * 5); // warms up
-      long[] ns = measureLive(store, subscribers, stuck, rate, rate * 10);
+      measureLive(store, rate, (int) (rate * seconds)); // warms up
+      long[] ns = measureLive(store, rate, (int) (rate * seconds));
       printLatencies("live", ns, ns.length);
     }
   }
 
-  private static long[] measureLive(
-      EventStore store, int subscribers, int stuck, int rate, int events) throws Exception {
-    long[] ns = new long[Math.multiplyExact(events, subscribers)];
+  private static long[] measureLive(EventStore store, int rate, int events) throws Exception {
+    long[] ns = new long[events];
     AtomicInteger count = new AtomicInteger();
-    List<Listener> listeners = new ArrayList<>();
-    long heapBefore = heap();
-    for (int i = 0; i < subscribers + stuck; i++) {
-      Listener listener = new Listener(i >= subscribers, ns, count);
-      listeners.add(listener);
-      store.subscribe(Selection.all(store.end())).subscribe(listener);
-    }
+    Listener listener = new Listener(ns, count);
+    store.subscribe(Selection.all(store.end())).subscribe(listener);
     long begin = System.nanoTime();
     for (int i = 0; i < events; i++) {
       long due = begin + i * 1_000_000_000L / rate;
@@ -285,8 +280,76 @@ final class EventLoad {
     if (count.get() < ns.length) {
       throw new IllegalStateException("came: " + count + " of " + ns.length);
     }
-    print("heap-growth-mib", (heap() - heapBefore) / 1048576.0);
-    listeners.forEach(listener -> listener.subscription.cancel());
+    listener.subscription.cancel();
+    return ns;
+  }
+
+  /** Measures subscribers by server-sent events: alone, then beside others that read nothing. */
+  private static void many(URI server, int rate, double seconds) throws Exception {
+    try (EventClient client = EventClient.open(server);
+        Selector readers = Selector.open()) {
+      for (int i = 0; i < 200; i++) { // more than the buffers of a socket take
+        client
+            .append("old", new NewEvent("", "t", new byte[64 << 10]), EventStore.ANY_VERSION)
+            .join();
+      }
+      for (int i = 0; i < 900; i++) {
+        subscribe(server, "$").configureBlocking(false).register(readers, SelectionKey.OP_READ);
+      }
+      int events = (int) (rate * seconds);
+      fanOut(client, readers, rate, events); // warms up
+      long[] alone = fanOut(client, readers, rate, events);
+      printLatencies("alone", alone, alone.length);
+      List<SocketChannel> stuck = new ArrayList<>();
+      for (int i = 0; i < 100; i++) {
+        stuck.add(subscribe(server, "0"));
+      }
+      fanOut(client, readers, rate, events / 2); // until their buffers are full
+      long[] beside = fanOut(client, readers, rate, events);
+      printLatencies("beside", beside, beside.length);
+      try (InputStream in = server.resolve("/info/memory").toURL().openStream()) {
+        String bytes =
+            new String(in.readAllBytes()).split("mem_clients_normal:")[1].split("\\D")[0];
+        print("clients-mib", Long.parseLong(bytes) / 1048576.0);
+      }
+      for (SocketChannel socket : stuck) {
+        socket.close();
+      }
+    }
+  }
+
+  /** Subscribes to all events, and waits for the headers of the response. */
+  private static SocketChannel subscribe(URI server, String from) throws IOException {
+    SocketChannel socket =
+        SocketChannel.open(new InetSocketAddress(server.getHost(), server.getPort()));
+    String request = "GET /subscribe/all?from=" + from + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    socket.write(ByteBuffer.wrap(request.getBytes()));
+    socket.read(ByteBuffer.allocate(1024));
+    return socket;
+  }
+
+  /** Appends one event after the other; returns how long each took to reach each reader. */
+  private static long[] fanOut(EventClient client, Selector readers, int rate, int events)
+      throws IOException {
+    int subscribers = readers.keys().size();
+    long[] ns = new long[events * subscribers];
+    NewEvent event = new NewEvent("", "t", new byte[1000]);
+    ByteBuffer buffer = ByteBuffer.allocateDirect(8192);
+    for (int count = 0; count < ns.length; ) {
+      long begin = System.nanoTime();
+      client.append("s", event, EventStore.ANY_VERSION);
+      for (int end = count + subscribers; count < end; readers.selectedKeys().clear()) {
+        if (readers.select(30_000) == 0 || System.nanoTime() - begin > 30e9) {
+          throw new IOException((end - count) + " subscribers did not get an event");
+        }
+        for (SelectionKey key : readers.selectedKeys()) {
+          if (((SocketChannel) key.channel()).read(buffer.clear()) > 1000) { // not a heartbeat
+            ns[count++] = System.nanoTime() - begin;
+          }
+        }
+      }
+      LockSupport.parkNanos(begin + 1_000_000_000L / rate - System.nanoTime());
+    }
     return ns;
   }
 }

@@ -25,9 +25,10 @@ ROWS = [
     ("open", "all-events-per-s", "reading all events", "/s", ""),
     ("live-1", "live-p50-us", "append to a live subscriber, median", "µs", ""),
     ("live-1", "live-p99-us", "the same, p99", "µs", "<= 2000"),
-    ("live-900", "live-p99-us", "to 900 live subscribers, p99", "µs", ""),
-    ("live-stuck", "live-p99-us", "the same with 100 more that are stuck", "µs", ""),
-    ("live-stuck", "heap-growth-mib", "memory that these take", "MiB", ""),
+    ("many", "alone-p99-us", "append by HTTP to 900 SSE subscribers, p99", "µs", ""),
+    ("many", "beside-p99-us", "the same with 100 more that are stuck", "µs", ""),
+    ("many", "ratio", "relative to that without them", "×", "<= 2"),
+    ("many", "clients-mib", "memory that all these clients hold", "MiB", ""),
 ]
 
 
@@ -52,7 +53,7 @@ def measure(java, case, *args):
 def main():
     p = argparse.ArgumentParser(prog="benchmarks/events", description=__doc__)
     p.add_argument("--events", type=int, default=10_000_000, help="how many the store gets (10000000)")
-    p.add_argument("--seconds", type=float, default=8, help="length of the measurement of synced appends (8)")
+    p.add_argument("--seconds", type=float, default=5, help="length of a measurement and of its warm-up; with a server twice that (5)")
     p.add_argument("--rate", type=int, default=1000, help="events per second for one live subscriber (1000)")
     p.add_argument("--many-rate", type=int, default=20, help="the same for many (20)")
     p.add_argument("--dir", help="where to put the stores (default: a temporary directory)")
@@ -69,22 +70,23 @@ def main():
         "synced-64": ("synced", "synced", 64, a.seconds),
         "async": ("async", "async", a.events),
         "open": ("open", "async", a.events),
-        "live-1": ("live", "live", 1, 0, a.rate),
-        "live-900": ("live", "live", 900, 0, a.many_rate),
-        "live-stuck": ("live", "live", 900, 100, a.many_rate),
+        "live-1": ("live", "live", a.rate, a.seconds),
     }
     figures = {}
     try:
         for case, (name, store, *rest) in cases.items():
             figures[case] = measure(java, case, name, f"{folder}/{store}", *rest)
-        for case, durability, *load in (
-                ("grpc-synced", "always", "remote-clients", 64, a.seconds), ("grpc", "async", "remote", a.seconds)):
+        for case, durability, scheme, *load in (
+                ("grpc-synced", "always", "grpc", "remote-clients", 64, 2 * a.seconds),
+                ("grpc", "async", "grpc", "remote", 4 * a.seconds),
+                ("many", "everysec", "http", "many", a.many_rate, 2 * a.seconds)):
             http = free_port()
             served = ("--bind", "127.0.0.1", "--http-port", str(http), "--events-durability", durability)
             with Server("hydrion", commands()["hydrion"], args=served):
-                figures[case] = measure(java, case, load[0], f"grpc://127.0.0.1:{http}", *load[1:])
+                figures[case] = measure(java, case, load[0], f"{scheme}://127.0.0.1:{http}", *load[1:])
     finally:
         shutil.rmtree(folder, ignore_errors=True)
+    figures["many"]["ratio"] = figures["many"]["beside-p99-us"] / figures["many"]["alone-p99-us"]
     rows = [[title, f"{figures[case][figure]:,.{1 if figures[case][figure] < 100 else 0}f} {unit}", target,
              verdict(figures[case][figure], target)] for case, figure, title, unit, target in ROWS]
     body = "\n\n".join([

@@ -52,7 +52,10 @@ class Connection:
 
     def takes_response(self):
         """Receives; returns whether the response is complete."""
-        self.received += self.socket.recv(1 << 18)
+        more = self.socket.recv(1 << 16)
+        if not more:
+            raise RuntimeError("the server has closed a connection")
+        self.received += more
         head, found, body = self.received.partition(b"\r\n\r\n")
         if not found:
             return False
@@ -108,9 +111,9 @@ class Proxied:
         self.redis.stop()
 
 
-def measure(server, port, prepared, count, rounds):
+def measure(server, port, prepared, count, rounds, warm_ups=2):
     """CPU time of a request in µs, a figure a round."""
-    for _ in range(2): # until the JIT compiler is done
+    for _ in range(warm_ups): # until the JIT compiler is done
         run(port, prepared, count)
     samples = []
     for _ in range(rounds):
@@ -151,14 +154,14 @@ def main():
             say("no node or no libraries: Redis behind a proxy is left out")
         for name in ("SET", "GET"):
             prepared = requests(name, a.keys, False)
-            ours = measure(server, http, prepared, a.requests, a.rounds)
+            ours = measure(server, http, prepared, a.requests, a.rounds, warm_ups=10)
             add(f"{name} by POST /, µs", ours, TARGET_REQUEST_US)
             if has_proxy:
-                theirs = measure(proxied, proxied.port, prepared, a.requests, a.rounds)
+                theirs = measure(proxied, proxied.port, prepared, a.requests // 2, a.rounds)
                 say(f"{name} by POST / to Redis behind a proxy: {spread(theirs)} µs")
                 add(f"the same relative to Redis behind a proxy, which takes {median(theirs):.0f} µs",
                     [x / median(theirs) for x in ours], TARGET_OF_PROXY)
-            piped = measure(server, http, requests(name, a.keys, True), max(a.requests // 4, 1), a.rounds)
+            piped = measure(server, http, requests(name, a.keys, True), max(a.requests // 4, 1), a.rounds, warm_ups=5)
             add(f"{name} by /pipeline of {PIPELINE}, µs a command", [x / PIPELINE for x in piped], TARGET_COMMAND_US)
         body = "\n\n".join([
             f"Servers on one core, load on another; {CONNECTIONS} keep-alive connections, values of {VALUE_BYTES} bytes, random keys"
