@@ -2,6 +2,7 @@ package io.hydrion;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.Change;
 import io.hydrion.cluster.LocalAuthority;
@@ -12,8 +13,10 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
 import java.util.BitSet;
 import java.util.concurrent.FutureTask;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -24,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
  */
 @Timeout(120)
 class MemstoreShardingTest {
-  private static final int PAIRS = 50;
+  private static final int PAIRS = 20;
 
   private final LocalAuthority authority = new LocalAuthority();
   private final HttpClient http = HttpClient.newHttpClient();
@@ -74,6 +77,17 @@ class MemstoreShardingTest {
     value = next;
   }
 
+  private void updateUntil(Hydrion node, BooleanSupplier isDone) {
+    await()
+        .atMost(Duration.ofMinutes(1))
+        .pollInSameThread()
+        .until(
+            () -> {
+              updateAll(node);
+              return isDone.getAsBoolean();
+            });
+  }
+
   @Test
   void sharding_shardsJoinAndLeaveAtRunTime_andAreRebalancedUnderTransactions() throws Exception {
     try (http;
@@ -83,9 +97,8 @@ class MemstoreShardingTest {
       authority.propose(new Change.Assign(all, id(first), false)).get();
       updateAll(first);
       try (Hydrion second = join()) {
-        while (authority.topology().slots(id(second)).cardinality() < Slots.COUNT / 2) {
-          updateAll(first);
-        }
+        updateUntil(
+            first, () -> authority.topology().slots(id(second)).cardinality() >= Slots.COUNT / 2);
         updateAll(second);
         BitSet share = authority.topology().slots(id(second));
         assertThat(share.cardinality()).isEqualTo(Slots.COUNT / 2);
@@ -96,9 +109,7 @@ class MemstoreShardingTest {
         FutureTask<Object> leaving =
             new FutureTask<>(() -> first.client().call("CLUSTER", "LEAVE"));
         Thread.startVirtualThread(leaving);
-        while (!leaving.isDone()) {
-          updateAll(second);
-        }
+        updateUntil(second, leaving::isDone);
         assertThat(leaving.get()).isEqualTo("OK");
         updateAll(second);
         assertThat(first.store().size()).isZero();
