@@ -209,6 +209,7 @@ class ArchitectureTest {
               "util",
               "config",
               "protocol",
+              "model",
               "access",
               "event",
               "event.remote",

@@ -9,7 +9,6 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.EventStore;
 import io.hydrion.event.Peers;
-import io.hydrion.session.Unconfirmed;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.util.BitSet;
@@ -100,21 +99,6 @@ final class ClusterEvents implements Peers, Streams {
     return cluster.view().isSelf(node)
         ? answer(question)
         : Objects.requireNonNull(engine.moves()).askStreams(node.id(), question, ANSWER_MILLIS);
-  }
-
-  @Override
-  public CompletableFuture<Void> confirm() {
-    if (!engine.settings().text("cluster-acks").equals("in-sync")) {
-      return CompletableFuture.completedFuture(null);
-    }
-    return cluster
-        .confirmInSync()
-        .thenAccept(
-            isConfirmed -> {
-              if (!isConfirmed) {
-                throw new AppendException(Reason.FAILED, Unconfirmed.ERROR, -1);
-              }
-            });
   }
 
   // ---- for moves of slots

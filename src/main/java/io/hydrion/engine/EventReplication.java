@@ -154,11 +154,6 @@ public final class EventReplication implements Companion {
 
   // ---- as a replica
 
-  /** See {@link Replication#isStale}. */
-  public boolean isStale() {
-    return replication.isStale();
-  }
-
   /**
    * Appends what the primary has told of.
    *

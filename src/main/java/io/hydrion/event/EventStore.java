@@ -198,7 +198,7 @@ public final class EventStore implements Closeable {
     byte[] type = text(event.type());
     checkVersion(expectedVersion);
     checkData(event.data());
-    return submit(
+    return appender.submit(
         new Request(
             Kind.EVENT, reader.digest(name), name, id, type, event.data(), expectedVersion));
   }
@@ -212,13 +212,8 @@ public final class EventStore implements Closeable {
   public CompletableFuture<Appended> delete(String stream, long expectedVersion) {
     byte[] name = name(stream);
     checkVersion(expectedVersion);
-    return submit(
+    return appender.submit(
         new Request(Kind.DELETION, reader.digest(name), name, Bytes.EMPTY, expectedVersion));
-  }
-
-  private CompletableFuture<Appended> submit(Request request) {
-    Router current = router;
-    return current == null ? appender.submit(request) : current.submit(request);
   }
 
   private static byte[] name(String stream) {
@@ -230,7 +225,7 @@ public final class EventStore implements Closeable {
   }
 
   private static byte[] text(String text) {
-    byte[] bytes = Bytes.utf8(text);
+    byte[] bytes = Bytes.utf8(Bytes.requireUnicode(text));
     if (bytes.length > EventRecord.TEXT_MAX) {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
@@ -327,7 +322,7 @@ public final class EventStore implements Closeable {
   /**
    * Saves a snapshot of a stream in place of the last one.
    *
-   * @param version of the last event that is in it
+   * @param version of the last event that is in it; the stream must have that event
    */
   public CompletableFuture<Appended> saveSnapshot(String stream, long version, byte[] data) {
     byte[] name = name(stream);
@@ -335,7 +330,7 @@ public final class EventStore implements Closeable {
       throw new IllegalArgumentException("version: " + version);
     }
     checkData(data);
-    return submit(new Request(Kind.SNAPSHOT, reader.digest(name), name, data, version));
+    return appender.submit(new Request(Kind.SNAPSHOT, reader.digest(name), name, data, version));
   }
 
   /** The snapshot of a stream that was saved last; null without one, and when it was deleted. */
@@ -347,7 +342,8 @@ public final class EventStore implements Closeable {
   /** Deletes a stream's snapshot, if there is one. */
   public CompletableFuture<Appended> deleteSnapshot(String stream) {
     byte[] name = name(stream);
-    return submit(new Request(Kind.NO_SNAPSHOT, reader.digest(name), name, Bytes.EMPTY, 0));
+    return appender.submit(
+        new Request(Kind.NO_SNAPSHOT, reader.digest(name), name, Bytes.EMPTY, 0));
   }
 
   // ---- copies of the store

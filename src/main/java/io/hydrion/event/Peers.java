@@ -19,7 +19,4 @@ public interface Peers {
 
   /** Calls {@link EventStore#answer} at all stores that own streams. */
   List<CompletableFuture<byte[]>> askAll(byte[] question);
-
-  /** Completed when what has been appended here may be acknowledged. */
-  CompletableFuture<Void> confirm();
 }

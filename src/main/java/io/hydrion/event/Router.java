@@ -57,16 +57,6 @@ final class Router {
 
   // ---- appending
 
-  CompletableFuture<Appended> submit(Request request) {
-    return appender
-        .submit(request)
-        .thenCompose(
-            where ->
-                request.where == null
-                    ? CompletableFuture.completedFuture(where)
-                    : peers.confirm().thenApply(confirmed -> where));
-  }
-
   /** Takes a request that this store must not append. The appender calls it, in order. */
   boolean divert(Request request) {
     if (peers.serves(request.streamName)
@@ -263,7 +253,7 @@ final class Router {
             record.version());
     request.isForwarded = true;
     try {
-      Appended where = submit(request).join();
+      Appended where = appender.submit(request).join();
       return message(DONE, 17)
           .putLong(where.position())
           .putLong(where.version())

@@ -703,6 +703,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
             if (session.halt() == Session.Halt.NONE) {
               readOn();
             }
+          } else if (session.isClosing()) { // decided by a command on another thread
+            finish();
           }
         });
   }
