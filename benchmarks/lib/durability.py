@@ -38,7 +38,8 @@ def launch(start, args, ours, case, rounds, seconds, samples):
     """One launch of both servers, with some rounds of a case; returns the servers."""
     server_core, load_core = cores()[:2]
     _, pipeline, first = case
-    with Server("redis", start["redis"], server_core, args) as redis, \
+    theirs = ours if start["redis"][0].endswith("hydrion") else () # an older version has the same options
+    with Server("redis", start["redis"], server_core, (*args, *theirs)) as redis, \
             Server("hydrion", start["hydrion"], server_core, (*args, *ours)) as hydrion:
         ops = {}
         for server in (redis, hydrion):

@@ -499,6 +499,7 @@ public final class Execution {
       replaceReply(s, out, length, drained, Errors.OUT_OF_MEMORY);
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
+      out.truncate(out.drained() == drained ? length : 0);
       s.closeAfterReply();
     } catch (RuntimeException | AssertionError | StackOverflowError e) {
       LOG.error("command {} failed", q.command().fullName(), e);

@@ -196,4 +196,10 @@ class SlowScriptsTest {
     assertThat(other.call("EVAL", "return #redis.error_reply(('a '):rep(1e6)).err", "0"))
         .isEqualTo(":" + 32 * 1024 + "\r\n");
   }
+
+  @Test
+  void script_withAnEndlessReplyOnItsOwnThread_closesTheConnection() throws IOException {
+    slow.send("EVAL", "local t, n = {}, 0 while n < 60 do t, n = {t, t}, n + 1 end return t", "0");
+    assertThat(slow.reply(WAIT_MILLIS)).isEqualTo(RawSocket.CLOSED);
+  }
 }

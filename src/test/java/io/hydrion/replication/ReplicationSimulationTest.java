@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
  * and once the network works all have the same keys.
  */
 class ReplicationSimulationTest {
-  private static final int SEEDS = Effort.times(250);
+  private static final int SEEDS = Effort.times(1_000);
   private static final int STEPS = 5;
 
   /** How many keys tell of the latest changes. */
