@@ -11,7 +11,7 @@ import java.util.Locale;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What has been refused: ACL LOG and the counters of INFO. Thread-safe. */
+/** Records denied requests for ACL LOG and the INFO counters. Thread-safe. */
 public final class AccessLog {
   /** Similar refusals within this time share an entry. */
   private static final long SIMILAR_MS = 60_000;

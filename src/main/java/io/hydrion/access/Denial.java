@@ -16,7 +16,7 @@ public record Denial(Reason reason, int argument) {
 
   static final Denial COMMAND = new Denial(Reason.COMMAND, 0);
 
-  /** Whether it is reported rather than another one. */
+  /** Whether this denial takes precedence over another one. */
   boolean precedes(Denial other) {
     int order = reason.compareTo(other.reason);
     return order > 0 || (order == 0 && argument > other.argument);

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Commands, keys and channels that may be used together: what Redis calls a selector. A user may
- * run a command that any of its selectors allows. Changes only before a user has it.
+ * run a command that any of its selectors allows. Never modified once a user has it.
  */
 final class Permissions {
   /** Commands of Redis that do not exist here; rules may name them. */
@@ -30,14 +30,14 @@ final class Permissions {
   /** The allowed commands by ID. */
   private final BitSet commands = new BitSet();
 
-  /** Whether everything is allowed but what later rules have taken away. */
+  /** Whether everything is allowed except what later rules have taken away. */
   private boolean startsWithAll;
 
   private boolean hasAllCommands;
   private boolean hasAllKeys;
   private boolean hasAllChannels;
 
-  /** First arguments with which a command is allowed that is not allowed otherwise, by its ID. */
+  /** By command ID, the first arguments that allow an otherwise forbidden command. */
   private final Map<Integer, Set<String>> firstArguments = new HashMap<>();
 
   private final List<KeyPattern> keys = new ArrayList<>();
@@ -319,7 +319,10 @@ final class Permissions {
     return null;
   }
 
-  /** Whether patterns allow a channel; a pattern of channels only when it is one of them. */
+  /**
+   * Whether the patterns allow a channel. A channel pattern is allowed only if it equals one of
+   * them.
+   */
   static boolean allowsChannel(List<String> allowed, String name, boolean isPattern) {
     return isPattern
         ? allowed.contains(name)

@@ -14,7 +14,7 @@ import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** How a user logs in, and what it may do. Changes only before the user has it. */
+/** How a user logs in, and what it may do. Never modified once the user has it. */
 public final class Rights {
   private static final String NO_HASH =
       "The password hash must be exactly 64 characters and contain only lowercase hexadecimal"
@@ -61,7 +61,7 @@ public final class Rights {
   /**
    * Joins selectors that are spread over several arguments.
    *
-   * @throws RuleException when a parenthesis is not closed; the message is a whole one
+   * @throws RuleException when a parenthesis is not closed; the message is complete
    */
   static List<String> joinSelectors(List<String> rules) throws RuleException {
     List<String> joined = new ArrayList<>();
@@ -181,7 +181,7 @@ public final class Rights {
     }
     byte[] given = Bytes.of(hash(password));
     boolean isRight = false;
-    for (String wanted : passwords) { // all of them: the time tells nothing
+    for (String wanted : passwords) { // check all of them, so that timing reveals nothing
       isRight |= MessageDigest.isEqual(given, Bytes.of(wanted));
     }
     return isRight;

@@ -36,7 +36,7 @@ public final class Users {
   /** The name with which other nodes log in. No user can have it, as it contains a space. */
   public static final String NODE = "cluster node";
 
-  /** Learns which clients are affected by a change. */
+  /** Is notified of changes that affect clients. */
   public interface Clients {
     /**
      * The rights of a user have changed.
@@ -122,7 +122,7 @@ public final class Users {
     }
   }
 
-  /** Gives the default user the password that {@code requirepass} says. */
+  /** Gives the default user the password from {@code requirepass}. */
   private synchronized void applyPassword() {
     String password = settings.requirepass();
     Rights rights = defaultUser.rights().copy();
@@ -160,17 +160,20 @@ public final class Users {
     }
   }
 
-  /** Sets whom to tell about changes. */
+  /** Sets the listener for changes. */
   public void setClients(Clients value) {
     clients = value;
   }
 
-  /** What has been refused. */
+  /** The log of denied requests. */
   public AccessLog log() {
     return log;
   }
 
-  /** Whether patterns allow a channel, or a pattern of channels, which must be one of them. */
+  /**
+   * Whether the patterns allow a channel. A channel pattern is allowed only if it equals one of
+   * them.
+   */
   public static boolean allowsChannel(List<String> allowed, String name, boolean isPattern) {
     return Permissions.allowsChannel(allowed, name, isPattern);
   }
@@ -201,24 +204,24 @@ public final class Users {
     return defaultUser.rights().needsNoPassword();
   }
 
-  /** The user with a name and a password; null when they do not fit or the user is disabled. */
+  /** The user with a name and a password; null when they do not match or the user is disabled. */
   public @Nullable User login(String name, byte[] password) {
     User user = name.equals(NODE) ? node : byName.get(name);
     return user != null && user.rights().accept(password) ? user : null;
   }
 
   /**
-   * Logs that somebody could not log in outside of a client's connection.
+   * Logs a failed login that did not come through a client connection.
    *
-   * @param by what they used
-   * @param client who they are, as far as that is known
+   * @param by the means used to log in
+   * @param client a description of the client, as far as it is known
    */
   public void refusedLogin(String name, String by, String client) {
     long now = clock.millis();
     log.add(Denial.Reason.AUTH, AccessLog.Context.TOPLEVEL, by, name, () -> client, now);
   }
 
-  /** A password of so many random hexadecimal digits. */
+  /** Generates a password with the given number of random hexadecimal digits. */
   public String randomPassword(int digits) {
     byte[] bytes = new byte[(digits + 1) / 2];
     new SecureRandom().nextBytes(bytes);
@@ -327,7 +330,7 @@ public final class Users {
   }
 
   /**
-   * Replaces all users by those of the file; a wrong file changes nothing.
+   * Replaces all users with those in the file; an invalid file changes nothing.
    *
    * @return null, or what is wrong
    */

@@ -3,7 +3,7 @@ package io.hydrion.cluster;
 import io.hydrion.config.Settings;
 import io.hydrion.util.Addresses;
 
-/** What a node tells the others about itself, by its settings. */
+/** The information that a node announces to the others, based on its settings. */
 public final class Announcement {
   private static final int BUS_PORT_DISTANCE = 10_000;
 

@@ -7,17 +7,17 @@ import org.jspecify.annotations.Nullable;
 
 /** A change of the {@link Topology}, proposed by any node and applied by all in the same order. */
 public sealed interface Change {
-  /** Adds a node, or renews what it says about itself: addresses, names, zone, weight. */
+  /** Adds a node, or updates its details: addresses, names, zone, weight. */
   record Join(String id, NodeInfo info) implements Change {}
 
-  /** Removes a node that has no slots and no replicas. It stays away until it joins anew. */
+  /** Removes a node that has no slots and no replicas. It stays out until it rejoins. */
   record Forget(String id) implements Change {}
 
   /**
    * Gives slots to a primary.
    *
    * @param to null: nobody serves them
-   * @param isPinned whether an operator wants it so; others may be moved to balance the cluster
+   * @param isPinned whether an operator chose this assignment; unpinned slots may be rebalanced
    */
   record Assign(BitSet slots, @Nullable String to, boolean isPinned) implements Change {}
 
@@ -29,8 +29,7 @@ public sealed interface Change {
   record Move(int slot, @Nullable String to) implements Change {}
 
   /**
-   * Gives slots, whose keys are there already, from one primary to another. If that has happened,
-   * nothing changes.
+   * Transfers slots to a primary that has already received their keys. Idempotent.
    *
    * @param isPinned as in {@link Assign}
    */
@@ -47,17 +46,17 @@ public sealed interface Change {
    * A replica takes over all slots and the other replicas of its primary, which becomes its
    * replica.
    *
-   * @param isForced also when the replica is not known to have all writes
+   * @param isForced whether to promote a replica that is not known to have all writes
    */
   record Promote(String id, boolean isForced) implements Change {}
 
   /**
-   * As {@link Promote}, wanted by the old primary itself: it serves nothing any more, and the
-   * replica has all writes.
+   * Like {@link Promote}, but requested by the old primary: it has stopped serving, and the replica
+   * has all writes.
    */
   record Cede(String primary, String replica) implements Change {}
 
-  /** Replaces the file that all nodes have in common, see {@link Topology#file}. */
+  /** Replaces the file shared by all nodes, see {@link Topology#file}. */
   record Configure(String file) implements Change {}
 
   /** A primary begins to receive the keys of slots, see {@link Copies}. */

@@ -34,7 +34,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** This server as a node of a cluster: does what each new topology asks of it. Thread-safe. */
+/** This server as a node of a cluster: applies each new topology. Thread-safe. */
 public final class Cluster implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Cluster.class);
 
@@ -44,7 +44,7 @@ public final class Cluster implements AutoCloseable {
   /** How long a change may take to be agreed on. */
   private static final long CHANGE_SECONDS_MAX = 10;
 
-  /** For how long it is no error to forget a node that has just been forgotten. */
+  /** How long forgetting an already forgotten node still succeeds. */
   private static final long FORGOTTEN_MS = 60_000;
 
   private static final int FORGOTTEN_MAX = 1000;
@@ -80,7 +80,7 @@ public final class Cluster implements AutoCloseable {
    * Joins a cluster.
    *
    * @param id 40 hexadecimal digits, the same at each start
-   * @param courier carries commands to other nodes; null: clients have to go there
+   * @param courier carries commands to other nodes; null: clients must contact them directly
    */
   public Cluster(
       String id,
@@ -155,7 +155,9 @@ public final class Cluster implements AutoCloseable {
     return view;
   }
 
-  /** Whether a majority has confirmed lately that this node may serve its slots, if it has any. */
+  /**
+   * Whether a majority has confirmed recently that this node may serve its slots, if it has any.
+   */
   public boolean hasMajority() {
     return (hasJoined && authority.hasMajority()) || view.hasLeft();
   }
@@ -176,7 +178,7 @@ public final class Cluster implements AutoCloseable {
     return inSync;
   }
 
-  /** Completed with whether the replicas that may take over have got all changes so far in time. */
+  /** Completes with whether the failover candidates received all changes so far in time. */
   public CompletableFuture<Boolean> confirmInSync() {
     Unconfirmed changes = new Unconfirmed();
     changes.add(0, 0, replication.history().changedOffset(), false, true);
@@ -199,7 +201,7 @@ public final class Cluster implements AutoCloseable {
         && hasMajority();
   }
 
-  /** Whether clients are served: enough slots are, and a majority of nodes agrees. */
+  /** Whether clients are served: enough slots are covered, and a majority of nodes agrees. */
   public boolean isUp() {
     return view.isUp() && hasMajority();
   }
@@ -207,7 +209,7 @@ public final class Cluster implements AutoCloseable {
   /**
    * Changes the topology, and waits until this node has it.
    *
-   * @return the error to reply; null when it is done
+   * @return the error reply; null on success
    */
   public @Nullable String change(Change change) {
     return await(authority.propose(change), this::adopt);
@@ -234,10 +236,10 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Replaces the file that all nodes have in common.
+   * Replaces the file shared by all nodes.
    *
    * @param json the content of a {@link ClusterFile}
-   * @return the error to reply; null when a majority has it
+   * @return the error reply; null when a majority has it
    */
   public @Nullable String configure(byte[] json) {
     try {
@@ -252,15 +254,15 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Whether the file that all nodes have in common has no entry for this one any more. */
+  /** Whether this node has been removed from the shared cluster file. */
   public boolean isDismissed() {
     return file.excludesThisNode();
   }
 
   /**
-   * Unites the cluster with that of another node.
+   * Merges the cluster with that of another node.
    *
-   * @return the error to reply; null when the attempt has begun
+   * @return the error reply; null when the attempt has begun
    */
   public @Nullable String meet(String host, int port, int busPort) {
     return await(authority.meet(host, port, busPort), done -> {});
@@ -269,7 +271,7 @@ public final class Cluster implements AutoCloseable {
   /**
    * Makes this node a primary without slots.
    *
-   * @return the error to reply; null when it is done
+   * @return the error reply; null on success
    */
   public @Nullable String reset() {
     if (authority.topology().left().contains(id)) {
@@ -288,14 +290,14 @@ public final class Cluster implements AutoCloseable {
   /**
    * Sets this node's share of the slots, compared with the others; 0: it gives all away.
    *
-   * @return the error to reply; null when all nodes know it
+   * @return the error reply; null when all nodes know it
    */
   public @Nullable String setWeight(int weight) {
     settings.update("cluster-weight", Integer.toString(weight));
     return change(new Change.Join(id, Announcement.of(settings)));
   }
 
-  /** Whether a node has left lately. */
+  /** Whether a node has left recently. */
   public boolean hasForgotten(String node) {
     synchronized (forgotten) {
       Long since = forgotten.get(node);
@@ -311,11 +313,11 @@ public final class Cluster implements AutoCloseable {
   // ---- handing slots over
 
   /**
-   * Lets all commands on some slots wait until {@link #endHandOver}, which the same thread must
+   * Holds all commands on the given slots until {@link #endHandOver}, which the same thread must
    * call. Returns when none of them is running.
    */
   public void beginHandOver(BitSet slots) {
-    // A script may need slots that nobody has foreseen, and cannot wait in the middle.
+    // A script may use undeclared slots, and cannot be paused midway.
     boolean isAlone = environment.keyspace().locks().beginReaching(Long.MAX_VALUE);
     assert isAlone;
     hold(slots);
@@ -330,9 +332,9 @@ public final class Cluster implements AutoCloseable {
   /**
    * Gives the slots of {@link #beginHandOver} to another node, which has all their keys.
    *
-   * @param change does that, however often it is proposed
-   * @return why they stay here; null: it has them
-   * @throws CancellationException when the server is closed before that is clear
+   * @param change the idempotent change that transfers them
+   * @return the reason they stay here; null on success
+   * @throws CancellationException if the server closes before the outcome is known
    */
   public @Nullable String handOver(Change change) {
     while (true) {
@@ -349,7 +351,8 @@ public final class Cluster implements AutoCloseable {
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
-      // It may have been agreed on all the same, so neither node may serve them before it is clear.
+      // The change may still have been committed, so neither node may serve the slots until we
+      // know.
       if (isClosed || Thread.currentThread().isInterrupted()) {
         throw new CancellationException("the server is shutting down");
       }
@@ -386,7 +389,7 @@ public final class Cluster implements AutoCloseable {
     redirectWaiting();
   }
 
-  /** Does what a topology asks of this node, or a newer one if there is any. */
+  /** Applies the given topology to this node, or a newer one if available. */
   private void adopt(Topology known) {
     View before;
     Topology next;
@@ -423,7 +426,7 @@ public final class Cluster implements AutoCloseable {
     endSubscriptions();
   }
 
-  /** Waits for the commands that were let through before slots left. */
+  /** Waits for commands admitted before the slots moved away. */
   private void awaitRunning() {
     Keyspace keyspace = environment.keyspace();
     for (int i = 0; i < keyspace.shardCount(); i++) {
@@ -436,7 +439,7 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Follows the primary that the topology names, or leads. */
+  /** Follows the primary that the topology names, or becomes a primary. */
   private void takeRole() {
     View current = view;
     Node self = current.self();
@@ -449,7 +452,7 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Sends clients away that wait for keys of slots which are served elsewhere now. */
+  /** Redirects clients blocked on keys whose slots are now served elsewhere. */
   private void redirectWaiting() {
     for (Session s : sessions.all()) {
       Waiter waiter = s.waiter();

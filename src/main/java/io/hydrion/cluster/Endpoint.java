@@ -7,10 +7,10 @@ public enum Endpoint {
   IP,
   HOSTNAME,
 
-  /** They are to keep the host that they know, and only take the port. */
+  /** Clients should keep their current host and use only the port. */
   UNKNOWN;
 
-  /** What a client gets when it is to use a hostname and there is none. */
+  /** The placeholder sent when a hostname is preferred but the node has none. */
   private static final String NO_HOSTNAME = "?";
 
   public static Endpoint of(ConfigView settings) {

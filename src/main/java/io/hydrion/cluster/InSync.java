@@ -17,10 +17,11 @@ import java.util.concurrent.TimeUnit;
 /** The replicas of this node that have all acknowledged changes, and may take over. Thread-safe. */
 public final class InSync {
   /*
-   * A replica joins in two steps. Once it has caught up, replies begin to wait for it; once it also
-   * has what was acknowledged before that, the cluster is told. It leaves the other way round: when
-   * it hangs, the cluster is told, and replies wait for it until the topology says that it cannot
-   * take over any more. So whoever takes over has every change that a client has been told of.
+   * A replica joins in two steps. Once it has caught up, replies start waiting for it; once it also
+   * has everything acknowledged before that, the cluster is notified. It leaves in reverse order:
+   * when it hangs, the cluster is notified, and replies keep waiting for it until the topology says
+   * it can no longer take over. Any replica that takes over therefore has every change acknowledged
+   * to a client.
    */
 
   /** For how long a replica may be silent, or lack changes that replies wait for. */
@@ -32,16 +33,16 @@ public final class InSync {
   private final Replicas replicas;
   private final Conditions conditions;
 
-  /** By where they listen: {@code host:port}. */
+  /** By listening address: {@code host:port}. */
   private final Map<String, Member> members = new HashMap<>();
 
   private View view;
 
   private static final class Member {
-    /** How much of the stream it has to have next, in bytes. */
+    /** The next stream offset that it must reach. */
     long target;
 
-    /** When it was last known to have what it had to. */
+    /** When it was last known to have reached its target. */
     long reachedNanos;
 
     long heardNanos;
@@ -67,7 +68,7 @@ public final class InSync {
     conditions = environment.conditions();
   }
 
-  /** Which replicas may take over, as {@code host:port}; to be asked several times in a lease. */
+  /** Which replicas may take over, as {@code host:port}; call several times per lease. */
   public synchronized Set<String> report() {
     long now = clock.nanos();
     long offset = history.changedOffset();
@@ -116,8 +117,8 @@ public final class InSync {
   }
 
   /**
-   * How much of the stream all of them have, in bytes; -1 when this node is no primary, or does not
-   * know.
+   * How much of the stream all of them have, in bytes; -1 when this node is not a primary, or does
+   * not know.
    */
   synchronized long offset() {
     Node self = view.self();

@@ -3,10 +3,10 @@ package io.hydrion.cluster;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server of the cluster. It is its id: addresses may change.
+ * A server of the cluster. Its id identifies it; addresses may change.
  *
  * @param id 40 hexadecimal digits
- * @param primary the id of the node that it copies; null for a primary
+ * @param primary the id of the node that it replicates; null for a primary
  * @param isInSync whether a replica has all acknowledged writes, so that it may become the primary
  * @param hasFailed whether the cluster has agreed that it does not answer
  * @param configEpoch the epoch of its latest claim to its slots

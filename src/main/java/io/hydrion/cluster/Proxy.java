@@ -16,15 +16,13 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Has other nodes run what clients that know nothing of the cluster ask of this one. Thread-safe.
- */
+/** Forwards commands from cluster-unaware clients to other nodes. Thread-safe. */
 final class Proxy {
   /*
-   * A client may go on while other nodes run its commands: its connection keeps a place for each
-   * reply, and sends all replies in order. A node gets the commands of a client in order, but two
-   * nodes work at the same time. Where there are no places, and for commands that may wait for
-   * long, the client is halted instead until the reply is there.
+   * A client may continue while other nodes run its commands: its connection reserves a placeholder
+   * for each reply, and sends all replies in order. Each node gets a client's commands in order,
+   * but different nodes work concurrently. If placeholders are unavailable, or the command may
+   * block, the client is suspended until the reply arrives.
    *
    * A node that no longer has the slot says so, and the command is sent to the next one.
    */
@@ -36,7 +34,8 @@ final class Proxy {
       Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
 
   /**
-   * What changes a connection, which clients share: the client has to ask the right node itself.
+   * Commands that change connection state. Proxy connections are shared, so the client must send
+   * these to the right node itself.
    */
   private static final Set<String> STAYING =
       Set.of(
@@ -77,7 +76,7 @@ final class Proxy {
     maySplit = value;
   }
 
-  /** Whether a client leaves it to the nodes to find its keys. */
+  /** Whether a client relies on the nodes to route its commands. */
   boolean serves(Session s) {
     return isOn && courier != null && !s.knowsCluster() && s.peer() == Session.Peer.CLIENT;
   }
@@ -162,7 +161,7 @@ final class Proxy {
     }
   }
 
-  /** Lets a client that has been waiting here go on to wait where the slot is now. */
+  /** Moves a blocked client's wait to the node that now has the slot. */
   void passOnWaiting(Session s, QueuedCommand command, int slot) {
     RespWriter out = new RespWriter();
     write(command, out);
@@ -170,7 +169,9 @@ final class Proxy {
     new Errand(Caller.of(s), slot, true, out.toBytes(), 1, then).send(false);
   }
 
-  /** Where the reply to a client's command goes; the client is halted until then if need be. */
+  /**
+   * Where the reply to a client's command goes; the client is suspended until then if necessary.
+   */
   private static Consumer<byte[]> delivery(Request q, boolean mayWait) {
     Session s = q.session();
     boolean isMuted = q.worker().out().isMuted();
@@ -182,7 +183,7 @@ final class Proxy {
     return reply -> Blocking.release(s, reply, 0, null);
   }
 
-  /** Sends a command of a client to all other nodes, and waits for none. */
+  /** Sends a command of a client to all other nodes without waiting. */
   void spread(Request q) {
     Courier current = courier;
     if (current == null || q.session().peer() != Session.Peer.CLIENT) {

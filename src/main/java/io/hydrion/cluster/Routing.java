@@ -8,7 +8,7 @@ import io.hydrion.store.Partition;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Where a command, or a transaction, has to run. Made under the locks of its keys. */
+/** Where a command, or a transaction, has to run. Determined under the locks of its keys. */
 final class Routing implements Request.Route {
   private static final int NONE = -1;
 

@@ -13,7 +13,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** This node's copy of the file that all nodes of the cluster have in common. Thread-safe. */
+/** This node's copy of the file shared by all nodes. Thread-safe. */
 final class SharedFile {
   private static final Logger LOG = LogManager.getLogger(SharedFile.class);
 
@@ -30,7 +30,7 @@ final class SharedFile {
     return excludesThisNode;
   }
 
-  /** Writes the file of the cluster, and does what it says; null: the cluster has none. */
+  /** Saves and applies the cluster file; null if the cluster has none. */
   synchronized void adopt(@Nullable String content) {
     String path = settings.text("cluster-file");
     if (content == null || path.isEmpty() || content.equals(written)) {

@@ -8,12 +8,12 @@ import io.hydrion.session.Transaction;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Lets commands run only where their keys are, and says where that is. Thread-safe. */
+/** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
 final class SlotGuard implements Guard {
   static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
   static final String NOT_SERVED = "CLUSTERDOWN Hash slot not served";
 
-  /** The command has to wait; replied only to who cannot. */
+  /** The command must wait; sent only to clients that cannot. */
   private static final String HELD = "TRYAGAIN The slot is being handed over";
 
   private final Cluster cluster;
@@ -64,7 +64,7 @@ final class SlotGuard implements Guard {
     }
     boolean isCalledByScript = q.isCalledByScript();
     if (q.session().isPrimary() || (q.isNested() && !isCalledByScript)) {
-      return null; // EXEC has been checked with all that it runs
+      return null; // EXEC was checked together with all its commands
     }
     Transaction transaction = q.session().transaction();
     if (proxy.serves(q.session()) && !isCalledByScript && !q.isRetry()) {
@@ -120,7 +120,7 @@ final class SlotGuard implements Guard {
     };
   }
 
-  /** Scripts that say what they need are bound to the slot of their first key. */
+  /** Scripts that declare their requirements are bound to the slot of their first key. */
   private static @Nullable String otherSlotError(Session script, int slot) {
     if (slot < 0 || script.onlySlot() == Session.ANY_SLOT) {
       return null;
@@ -133,7 +133,7 @@ final class SlotGuard implements Guard {
   }
 
   /**
-   * The error for a client that waits for a key which is served elsewhere now; null: it goes on
+   * The error for a client that waits for a key which is served elsewhere now; null: it keeps
    * waiting.
    */
   @Nullable String refuseWaiting(Session s, int slot) {

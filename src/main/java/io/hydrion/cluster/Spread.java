@@ -12,9 +12,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** Commands that concern several nodes: each does its part, and the replies become one. */
+/** Runs commands that span several nodes: each node does its part, and the replies are merged. */
 final class Spread {
-  /** How the replies to the parts become one; each part says which keys it is about. */
+  /** Merges the partial replies; each part lists the keys it covers. */
   private interface Merge {
     byte[] merge(List<byte[]> replies, List<List<Integer>> keys);
   }
@@ -40,7 +40,7 @@ final class Spread {
           "keys",
           Spread::all);
 
-  /** Sets each slot as a whole, but not all together: only on request. */
+  /** Atomic per slot but not overall, so it is split only on request. */
   private static final String MSET = "mset";
 
   private static final String SCAN = "scan";
@@ -54,7 +54,7 @@ final class Spread {
 
   private Spread() {}
 
-  /** Whether a command is about all nodes with slots, so that one alone must not run it. */
+  /** Whether a command applies to all nodes with slots, and so must not run on just one. */
   static boolean isForAll(Request q) {
     String name = q.command().name();
     return q.command().parent() == null && (BY_NODE.containsKey(name) || name.equals(SCAN));
@@ -63,8 +63,7 @@ final class Spread {
   /**
    * Whether all nodes together can run a command.
    *
-   * @param maySplit whether it need not be atomic if it is elsewhere ({@code
-   *     cluster-split-commands})
+   * @param maySplit whether a normally atomic command may be split ({@code cluster-split-commands})
    */
   static boolean canRun(Request q, boolean maySplit) {
     String name = q.command().name();
@@ -147,7 +146,7 @@ final class Spread {
     return Long.parseLong(node.id(), 0, 5, 16) + 1;
   }
 
-  /** The reply of a node with the cursor for all nodes in place of its own. */
+  /** A node's reply, with its cursor replaced by the cluster-wide cursor. */
   private static byte[] continued(byte[] reply, long here, long following) {
     int first = afterLine(reply, 0);
     int digits = afterLine(reply, first);

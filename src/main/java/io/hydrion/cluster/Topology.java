@@ -46,7 +46,7 @@ public final class Topology {
   private final Map<String, Copies> copies;
   private final Map<String, String> shared;
 
-  /** The owners of slots, once somebody has asked. */
+  /** The owners of slots, computed lazily. */
   private volatile @Nullable Set<String> serving;
 
   private Topology(
@@ -71,7 +71,7 @@ public final class Topology {
   }
 
   /**
-   * A topology as it was, such as one read from a file.
+   * Restores a topology, such as one read from a file.
    *
    * @param slots by the id of their primary
    * @param moves the ids of the nodes that slots are moved to
@@ -135,7 +135,7 @@ public final class Topology {
     return moves;
   }
 
-  /** The ids of nodes that have been removed, and may still run; the last one last. */
+  /** The ids of nodes that have been removed, and may still run; oldest first. */
   public List<String> left() {
     return left;
   }
@@ -174,7 +174,7 @@ public final class Topology {
     if (known == null) {
       known = new HashSet<>(Arrays.asList(owners));
       known.remove(null);
-      serving = known; // whoever is first: the sets are equal
+      serving = known; // benign race: the sets are equal
     }
     return known.contains(id);
   }
@@ -197,13 +197,13 @@ public final class Topology {
   /**
    * The topology after a change.
    *
-   * @throws ChangeRefusedException when it contradicts what is there
+   * @throws ChangeRefusedException when it conflicts with this topology
    */
   public Topology with(Change change) throws ChangeRefusedException {
     return new Draft(this).apply(change);
   }
 
-  /** The next topology while it is made. */
+  /** The next topology, under construction. */
   private static final class Draft {
     private final long epoch;
     private final Map<String, Node> nodes;

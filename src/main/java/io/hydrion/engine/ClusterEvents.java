@@ -28,7 +28,7 @@ final class ClusterEvents implements Peers, Streams {
   private final Engine engine;
   private final Cluster cluster;
 
-  /** The slots of the streams in front of {@link #scanned}. Guarded by this. */
+  /** The slots of the streams before {@link #scanned}. Guarded by this. */
   private final BitSet used = new BitSet();
 
   private long scanned;

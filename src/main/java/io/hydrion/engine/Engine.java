@@ -202,7 +202,7 @@ public final class Engine implements AutoCloseable {
     return threads > 0 ? threads : Math.max(1, Runtime.getRuntime().availableProcessors());
   }
 
-  /** Starts the background tasks, and follows the settings. */
+  /** Starts the background tasks, and tracks changes to the settings. */
   private void start() {
     Settings settings = settings();
     environment.conditions().followSettings();
@@ -363,7 +363,7 @@ public final class Engine implements AutoCloseable {
     return durability;
   }
 
-  /** The server's part as a primary or a replica. */
+  /** The server's role as a primary or a replica. */
   public Replication replication() {
     return replication;
   }
@@ -387,7 +387,7 @@ public final class Engine implements AutoCloseable {
     return metrics;
   }
 
-  /** This server as a node of a cluster; null when it is none. */
+  /** This server as a node of a cluster; null outside a cluster. */
   public @Nullable Cluster cluster() {
     return cluster;
   }
@@ -398,12 +398,12 @@ public final class Engine implements AutoCloseable {
     return joined == null ? null : joined.shared();
   }
 
-  /** The moves of slots to and from this server; null when it is no node of a cluster. */
+  /** The moves of slots to and from this server; null outside a cluster. */
   public @Nullable Moves moves() {
     return moves;
   }
 
-  /** Why no client is served just now, as an error reply; null: they are. */
+  /** The error reply that explains why clients can't be served now; null if they can. */
   public @Nullable String unavailable() {
     Cluster joined = cluster;
     if (loading.isRunning()) {
@@ -415,7 +415,7 @@ public final class Engine implements AutoCloseable {
     return joined == null || joined.isUp() ? null : Cluster.DOWN;
   }
 
-  /** Sets how commands get to other nodes of a cluster, before this server becomes one. */
+  /** Sets how commands are forwarded to other nodes. Call before joining a cluster. */
   public void setCourier(Courier value) {
     courier = value;
   }

@@ -21,11 +21,11 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Replicates the event store. Thread-safe, but for what is said of {@link Companion}.
+ * Replicates the event store. Thread-safe, except as noted in {@link Companion}.
  *
- * <p>A primary tells of what is appended by {@code REPLCONF EVENTS piece}. A piece is a position
- * (u64, little-endian), up to which the replica has everything, and the records from there on, as
- * they are in the files; there may be none. In a copy, pieces without the position are notes called
+ * <p>A primary propagates appends with {@code REPLCONF EVENTS piece}. A piece consists of a
+ * position (u64, little-endian) up to which the replica has everything, followed by zero or more
+ * raw records starting there. In a full sync, pieces omit the position and are sent as notes named
  * {@value #NOTE}.
  */
 public final class EventReplication implements Companion {
@@ -39,14 +39,14 @@ public final class EventReplication implements Companion {
   private final Replication replication;
   private final Pause pause;
 
-  /** The position behind what has been told. */
+  /** The position after the last propagated record. */
   @GuardedBy("this")
   private long told;
 
-  /** Whether the copy from the primary tells of its events. */
+  /** Whether the copy from the primary includes its events. */
   private boolean hasNotes;
 
-  /** What has come of them; null for none. */
+  /** The events received so far; null if there are none. */
   private @Nullable EventStore copy;
 
   EventReplication(Events events, Journal journal, Replication replication, Pause pause) {
@@ -56,7 +56,7 @@ public final class EventReplication implements Companion {
     this.pause = pause;
   }
 
-  /** Is told of a store that has just been opened, before anybody else uses it. */
+  /** Called with a store that has just been opened, before anybody else uses it. */
   synchronized void opened(EventStore store) {
     told = store.end();
     store.refuse(this::refusal);
@@ -80,7 +80,8 @@ public final class EventReplication implements Companion {
   // ---- as a primary
 
   /**
-   * Makes a write wait for replicas if the settings demand it; also a duplicate, which is a retry.
+   * Makes a write wait for replicas if the settings require it. Duplicates wait too, since they are
+   * retries.
    */
   private CompletableFuture<Appended> confirm(CompletableFuture<Appended> written) {
     return replication.confirmations().isWanted()
@@ -155,7 +156,7 @@ public final class EventReplication implements Companion {
   // ---- as a replica
 
   /**
-   * Appends what the primary has told of.
+   * Appends records received from the primary.
    *
    * @throws IOException when that is not possible now; the primary must be asked for it again
    */

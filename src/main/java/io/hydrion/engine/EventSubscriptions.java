@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Clients' subscriptions to events, which are pushed to them page by page: the next page is read
- * once the last one has left, so a client that reads slowly costs a page at the most. Thread-safe.
+ * once the last one has been sent, so a client that reads slowly costs a page at most. Thread-safe.
  */
 public final class EventSubscriptions {
   private static final Logger LOG = LogManager.getLogger(EventSubscriptions.class);
@@ -33,7 +33,7 @@ public final class EventSubscriptions {
   /**
    * Subscribes a client, in place of an earlier subscription to the same stream.
    *
-   * @return begins to send events
+   * @return a task that starts sending events
    */
   public Runnable add(Session s, EventStore store, Selection from) {
     Push push = new Push(s, from.stream());
@@ -46,7 +46,7 @@ public final class EventSubscriptions {
         old.end();
       }
     }
-    if (s.isClosing()) { // it has gone while the store was opened
+    if (s.isClosing()) { // the client disconnected while the store was opening
       push.end();
       forget(s);
     }
@@ -56,7 +56,7 @@ public final class EventSubscriptions {
   /**
    * Ends a subscription.
    *
-   * @param stream null: that to all events
+   * @param stream null for the subscription to all events
    */
   public void remove(Session s, @Nullable String stream) {
     Map<String, Push> own = clients.get(s);
@@ -154,7 +154,7 @@ public final class EventSubscriptions {
       onComplete();
     }
 
-    /** Tells the client that nothing more will come, so that it can begin anew. */
+    /** Tells the client that nothing more will come, so that it can resubscribe. */
     @Override
     public void onComplete() {
       if (getAsBoolean()) {

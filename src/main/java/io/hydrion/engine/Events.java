@@ -21,8 +21,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The server's event store: opened by who needs it first, so that it costs nothing until then.
- * Thread-safe.
+ * The server's event store, opened on first use, so that it costs nothing until then. Thread-safe.
  */
 public final class Events implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Events.class);
@@ -62,13 +61,13 @@ public final class Events implements AutoCloseable {
     return open == null ? open() : open;
   }
 
-  /** Something that is done with the store, and may block. */
+  /** An operation on the store that may block. */
   @FunctionalInterface
   public interface Operation<T> {
     T run(EventStore store) throws IOException;
   }
 
-  /** Does something with the store in a thread of its own. */
+  /** Runs an operation on the store in a separate thread. */
   public <T> CompletableFuture<T> call(Operation<T> operation) {
     CompletableFuture<T> result = new CompletableFuture<>();
     Thread.ofVirtual()
@@ -84,13 +83,13 @@ public final class Events implements AutoCloseable {
     return result;
   }
 
-  /** The store, for who must not block; it is there at once when it is open. */
+  /** Returns the store without blocking; the future is already complete if the store is open. */
   public CompletableFuture<EventStore> whenOpen() {
     EventStore open = store;
     return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
   }
 
-  /** Makes the store one of several, before it is opened. */
+  /** Sets the store's peers. Call before it is opened. */
   void setPeers(Peers value) {
     peers = value;
   }
@@ -128,9 +127,9 @@ public final class Events implements AutoCloseable {
   // ---- its directory
 
   /*
-   * A copy of a primary's store is made in a directory of its own. To use it, the old directory gets
-   * another name, then the new one its name, and the old one is deleted. A start that finds the old
-   * one alone gives it its name back.
+   * A copy of a primary's store is built in a separate directory. To install it, the old directory
+   * is renamed aside, the new one is renamed into place, and the old one is deleted. If startup
+   * finds only the old directory, it renames it back.
    */
   private static final String COPY = ".copy";
   private static final String OLD = ".old";
@@ -167,7 +166,7 @@ public final class Events implements AutoCloseable {
     disk.delete(directory);
   }
 
-  /** Uses the copy in place of the store that there is, or none. Subscriptions to that end. */
+  /** Replaces the current store, if any, with the copy. Subscriptions to the old store end. */
   void useCopy() throws IOException {
     lock.lock();
     try {

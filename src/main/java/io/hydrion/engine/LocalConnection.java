@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * subscriptions. Thread-safe.
  */
 public final class LocalConnection implements Outlet, AutoCloseable {
-  /** Who uses the connection. Any thread may call it. */
+  /** The user of the connection. Any thread may call it. */
   public interface User {
     /** Takes push messages, such as published ones, as RESP. */
     void send(byte[] messages);
@@ -118,7 +118,7 @@ public final class LocalConnection implements Outlet, AutoCloseable {
     engine.sessions().add(session);
   }
 
-  /** Closes the client when the replies to one call are longer than this; by default they may. */
+  /** Closes the client when the replies to one call are longer than this; unlimited by default. */
   public void limitReplies(int bytes) {
     repliesMax = bytes;
   }
@@ -136,10 +136,9 @@ public final class LocalConnection implements Outlet, AutoCloseable {
    * Runs commands, after those of earlier calls.
    *
    * @param request whole commands in RESP
-   * @return the replies in RESP, once the append log has what the commands have changed, and so
-   *     have as many replicas as the settings say; fails with an {@link UncheckedIOException} when
-   *     the log does, and with an {@link IllegalStateException} when the connection is closed
-   *     before the commands have run
+   * @return the replies in RESP, once the append log and the configured number of replicas have the
+   *     commands' changes; fails with an {@link UncheckedIOException} when the log does, and with
+   *     an {@link IllegalStateException} when the connection is closed before the commands have run
    */
   public CompletableFuture<byte[]> call(byte[] request) {
     Call call = new Call(request);

@@ -27,15 +27,15 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The tables that queries have read from their keys' strings, and the threads that queries run on.
- * Both come into being with the first query. Thread-safe.
+ * The tables that queries have parsed from string values, and the threads that run queries. Both
+ * are created by the first query. Thread-safe.
  */
 public final class Tables implements AutoCloseable {
   /*
-   * The string of a key is the only truth: it is what snapshots, logs and replicas have. A table
-   * that was read from it is used again as long as the string still begins with the same bytes,
-   * which a seal in it tells; what has been appended since is read then. So no change of a key
-   * has to be told to this class.
+   * A key's string is the only source of truth: it is what snapshots, logs and replicas store. A
+   * parsed table is reused as long as the string still starts with the same bytes, which is checked
+   * with a seal in the string; only the data appended since is then parsed. This class therefore
+   * needs no notification when a key changes.
    */
 
   /** The shares of the heap (one nth) for tables that have been read, and for all queries. */
@@ -43,14 +43,14 @@ public final class Tables implements AutoCloseable {
 
   private static final int QUERIES_SHARE = 4;
 
-  /** Smaller strings are copied without looking for room. */
+  /** Smaller strings are copied without checking for free memory. */
   private static final int LARGE = 512 * 1024;
 
   private static final int WAITING_MAX = 1024;
   private static final int IDLE_SECONDS = 10;
   private static final long CLOSE_MILLIS_MAX = 1000;
 
-  /** So many tables that are to be read one after the other. */
+  /** The maximum length of a chain of tables waiting to be read. */
   private static final int DEPTH_MAX = 100;
 
   private final Clock clock;
@@ -89,7 +89,7 @@ public final class Tables implements AutoCloseable {
     private final int depth;
     private final ReentrantLock lock = new ReentrantLock();
 
-    /** What is still to be read, and the table that it belongs behind. */
+    /** The unread data, and the table that it extends. */
     @GuardedBy("lock")
     private byte @Nullable [] rest;
 
@@ -98,7 +98,7 @@ public final class Tables implements AutoCloseable {
 
     private volatile @Nullable TableVersion version;
 
-    /** What it counts for among the known ones, whose lock guards it. */
+    /** Its accounted size in the cache of known tables; guarded by that cache's lock. */
     private long bytes;
 
     private Stored(DatabaseKey key, @Nullable Stored before, byte[] a, int off, int length) {
@@ -117,7 +117,7 @@ public final class Tables implements AutoCloseable {
       return length <= len && Bytes.equal(a, off + length - seal.length, seal, 0, seal.length);
     }
 
-    /** Whether nothing of it is left to be read. */
+    /** Whether it has been read completely. */
     public boolean isRead() {
       return version != null;
     }
@@ -127,7 +127,7 @@ public final class Tables implements AutoCloseable {
       return length;
     }
 
-    /** The table as it was when it was taken; reads what of it nobody has read yet. */
+    /** The table as it was when it was captured; reads any part that is still unread. */
     public TableVersion version(Query query) {
       TableVersion read = version;
       if (read != null) {
@@ -157,7 +157,7 @@ public final class Tables implements AutoCloseable {
   }
 
   /**
-   * Takes what a key's string holds now; the key's lock is held.
+   * Captures the current value of a key's string. The caller holds the key's lock.
    *
    * @throws TableException when there is no room for a copy
    */
@@ -195,7 +195,7 @@ public final class Tables implements AutoCloseable {
     }
   }
 
-  /** Forgets the tables that have not been used for longest, but never the last one. */
+  /** Evicts the least recently used tables, but never the last one. */
   @GuardedBy("known")
   private void shrink() {
     Iterator<Stored> oldest = known.values().iterator();
@@ -205,7 +205,7 @@ public final class Tables implements AutoCloseable {
     }
   }
 
-  /** Memory for what outlives a query, of the share that all queries have. */
+  /** Memory for data that outlives a query, taken from the budget shared by all queries. */
   public Memory memory() {
     return Memory.of(memory);
   }
@@ -219,7 +219,7 @@ public final class Tables implements AutoCloseable {
     }
   }
 
-  /** A query that may run for so many ms from now on, and shares its memory with all others. */
+  /** Creates a query whose timeout starts now, and that shares its memory with all others. */
   public Query query(long timeoutMillis) {
     return query(timeoutMillis, threads);
   }

@@ -1,12 +1,12 @@
 package io.hydrion.event;
 
-/** Why an append, a deletion or a snapshot was not done. */
+/** Reports why an append, a deletion or a snapshot failed. */
 public final class AppendException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   /** The kinds of reasons. */
   public enum Reason {
-    /** The stream has another number of events than was expected. */
+    /** The stream does not have the expected number of events. */
     WRONG_VERSION,
     /** No stream was expected, and there is one. */
     STREAM_EXISTS,
@@ -14,22 +14,22 @@ public final class AppendException extends RuntimeException {
     STREAM_NOT_FOUND,
     /** Too much is waiting to be written: try again later. Nothing was appended. */
     BUSY,
-    /** The disk refused it, as when it is full. Nothing was appended. */
+    /** The write failed, for example because the disk is full. Nothing was appended. */
     NOT_WRITTEN,
     /**
-     * The disk failed to keep what was written: nobody knows whether this survives. The store
-     * appends nothing until it is opened anew.
+     * The disk failed to persist the write, so it may or may not survive. The store rejects appends
+     * until it is reopened.
      */
     FAILED,
     /** The store is closed. */
     CLOSED,
-    /** The store is a copy of another one, to which events are appended. */
+    /** The store is a replica; events must be appended to its primary. */
     READ_ONLY,
     /** The server has too few replicas. Nothing was appended. */
     NO_REPLICAS,
     /** It was appended, but replicas have not confirmed it in time: a failover may lose it. */
     UNCONFIRMED,
-    /** What the original has does not follow the last event here: only in copies. */
+    /** The primary's records do not follow the last local event. Occurs only on replicas. */
     DIVERGED
   }
 
@@ -37,7 +37,7 @@ public final class AppendException extends RuntimeException {
   private final long currentVersion;
 
   /**
-   * @param currentVersion -1 where it is not the matter
+   * @param currentVersion -1 if not applicable
    */
   public AppendException(Reason reason, String message, long currentVersion) {
     super(message, null, false, false);

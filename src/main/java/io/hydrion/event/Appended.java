@@ -1,11 +1,11 @@
 package io.hydrion.event;
 
 /**
- * Where something was appended.
+ * The location of an appended record.
  *
  * @param position its place among all events
- * @param version its place in its stream; of a deletion, the version that the next event will get
- * @param isDuplicate whether the stream had an event with this id before: these are that one's
- *     places, and nothing was appended
+ * @param version its place in its stream; for a deletion, the version that the next event will get
+ * @param isDuplicate whether the stream already had an event with this id; if so, nothing was
+ *     appended, and the position and version are those of the earlier event
  */
 public record Appended(long position, long version, boolean isDuplicate) {}

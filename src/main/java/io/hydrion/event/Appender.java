@@ -28,18 +28,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class Appender {
   /*
-   * A turn takes what has been submitted, decides on each request, and gathers the records of those
-   * that are accepted. They are written at once, synced if that is what an append waits for, and
-   * only then seen by readers. Who comes meanwhile is in the next turn: thus a sync serves many.
+   * A turn takes the submitted requests, accepts or rejects each one, and collects the records of
+   * the accepted ones. These are written together, synced if appends wait for a sync, and only then
+   * made visible to readers. Requests that arrive meanwhile go into the next turn, so many appends
+   * share one sync.
    *
-   * The index knows of an event as soon as it is accepted, for those behind it in the same turn.
-   * When the batch can't be written, that is taken back.
+   * An event is indexed as soon as it is accepted, so that later requests in the same turn see it.
+   * If the batch can't be written, these index entries are rolled back.
    */
 
   /** How many bytes may wait. */
   private static final long WAITING_MAX = 64L << 20;
 
-  /** How many bytes and requests a turn takes, about. */
+  /** The approximate limits on bytes and requests per turn. */
   private static final int BATCH = 1 << 20;
 
   private static final int REQUESTS_MAX = 1 << 14;
@@ -53,13 +54,13 @@ final class Appender {
   private final EventStoreThreads threads;
   private final Subscriptions subscriptions;
 
-  /** Held by who takes a turn. */
+  /** Held by the thread that is taking a turn. */
   private final ReentrantLock turns = new ReentrantLock();
 
   private final Queue<Request> queue = new ConcurrentLinkedQueue<>();
   private final AtomicLong waiting = new AtomicLong();
 
-  /** How many turns there are of which somebody is still to be told, or is being told. */
+  /** The number of turns whose callers have not all been notified yet. */
   private final AtomicInteger telling = new AtomicInteger();
 
   private volatile @Nullable Thread parked;
@@ -71,7 +72,7 @@ final class Appender {
   private volatile UnaryOperator<CompletableFuture<Appended>> confirmation =
       UnaryOperator.identity();
 
-  /** The position behind the last event that readers may see. */
+  /** The position after the last event that readers may see. */
   private volatile long end;
 
   private long next;
@@ -106,7 +107,7 @@ final class Appender {
     this.subscriptions = subscriptions;
   }
 
-  /** The position behind the last event that was acknowledged; any thread. */
+  /** The position after the last event that was acknowledged; any thread. */
   long end() {
     return end;
   }
@@ -169,7 +170,7 @@ final class Appender {
   }
 
   /**
-   * Appends what another store has, in the caller's thread: it need not wait for another one.
+   * Appends another store's records on the calling thread, to avoid waiting for another thread.
    *
    * @param mayLeaveOut whether positions may be missing
    * @throws AppendException for the first that can't be appended
@@ -213,7 +214,7 @@ final class Appender {
     }
   }
 
-  /** Goes on at a later position. */
+  /** Skips ahead to a later position. */
   private void leaveOut(long position) {
     next = position;
     end = position;
@@ -237,7 +238,7 @@ final class Appender {
         }
       }
     } catch (RuntimeException | Error e) {
-      // An error in the program: nobody is to wait for ever.
+      // A bug: don't leave callers waiting forever.
       isClosed = true;
       batch.forEach(request -> request.fail(Reason.FAILED, e));
       batch.forEach(Request::complete);
@@ -251,7 +252,7 @@ final class Appender {
     LockSupport.unpark(parked);
   }
 
-  /** Does what there is to do; false when nothing was submitted. */
+  /** Processes pending work; returns false if nothing was submitted. */
   boolean turn() {
     turns.lock();
     try {
@@ -310,7 +311,7 @@ final class Appender {
     return failure;
   }
 
-  /** Decides on a request. */
+  /** Accepts or rejects a request. */
   private void take(Request request) {
     try {
       if (request.original != null && !request.isMoved) {
@@ -347,7 +348,7 @@ final class Appender {
     }
   }
 
-  /** Puts something where another store has it, unless it is there already. */
+  /** Appends a record at the position it has in another store, unless it is already there. */
   private void follow(Request request, Request.Original original) throws IOException {
     long position = original.where().position();
     if (position > next || (position < next && !hasSame(request, original, position))) {
@@ -394,7 +395,7 @@ final class Appender {
     return at.length > 0 && hasSame(request, original, at[0]);
   }
 
-  /** Whether this store has the same at that position, or has scavenged it. */
+  /** Whether this store has the same record at that position, or has scavenged it. */
   private boolean hasSame(Request request, Request.Original original, long position)
       throws IOException {
     return OpenFiles.read(
@@ -525,7 +526,7 @@ final class Appender {
     }
   }
 
-  /** Forgets what could not be written, and all that was decided with it in mind. */
+  /** Rolls back the records that could not be written, and every decision that depended on them. */
   private void takeBack(Reason reason, Throwable why) {
     for (Request request : batch.reversed()) {
       if (request.isWritten() && request.kind != Kind.DELETION) {
@@ -550,19 +551,21 @@ final class Appender {
     try {
       writer.rotate(end);
     } catch (IOException e) {
-      // The writer has failed: the next request is told.
+      // The writer has failed; the next request gets the error.
     }
   }
 
-  /** Makes files of the index's parts in memory, which must not know more than the disk. */
+  /**
+   * Flushes the in-memory index parts to files. The index must not get ahead of the events on disk.
+   */
   void flushIndex() throws IOException {
     writer.sync();
     index.flush();
   }
 
   /**
-   * Tells those who wait: in this thread when nothing else is to be written, as each thread that an
-   * append passes through may have to wait for a processor.
+   * Notifies the waiting callers. Uses the current thread if there is nothing else to write,
+   * because each handoff to another thread may have to wait for a CPU.
    */
   private void tell(List<Request> done) {
     if (queue.isEmpty() && telling.compareAndSet(0, 1)) {
@@ -588,7 +591,7 @@ final class Appender {
     waiting.addAndGet(-memory);
   }
 
-  /** Ends it when no thread takes turns any more: what was submitted is still appended. */
+  /** Closes the appender once no thread is taking turns. Submitted requests are still appended. */
   void close() {
     while (turn()) {
       // until nothing is left

@@ -16,7 +16,7 @@ final class BloomFilter {
     this.words = words;
   }
 
-  /** An empty one for so many hashes. */
+  /** Creates an empty filter sized for the given number of hashes. */
   static BloomFilter forHashes(long count) {
     long blocks = count * BITS_PER_HASH / (BLOCK_WORDS * Long.SIZE) + 1;
     return new BloomFilter(new long[Math.toIntExact(blocks * BLOCK_WORDS)]);
@@ -45,7 +45,7 @@ final class BloomFilter {
     return (int) (((hash >>> 32) * (words.length / BLOCK_WORDS)) >>> 32) * BLOCK_WORDS;
   }
 
-  /** Nine bits a probe, of which none depends on the upper half alone, as the block does. */
+  /** Nine bits per probe. Unlike the block, no probe depends only on the upper half of the hash. */
   private static long bits(long hash) {
     return (hash * 0xbf58476d1ce4e5b9L) >>> 10;
   }

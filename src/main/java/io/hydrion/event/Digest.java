@@ -3,8 +3,8 @@ package io.hydrion.event;
 import io.hydrion.util.SeededHash;
 
 /**
- * 128 bits that stand for a stream or for an event's id in a stream. The seed is the store's
- * secret, so that nobody can choose names that collide; by chance none ever will.
+ * A 128-bit hash that identifies a stream, or an event id within a stream. The store keeps the seed
+ * secret, so nobody can craft colliding names; accidental collisions are negligible.
  */
 record Digest(long high, long low) implements Comparable<Digest> {
   /** How many bits {@link #idHash} leaves free. */
@@ -17,12 +17,12 @@ record Digest(long high, long low) implements Comparable<Digest> {
         SeededHash.of(a, off, len, seed.high), SeededHash.of(a, off, len, seed.low ^ SNAPSHOT));
   }
 
-  /** Stands for the snapshots of the stream that this one stands for. */
+  /** The digest that identifies this stream's snapshots. */
   Digest ofSnapshots() {
     return new Digest(high ^ SNAPSHOT, low);
   }
 
-  /** What ids are sorted by: the upper half without the bits in whose place others fit. */
+  /** The sort key for ids: the upper half, without the bits reserved for other data. */
   long idHash() {
     return idHash(high);
   }
@@ -31,7 +31,7 @@ record Digest(long high, long low) implements Comparable<Digest> {
     return high & -1L << SPARE_BITS;
   }
 
-  /** Said out loud because it is called for each event: the generated one is slower. */
+  /** Written by hand because it is called for each event and the generated method is slower. */
   @Override
   public boolean equals(Object other) {
     return other instanceof Digest that && high == that.high && low == that.low;

@@ -3,15 +3,15 @@ package io.hydrion.event;
 import java.time.Duration;
 
 /**
- * What an acknowledged append survives. In every mode it survives the end of the process, however
- * that comes about; they differ in what a power cut may cost.
+ * Defines which failures an acknowledged append survives. In every mode it survives any kind of
+ * process exit; the modes differ in how much a power failure can lose.
  *
- * @param isSyncedEach whether an append is acknowledged only when the disk has it
- * @param interval otherwise: how long the disk may not have it
- * @param bytes otherwise: how much the disk may not have
+ * @param isSyncedEach whether an append is acknowledged only after it is synced
+ * @param interval if not, how long data may remain unsynced
+ * @param bytes if not, how much data may remain unsynced
  */
 public record Durability(boolean isSyncedEach, Duration interval, long bytes) {
-  /** {@link #everyWrite} and {@link #everySecond} have no other bound than their own. */
+  /** {@link #everyWrite} and {@link #everySecond} have no additional byte limit. */
   private static final long ANY_BYTES = 1L << 40;
 
   public Durability {
@@ -20,15 +20,15 @@ public record Durability(boolean isSyncedEach, Duration interval, long bytes) {
     }
   }
 
-  /** A power cut loses nothing that was acknowledged. Appends that come together share a sync. */
+  /** A power cut loses nothing that was acknowledged. Concurrent appends share a sync. */
   public static Durability everyWrite() {
     return new Durability(true, Duration.ZERO, ANY_BYTES);
   }
 
   /**
-   * The disk is asked to keep what was written when the interval is over or so many bytes have
-   * gathered. A power cut loses at most what was acknowledged in the last two intervals: when a
-   * sync takes longer than one, appends wait for it.
+   * Syncs when the interval has elapsed or the given number of bytes has accumulated. A power cut
+   * loses at most what was acknowledged in the last two intervals: when a sync takes longer than
+   * one, appends wait for it.
    */
   public static Durability async(Duration interval, long bytes) {
     return new Durability(false, interval, bytes);

@@ -3,17 +3,17 @@ package io.hydrion.event;
 /**
  * An event as it was appended, or the deletion of a stream.
  *
- * @param position its place among all events of the store: they rise, and a deletion, a snapshot or
- *     what was scavenged may leave some out
+ * @param position its place among all events of the store; positions increase, but deletions,
+ *     snapshots and scavenging may leave gaps
  * @param stream the stream's name
- * @param version its place in the stream, from 0 on; of a deletion, the version that the next event
- *     would get
- * @param id as it was given; empty without one
- * @param type as it was given
+ * @param version its place in the stream, starting at 0; for a deletion, the version that the next
+ *     event would get
+ * @param id the id as appended; empty if there is none
+ * @param type the type as appended
  * @param timeMillis when it was appended, in ms since the epoch
- * @param data as they were given; the reader's own
- * @param isDeletion whether this tells that the stream was deleted; only who asks for what was
- *     deleted sees it
+ * @param data the data as appended; the reader owns the array
+ * @param isDeletion whether this marks the deletion of the stream; visible only to readers that
+ *     include deleted events
  */
 @SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record Event(

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads events that have been acknowledged, a page at a time. Thread-safe. */
 final class EventReader {
-  /** A page ends with the event that brings it to so many bytes. */
+  /** A page ends with the event that brings it to this size. */
   private static final int PAGE_BYTES = 1 << 20;
 
   private final Index index;
@@ -21,15 +21,15 @@ final class EventReader {
   private final LongSupplier end;
 
   /**
-   * Some events.
+   * A page of events.
    *
-   * @param next where to read on: a version or a position
+   * @param next the version or position at which to continue reading
    * @param isLast whether there was nothing more
    */
   record Page(List<Event> events, long next, boolean isLast) {}
 
   /**
-   * @param end the position behind the last event that may be seen
+   * @param end the position after the last event that may be seen
    */
   EventReader(Index index, Segments segments, LongSupplier end) {
     this.index = index;
@@ -41,7 +41,7 @@ final class EventReader {
     return Digest.of(stream, 0, stream.length, index.seed());
   }
 
-  /** Reads the next events, at the most so many. */
+  /** Reads up to {@code most} events. */
   Page page(Selection which, int most) throws IOException {
     return page(which, most, record -> true);
   }
@@ -134,7 +134,7 @@ final class EventReader {
         });
   }
 
-  /** Where a stream's last event is that may be seen; -1 for both without one. */
+  /** The position and version of a stream's last visible event; both are -1 if there is none. */
   private Appended last(Digest stream) throws IOException {
     long to = end.getAsLong();
     for (long i = index.nextVersion(stream) - 1; i >= 0; i--) {
@@ -146,7 +146,7 @@ final class EventReader {
     return new Appended(-1, -1, false);
   }
 
-  /** Some records from a position on, about 1 MiB, as they are in the files; none at the end. */
+  /** Reads about 1 MiB of raw records starting at a position; returns none at the end. */
   EventStore.Records records(long from) throws IOException {
     return OpenFiles.read(
         () -> {
@@ -169,7 +169,7 @@ final class EventReader {
 
   // ---- snapshots
 
-  /** The position of a stream's newest snapshot, or of what tells that it has none; else -1. */
+  /** The position of a stream's newest snapshot or snapshot tombstone; -1 if there is neither. */
   long lastSnapshot(Digest stream) throws IOException {
     return last(stream.ofSnapshots()).position();
   }

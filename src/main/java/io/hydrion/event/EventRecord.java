@@ -17,7 +17,7 @@ import java.nio.charset.StandardCharsets;
  *   32  stream, id and type in UTF-8; data
  * </pre>
  *
- * <p>An instance is a view of a record that another one takes the place of. For one thread.
+ * <p>An instance is a reusable view of one record at a time. Not thread-safe.
  */
 final class EventRecord {
   /** The longest id, type or name of a stream, in bytes. */
@@ -28,12 +28,12 @@ final class EventRecord {
   /** The longest payload. */
   static final int PAYLOAD_MAX = HEAD + 3 * TEXT_MAX + EventStore.DATA_MAX;
 
-  /** What a record tells of. */
+  /** The type of a record. */
   enum Kind {
     EVENT(1),
     /** An event of a deleted stream that was scavenged: its id is still taken. */
     ERASED(2),
-    /** A stream was deleted; its version is the one that the stream goes on with. */
+    /** A stream was deleted; the record's version is the stream's next version. */
     DELETION(3),
     SNAPSHOT(4),
     /** A stream's snapshot was deleted. */
@@ -41,7 +41,7 @@ final class EventRecord {
 
     private static final Kind[] VALUES = values();
 
-    /** What stands for it on the disk. */
+    /** The on-disk code. */
     final byte code;
 
     Kind(int code) {
@@ -66,7 +66,7 @@ final class EventRecord {
     return WalDirectory.RECORD_HEAD + HEAD + stream.length + id.length + type.length + data.length;
   }
 
-  /** Writes a whole record; returns the index behind it. */
+  /** Writes a whole record; returns the index after it. */
   static int put(
       byte[] to,
       int from,
@@ -95,7 +95,7 @@ final class EventRecord {
     return end;
   }
 
-  /** Puts length and sum in front of a payload. */
+  /** Writes the length and checksum before a payload. */
   static void putHead(byte[] to, int from, int length) {
     Bytes.putInt(to, from, length);
     Bytes.putInt(to, from + 4, WalDirectory.sum(to, from + WalDirectory.RECORD_HEAD, length));
@@ -103,7 +103,7 @@ final class EventRecord {
 
   // ---- reading
 
-  /** Lets this be the record with such a payload. */
+  /** Points this view at the given payload. */
   void wrap(byte[] bytes, int off, int len) {
     a = bytes;
     at = off;
@@ -111,10 +111,10 @@ final class EventRecord {
   }
 
   /**
-   * Lets this be a whole record, as it was written by {@link #put}.
+   * Points this view at a complete record written by {@link #put}.
    *
    * @param end where the bytes end
-   * @throws IOException when there is none
+   * @throws IOException if the bytes are not a record
    */
   void read(byte[] bytes, int from, int end) throws IOException {
     int payload = from + WalDirectory.RECORD_HEAD;
@@ -220,7 +220,7 @@ final class EventRecord {
   }
 
   /**
-   * @param stream the stream's name, for who knows it
+   * @param stream the stream's name, which the caller already knows
    */
   Event event(String stream) {
     return new Event(
@@ -234,7 +234,7 @@ final class EventRecord {
         kind() == Kind.DELETION);
   }
 
-  /** Writes the record anew without type and data; returns the index behind it. */
+  /** Rewrites the record without type and data; returns the index after it. */
   int putErased(byte[] to, int from) {
     int payload = from + WalDirectory.RECORD_HEAD;
     int kept = HEAD + streamLength() + idLength();
@@ -245,7 +245,7 @@ final class EventRecord {
     return payload + kept;
   }
 
-  /** Writes the record as it is; returns the index behind it. */
+  /** Writes the record as it is; returns the index after it. */
   int put(byte[] to, int from) {
     System.arraycopy(a, at, to, from + WalDirectory.RECORD_HEAD, length);
     putHead(to, from, length);

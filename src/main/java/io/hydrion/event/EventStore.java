@@ -23,13 +23,13 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams of events in a directory. Events are appended to a stream, where they have versions from
- * 0 on, and all of them have positions in one order. Thread-safe.
+ * Stores event streams in a directory. Each event has a version within its stream, starting at 0,
+ * and a position in the global order of all events. Thread-safe.
  *
- * <p>Appends, deletions and snapshots do not block: the future is completed when what the {@link
- * Durability} promises holds, or with an {@link AppendException}. Its callbacks run in a thread of
- * the store that all others wait for; they must not block. What was acknowledged is seen by every
- * read from then on, and nothing is seen before.
+ * <p>Appends, deletions and snapshots do not block: the future completes once the {@link
+ * Durability} guarantee is met, or fails with an {@link AppendException}. Callbacks run on a store
+ * thread that all other callers depend on, so they must not block. A write is visible to every read
+ * once it is acknowledged, and never before.
  *
  * <pre>{@code
  * try (EventStore store = EventStore.open(Path.of("events"))) {
@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class EventStore implements Closeable {
-  /** Expects nothing of the stream. */
+  /** Skips the version check. */
   public static final long ANY_VERSION = -1;
 
   /** Expects that there is no such stream, or that it was deleted. */
@@ -48,15 +48,15 @@ public final class EventStore implements Closeable {
   /** Expects that there is such a stream. */
   public static final long STREAM_EXISTS = -2;
 
-  /** The longest data of an event or a snapshot, in bytes. */
+  /** The maximum data size of an event or a snapshot, in bytes. */
   public static final int DATA_MAX = 16 << 20;
 
   private static final String LOCK = "events.lock";
 
   /**
-   * What the store stands on, for tests to have their own.
+   * The store's dependencies, which tests can replace.
    *
-   * @param segmentBytes how long a file gets
+   * @param segmentBytes the target size of a segment file
    * @param recentMax how many events the index keeps in memory
    */
   record Environment(
@@ -93,16 +93,16 @@ public final class EventStore implements Closeable {
   private @Nullable Thread thread;
   private boolean isClosed;
 
-  /** Opens the store in a directory, which is created if need be, with each write synced. */
+  /** Opens the store in a directory, which is created if necessary, with each write synced. */
   public static EventStore open(Path directory) throws IOException {
     return open(directory, Durability.everyWrite());
   }
 
   /**
-   * Opens the store in a directory, which is created if need be; not its parents.
+   * Opens the store in a directory, creating the directory (but not its parents) if necessary.
    *
-   * @throws io.hydrion.persistence.log.LogDamageException when the events are damaged; what a crash
-   *     has torn off their end is cut off without a word
+   * @throws io.hydrion.persistence.log.LogDamageException when the events are damaged; a torn tail
+   *     left by a crash is silently truncated
    * @throws java.nio.file.FileSystemException when another process uses the directory
    */
   public static EventStore open(Path directory, Durability durability) throws IOException {
@@ -123,7 +123,7 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Opens a store without a thread: somebody has to call {@link #turn}. */
+  /** Opens a store without a thread: the caller must call {@link #turn}. */
   EventStore(Path directory, Durability durability, Environment environment) throws IOException {
     Disk disk = environment.disk;
     threads = environment.threads;
@@ -149,13 +149,13 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Adds what the files of the index do not know yet. */
+  /** Indexes the events that the index files do not cover yet. */
   private void fillIndex(Segments segments, long end) throws IOException {
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(index.end());
     while (cursor.next()) {
       EventRecord record = cursor.record();
-      if (index.added(record.position())) { // also when many in front of it were scavenged
+      if (index.added(record.position())) { // even if many earlier events were scavenged
         index.flush();
       }
       Digest stream = record.stream(index.seed());
@@ -184,13 +184,13 @@ public final class EventStore implements Closeable {
   /**
    * Appends an event to a stream.
    *
-   * <p>If the stream has had an event with this id, ever, nothing is appended, and the result is
-   * that event's place, whatever version is expected.
+   * <p>If the stream has ever had an event with this id, nothing is appended and the result is that
+   * event's location, regardless of the expected version.
    *
    * @param expectedVersion how many events the stream must have had; or {@link #ANY_VERSION},
    *     {@link #NO_STREAM}, {@link #STREAM_EXISTS}
-   * @throws IllegalArgumentException for a stream without a name, what is too long, and a version
-   *     below -2
+   * @throws IllegalArgumentException if the stream name is empty, a field is too long, or the
+   *     version is below -2
    */
   public CompletableFuture<Appended> append(String stream, NewEvent event, long expectedVersion) {
     byte[] name = name(stream);
@@ -204,8 +204,8 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Deletes a stream: nobody reads its events from then on, and {@link #scavenge} takes them off
-   * the disk. An event that is appended later begins the stream anew, and versions go on.
+   * Deletes a stream: its events are hidden from readers, and {@link #scavenge} removes them from
+   * disk. A later append recreates the stream, and version numbering continues.
    *
    * @param expectedVersion as for {@link #append}
    */
@@ -249,7 +249,7 @@ public final class EventStore implements Closeable {
   /**
    * Reads events in order; blocks while the disk is read.
    *
-   * @param most how many at the most; fewer come when they have more than about 1 MiB
+   * @param most the maximum number of events; fewer are returned if they exceed about 1 MiB
    * @return at least one event, if there is any
    */
   public List<Event> read(Selection which, int most) throws IOException {
@@ -265,26 +265,27 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Reads events to the end, at the pace of the subscriber; the end is found when it is reached.
+   * Publishes events at the subscriber's pace until it reaches the end, which is not fixed in
+   * advance.
    */
   public Flow.Publisher<Event> publish(Selection which) {
     return subscriber -> feed(which, subscriber, Feed.events(subscriber), false);
   }
 
   /**
-   * Reads events, and goes on with those that will be appended, each once and in order, at the pace
-   * of the subscriber, which may block. Completes when the store is closed.
+   * Publishes existing events and then new ones, each once and in order, at the subscriber's pace.
+   * The subscriber may block. Completes when the store is closed.
    */
   public Flow.Publisher<Event> subscribe(Selection which) {
     return subscriber -> feed(which, subscriber, Feed.events(subscriber), true);
   }
 
   /**
-   * As {@link #publish} and {@link #subscribe}, with events in pages, of which the subscriber asks
-   * for one at a time: of 256 events at the most, fewer when they have more than about 1 MiB. So
-   * who sends them on has a bound for what is on its way.
+   * Like {@link #publish} and {@link #subscribe}, but the subscriber requests one page at a time. A
+   * page has at most 256 events, or fewer if they exceed about 1 MiB. This bounds the data in
+   * flight for a subscriber that forwards events.
    *
-   * @param isLive whether to go on with events that will be appended
+   * @param isLive whether to continue with new events
    */
   public Flow.Publisher<List<Event>> pages(Selection which, boolean isLive) {
     return subscriber -> feed(which, subscriber, Feed.pages(subscriber), isLive);
@@ -306,7 +307,10 @@ public final class EventStore implements Closeable {
         .start();
   }
 
-  /** What there is of a stream; of one that has never been, nothing. Blocks as {@link #read}. */
+  /**
+   * Returns a stream's version range, which is empty if the stream never existed. Blocks like
+   * {@link #read}.
+   */
   public StreamVersions versions(String stream) throws IOException {
     Router current = router;
     return current == null ? reader.versions(stream) : current.versions(stream);
@@ -320,9 +324,9 @@ public final class EventStore implements Closeable {
   // ---- snapshots
 
   /**
-   * Saves a snapshot of a stream in place of the last one.
+   * Saves a snapshot of a stream, replacing the previous one.
    *
-   * @param version of the last event that is in it; the stream must have that event
+   * @param version the version of the last event it covers; the stream must contain that event
    */
   public CompletableFuture<Appended> saveSnapshot(String stream, long version, byte[] data) {
     byte[] name = name(stream);
@@ -333,7 +337,7 @@ public final class EventStore implements Closeable {
     return appender.submit(new Request(Kind.SNAPSHOT, reader.digest(name), name, data, version));
   }
 
-  /** The snapshot of a stream that was saved last; null without one, and when it was deleted. */
+  /** Loads a stream's latest snapshot; null if there is none or it was deleted. */
   public @Nullable StoredSnapshot loadSnapshot(String stream) throws IOException {
     Router current = router;
     return current == null ? reader.snapshot(stream) : current.snapshot(stream);
@@ -348,13 +352,13 @@ public final class EventStore implements Closeable {
 
   // ---- copies of the store
 
-  /** Is told of everything that is appended. */
+  /** Receives every appended record. */
   @FunctionalInterface
   public interface RecordListener {
     /**
      * Takes records, which are valid only during the call; must be quick.
      *
-     * @param end the position behind them
+     * @param end the position after them
      */
     void appended(long end, byte[] a, int off, int len);
   }
@@ -363,12 +367,14 @@ public final class EventStore implements Closeable {
    * Records of several events, deletions and snapshots.
    *
    * @param bytes what {@link #follow} takes
-   * @param next the position behind them
+   * @param next the position after them
    */
   @SuppressWarnings("ArrayRecordComponent") // not compared
   public record Records(byte[] bytes, long next) {}
 
-  /** Sets who is told of what is appended, in order and before those who have asked for it. */
+  /**
+   * Sets the listener for appended records. It is called in order, before the writers are notified.
+   */
   public void setListener(RecordListener listener) {
     appender.setListener(listener);
   }
@@ -382,26 +388,28 @@ public final class EventStore implements Closeable {
   }
 
   /**
-   * Sets why nothing may be appended now but what another store has: null while all may be. It is
-   * asked for each event.
+   * Sets a check that is called for each event. It returns the reason to reject appends, or null to
+   * allow them. Records from another store are exempt.
    */
   public void refuse(Supplier<@Nullable AppendException> why) {
     appender.refuse(why);
   }
 
-  /** Reads some records from a position on; none at the end. Blocks as {@link #read}. */
+  /**
+   * Reads a batch of records starting at a position; none at the end. Blocks like {@link #read}.
+   */
   public Records records(long from) throws IOException {
     return reader.records(from);
   }
 
   /**
-   * Appends records of another store, of which this is a copy: they get the same positions,
-   * versions and times. What is here already is passed over. They are written when this returns,
-   * but not synced: what a power cut takes is still there.
+   * Appends records from the store that this one replicates, preserving their positions, versions
+   * and times. Records that are already present are skipped. On return they are written but not
+   * synced: the other store still has whatever a power failure loses here.
    *
    * @param mayLeaveOut whether positions may be missing, because the other store was scavenged
-   * @throws AppendException when they are not what follows here, or can't be written
-   * @throws IOException when these are no records
+   * @throws AppendException if they do not continue this store's log, or can't be written
+   * @throws IOException if the bytes are not valid records
    */
   public void follow(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
     appender.follow(requests(a, off, len), mayLeaveOut);
@@ -420,14 +428,14 @@ public final class EventStore implements Closeable {
 
   // ---- stores that divide the streams among them
 
-  /** Passes reads and appends on to the owners of their streams from now on. */
+  /** Starts forwarding reads and appends to the stores that own their streams. */
   public void join(Peers peers) {
     Router joined = new Router(peers, appender, reader);
     appender.setRouter(joined);
     router = joined;
   }
 
-  /** Answers the question of one of the {@link Peers}; blocks. */
+  /** Handles a request from one of the {@link Peers}; blocks. */
   public byte[] answer(byte[] question) throws IOException {
     return Objects.requireNonNull(router, "the store has no peers").answer(question);
   }
@@ -437,7 +445,7 @@ public final class EventStore implements Closeable {
     subscriptions.wakeStreams();
   }
 
-  /** As {@link #end}, after the appends that are being written. */
+  /** Like {@link #end}, but first waits for the appends that are being written. */
   public long awaitEnd() {
     return appender.awaitEnd();
   }
@@ -472,12 +480,11 @@ public final class EventStore implements Closeable {
     writer.sync();
   }
 
-  // ---- keeping it
+  // ---- maintenance
 
   /**
-   * Takes events of deleted streams and old snapshots off the disk, in the background. Their ids
-   * stay taken and no position changes. What is in the file that is written to now stays until a
-   * later time.
+   * Removes old snapshots and the events of deleted streams from disk, in the background. Their ids
+   * stay reserved and no position changes. The active segment is left for a later run.
    */
   public CompletableFuture<ScavengeReport> scavenge() {
     CompletableFuture<ScavengeReport> report = new CompletableFuture<>();
@@ -502,7 +509,7 @@ public final class EventStore implements Closeable {
     return appender.turn();
   }
 
-  /** Appends what was submitted, makes it survive a power cut, and ends subscriptions. */
+  /** Appends and syncs the submitted requests, and ends subscriptions. */
   @Override
   public synchronized void close() throws IOException {
     if (isClosed) {

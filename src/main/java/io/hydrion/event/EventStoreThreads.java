@@ -8,13 +8,13 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * Who does what appends must not wait for. Each but the deliveries does one thing at a time, in
- * order.
+ * The executors for work that must not delay appends. All except {@code deliveries} run one task at
+ * a time, in order.
  *
- * @param acknowledgements tells those who wait for appends while others are being written
- * @param syncs syncs what appends do not wait for
- * @param maintenance makes index files, scavenges
- * @param deliveries calls subscribers, each in a thread of its own, for they may block
+ * @param acknowledgements notifies waiting callers while other appends are being written
+ * @param syncs runs the syncs that appends do not wait for
+ * @param maintenance writes index files and scavenges
+ * @param deliveries calls each subscriber on its own thread, because subscribers may block
  */
 record EventStoreThreads(
     Executor acknowledgements, Executor syncs, Executor maintenance, Executor deliveries) {
@@ -38,7 +38,7 @@ record EventStoreThreads(
     return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name(name).factory());
   }
 
-  /** Has whoever takes turns do it all, as a test wants it. */
+  /** Runs all tasks on the thread that takes turns; for tests. */
   static EventStoreThreads none() {
     return new EventStoreThreads(Runnable::run, Runnable::run, Runnable::run, Runnable::run);
   }
@@ -62,7 +62,7 @@ record EventStoreThreads(
         });
   }
 
-  /** Waits until all is done that was begun, but for subscribers that block. */
+  /** Waits for all started tasks to finish, except for blocked subscribers. */
   void stop() {
     for (Executor executor : new Executor[] {syncs, maintenance, acknowledgements}) {
       if (executor instanceof ExecutorService service) {

@@ -10,22 +10,22 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brings events to a subscriber, as many as it asks for. Thread-safe.
+ * Delivers events to a subscriber on demand. Thread-safe.
  *
- * <p>There is no queue of new events: a feed knows where it is and reads on from there, whether the
- * next event is old or has just been appended, and is woken when there are more. So a slow
- * subscriber costs no memory, and there is no change from old events to new ones at which one could
- * be missed or doubled.
+ * <p>New events are not queued: a feed tracks its position and reads from there, whether the next
+ * event is old or has just been appended, and is woken when more arrive. A slow subscriber
+ * therefore costs no memory, and there is no switch from catch-up to live delivery at which an
+ * event could be missed or duplicated.
  */
 final class Feed implements Flow.Subscription {
   private static final int PAGE = 256;
 
   /** How a subscriber takes events: one by one, or a page at a time. */
   interface Taker {
-    /** How many events to read for what it still wants. */
+    /** How many events to read for the outstanding demand. */
     int most(long wanted);
 
-    /** Gives it events as long as this is so; returns how much of what it wants it has got. */
+    /** Delivers events while {@code isWanted} holds; returns how much demand was met. */
     int take(List<Event> events, BooleanSupplier isWanted);
   }
 
@@ -44,7 +44,7 @@ final class Feed implements Flow.Subscription {
   private final AtomicLong wanted = new AtomicLong();
 
   /**
-   * How often it was woken since it last looked; one thread at a time delivers while it isn't 0.
+   * The number of wake-ups since the last check. One thread at a time delivers while it is nonzero.
    */
   private final AtomicInteger calls = new AtomicInteger(1);
 
@@ -52,12 +52,12 @@ final class Feed implements Flow.Subscription {
   private volatile boolean isClosed;
   private volatile boolean hasAskedWrongly;
 
-  /** What comes next; for the thread that delivers. */
+  /** The next events to read; used only by the delivering thread. */
   private Selection next;
 
   /**
    * @param stream the one to read; null for all events
-   * @param isLive whether to go on with what will be appended
+   * @param isLive whether to continue with new events
    */
   Feed(
       Source reader,
@@ -118,7 +118,7 @@ final class Feed implements Flow.Subscription {
     };
   }
 
-  /** Introduces itself, and begins. */
+  /** Passes the subscription to the subscriber and starts delivery. */
   void start() {
     subscriptions.add(this, stream);
     subscriber.onSubscribe(this);
@@ -140,7 +140,7 @@ final class Feed implements Flow.Subscription {
     end();
   }
 
-  /** Is told that there may be new events. */
+  /** Signals that there may be new events. */
   void wake() {
     if (wanted.get() > 0) {
       call();

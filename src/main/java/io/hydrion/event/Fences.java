@@ -3,13 +3,16 @@ package io.hydrion.event;
 import java.io.IOException;
 import java.util.Arrays;
 
-/** Where to begin to look for a hash in sorted entries: the first entry of each page. */
+/**
+ * Fence pointers: the first entry of each page, used to start a search for a hash in sorted
+ * entries.
+ */
 final class Fences {
   private long[] hashes = new long[16];
   private long[] addresses = new long[16];
   private int count;
 
-  /** Is told of each entry, in order. */
+  /** Called for each entry, in order. */
   void entry(long hash, long address) {
     if (count == 0
         || address / PageWriter.PAGE_INTS > addresses[count - 1] / PageWriter.PAGE_INTS) {
@@ -26,7 +29,7 @@ final class Fences {
     addresses[count++] = address;
   }
 
-  /** The address of an entry in front of all with a hash, or of the first of them. */
+  /** The address of the first entry with the given hash, or of an earlier entry. */
   long before(long hash) {
     int low = 0;
     int high = count;

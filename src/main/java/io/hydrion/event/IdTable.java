@@ -4,14 +4,14 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the events with some ids are: a hash table of numbers, as so many objects would keep the
- * garbage collector busy. One thread at a time uses it.
+ * Maps event ids to their locations. The hash table stores primitives, because this many objects
+ * would burden the garbage collector. Used by one thread at a time.
  */
 final class IdTable {
-  /** An entry has its digest (two), position and version. */
+  /** An entry consists of the digest (two longs), the position and the version. */
   private static final int WIDTH = 4;
 
-  /** Stands for an entry that was removed; a free one has 0, and others their position + 1. */
+  /** Marks a removed entry. A free entry holds 0, and a used one holds its position + 1. */
   private static final long REMOVED = -1;
 
   private long[] entries;
@@ -23,7 +23,7 @@ final class IdTable {
   private int size;
 
   /**
-   * @param expected how many ids there will be, about
+   * @param expected the approximate number of ids
    */
   IdTable(int expected) {
     int capacity = Integer.highestOneBit(Math.max(8, expected)) * 2;
@@ -90,8 +90,8 @@ final class IdTable {
   }
 
   /**
-   * All ids in order, each as {@link Digest#idHash} with how far its position is behind another in
-   * the bits that are free.
+   * All ids in order, each as its {@link Digest#idHash} with its position relative to {@code first}
+   * in the spare bits.
    */
   long[] sorted(long first) {
     long[] sorted = new long[size];

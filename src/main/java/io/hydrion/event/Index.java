@@ -22,18 +22,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class Index {
   /*
-   * A log-structured merge tree (O'Neil and others, 1996). The newest events are in memory; when
-   * there are so many, they become a file, and of eight neighbouring files of about the same size
-   * one is made. So there are few files, at most seven of a size, and each has a filter in memory
-   * that tells of most look-ups that there is nothing to be found.
+   * A log-structured merge tree (O'Neil et al., 1996). The newest events are indexed in memory and
+   * flushed to a file when they reach a limit. Eight adjacent files of similar size are merged into
+   * one, so there are at most seven files of each size. Each file has an in-memory filter that
+   * rules out most lookups.
    *
-   * All of it can be made anew from the events, and is, where a file is missing or damaged.
+   * The whole index can be rebuilt from the events, which happens when a file is missing or
+   * damaged.
    */
 
-  /** How many files become one. */
+  /** How many files are merged at once. */
   private static final int MERGED = 8;
 
-  /** How many parts may wait to become files before appends wait for them. */
+  /** How many parts may await flushing before appends stall. */
   private static final int WAITING_MAX = 3;
 
   private static final String SUFFIX = ".index";
@@ -53,16 +54,16 @@ final class Index {
   /** In order; the last is the one in memory that is added to. Changed under partsLock. */
   private volatile List<IndexPart> parts;
 
-  /** The last part, which only the thread that adds events knows. */
+  /** The last part; accessed only by the thread that adds events. */
   private RecentIndex recent;
 
-  /** The streams that were deleted, with the version that they went on with; any thread. */
+  /** The deleted streams, each with its next version at the time of deletion. Thread-safe. */
   private final Map<Digest, Long> deletions = new ConcurrentHashMap<>();
 
   /**
-   * Opens the files that there are.
+   * Opens the existing files.
    *
-   * @param logEnd the position behind the last event; a file that knows of more is deleted
+   * @param logEnd the position after the last event; a file that extends beyond it is deleted
    * @param recentMax how many events there may be in memory
    */
   Index(
@@ -128,7 +129,7 @@ final class Index {
     return seed;
   }
 
-  /** The position behind the last event that it knows. */
+  /** The position after the last indexed event. */
   long end() {
     return recent.end();
   }
@@ -144,7 +145,7 @@ final class Index {
 
   // ---- looking up
 
-  /** The version that a stream goes on with: how many events it has had. */
+  /** A stream's next version, which is the number of events it has had. */
   long nextVersion(Digest stream) throws IOException {
     List<IndexPart> all = parts;
     for (int i = all.size() - 1; i >= 0; i--) {
@@ -156,7 +157,7 @@ final class Index {
     return 0;
   }
 
-  /** The version from which on a stream's events are not deleted. */
+  /** The first version of a stream that is not deleted. */
   long deletedBefore(Digest stream) {
     return deletions.isEmpty() ? 0 : deletions.getOrDefault(stream, 0L);
   }
@@ -169,7 +170,7 @@ final class Index {
    * The positions of a stream's events.
    *
    * @param from the first version
-   * @param most how many at the most
+   * @param most the maximum count
    * @param end the position to stop at
    */
   long[] positions(Digest stream, long from, int most, long end) throws IOException {
@@ -201,13 +202,13 @@ final class Index {
     return java.util.Arrays.copyOf(positions, n);
   }
 
-  /** Reads what event is at a position; null where it has another id. */
+  /** Reads the event at a position; returns null if it has a different id. */
   @FunctionalInterface
   interface IdReader {
     @Nullable Appended read(long position) throws IOException;
   }
 
-  /** The event of a stream that has an id; null without one. For the thread that adds events. */
+  /** Finds a stream's event by id; null if there is none. Only for the thread that adds events. */
   @Nullable Appended findId(Digest id, IdReader reader) throws IOException {
     List<IndexPart> all = parts;
     for (int i = all.size() - 1; i >= 0; i--) {
@@ -234,14 +235,14 @@ final class Index {
     return recent;
   }
 
-  /** Is told that a stream was deleted. For the thread that adds events. */
+  /** Records that a stream was deleted. For the thread that adds events. */
   void delete(Digest stream, long nextVersion) {
     recent.delete(stream, nextVersion);
     deletions.put(stream, nextVersion);
   }
 
   /**
-   * Is told that all events in front of a position have been added, and will stay.
+   * Records that all events before a position have been added and will not be rolled back.
    *
    * @return whether {@link #flush} should be called, by any thread
    */
@@ -250,7 +251,7 @@ final class Index {
     return end - recent.first() >= recentMax && next();
   }
 
-  /** Begins a new part in memory; false where there is nothing in the old one. */
+  /** Starts a new in-memory part; returns false if the current one is empty. */
   boolean next() {
     if (recent.end() == recent.first()) {
       return false;
@@ -275,7 +276,7 @@ final class Index {
 
   // ---- files
 
-  /** Makes files of the parts that are not added to any more, whose events are synced. */
+  /** Flushes the sealed parts, whose events are synced, to files. */
   void flush() throws IOException {
     fileLock.lock();
     try {
@@ -292,7 +293,7 @@ final class Index {
     }
   }
 
-  /** Merges files as long as there are enough of a size; returns where the last of them is now. */
+  /** Merges files while there are enough of one size; returns the new index of the last one. */
   @GuardedBy("fileLock")
   private int merge(int last) throws IOException {
     int to = last;
@@ -310,7 +311,7 @@ final class Index {
     }
   }
 
-  /** Files of a level have about as many events. */
+  /** Files on the same level have roughly the same number of events. */
   private int level(IndexPart part) {
     int level = 0;
     for (long n = part.end() - part.first(); n > recentMax; n /= MERGED) {
@@ -319,7 +320,7 @@ final class Index {
     return level;
   }
 
-  /** Makes one file of some parts. */
+  /** Merges parts into one file. */
   @GuardedBy("fileLock")
   private void replace(int from, int to) throws IOException {
     List<IndexPart> old = parts.subList(from, to);

@@ -10,8 +10,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A part of the index on the disk, which never changes. Thread-safe. In memory it has a filter and
- * the fences, by which a look-up reads one page, and the deletions.
+ * An immutable on-disk part of the index. Thread-safe. The filter, the fences and the deletions are
+ * kept in memory; the fences let a lookup read a single page.
  *
  * <pre>
  *   streams     digest 2 × u64, first version u64, count u32, count × position u32
@@ -22,20 +22,20 @@ import org.jspecify.annotations.Nullable;
  *   last page   {@link Footer}
  * </pre>
  *
- * <p>Streams and ids are sorted. Positions count from the part's first one. See {@link PageWriter}
- * for the pages; an address is the number of 32-bit numbers in front.
+ * <p>Streams and ids are sorted. Positions are relative to the part's first one. See {@link
+ * PageWriter} for the pages; an address is an offset in 32-bit words.
  */
 final class IndexFile implements IndexPart {
   private static final int PAGES_IN_A_ROW = 16;
 
   /**
-   * What a file ends with.
+   * The footer of an index file.
    *
    * @param first the first position
-   * @param end the position behind the last
+   * @param end the position after the last
    * @param seed of all digests
    * @param ids the address of the ids; the streams begin at 0
-   * @param idsEnd the address behind them, where the deletions are
+   * @param idsEnd the address after them, where the deletions are
    */
   record Footer(long first, long end, Digest seed, long ids, long idsEnd) {
     private static final long MAGIC = 0x3158444e49445948L; // HYDINDX1
@@ -54,7 +54,7 @@ final class IndexFile implements IndexPart {
       }
     }
 
-    /** Reads it; null where another version has written the file. */
+    /** Reads the footer; returns null if a different version wrote the file. */
     static @Nullable Footer read(PageReader in) throws IOException {
       long magic = in.nextLong();
       long probe = in.nextLong();
@@ -99,8 +99,8 @@ final class IndexFile implements IndexPart {
    * Opens a file.
    *
    * @param size how many bytes it has
-   * @return null where another version has written it
-   * @throws LogDamageException where it is damaged
+   * @return null if a different version wrote it
+   * @throws LogDamageException if it is damaged
    */
   static @Nullable IndexFile open(OpenFiles files, Path path, long size) throws IOException {
     PageReader in = new PageReader(files, path, PAGES_IN_A_ROW);
@@ -109,7 +109,7 @@ final class IndexFile implements IndexPart {
     return footer == null ? null : new IndexFile(files, path, footer, in);
   }
 
-  /** How many bytes it takes in memory, about. */
+  /** Its approximate memory use in bytes. */
   long memory() {
     return 8L * filter.words.length + streamFences.memory() + idFences.memory();
   }
@@ -185,7 +185,7 @@ final class IndexFile implements IndexPart {
     return order == 0 ? new FileVersions(found.firstVersion, found.count, found.in) : null;
   }
 
-  /** The next event behind a position whose id may have such a digest; -1 without one. */
+  /** The next event after a position whose id may match the digest; -1 if there is none. */
   long findId(Digest id, long behind) throws IOException {
     long hash = id.idHash();
     if (!filter.mayContain(hash)) {

@@ -4,12 +4,12 @@ import java.io.IOException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What the index knows of the events in a range of positions. */
+/** The index for the events in a range of positions. */
 interface IndexPart {
   /** The first position. */
   long first();
 
-  /** The position behind the last. */
+  /** The position after the last. */
   long end();
 
   /** A stream's events in the range; null when there are none. */
@@ -21,21 +21,21 @@ interface IndexPart {
   /** All ids, by their hashes in order. */
   IdCursor ids() throws IOException;
 
-  /** The streams that were deleted, with the version that they went on with at the last time. */
+  /** The deleted streams, each with its next version at its latest deletion. */
   Map<Digest, Long> deletions();
 
-  /** The places of a stream's events, whose versions have no holes. */
+  /** The positions of a stream's events, whose versions are contiguous. */
   interface Versions {
     /** The version of the first. */
     long first();
 
     int count();
 
-    /** Copies some positions, from the one with such an index on. */
+    /** Copies positions, starting at the given index. */
     void positions(int index, long[] into, int off, int n) throws IOException;
   }
 
-  /** Goes through streams and the positions of their events. */
+  /** Iterates over streams and the positions of their events. */
   interface StreamCursor {
     boolean next() throws IOException;
 
@@ -49,7 +49,7 @@ interface IndexPart {
     long nextPosition() throws IOException;
   }
 
-  /** Goes through the ids of events. */
+  /** Iterates over the ids of events. */
   interface IdCursor {
     boolean next() throws IOException;
 

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Writes an {@link IndexFile} of parts that lead up to each other. For one thread. */
+/** Writes an {@link IndexFile} from consecutive parts. Not thread-safe. */
 final class IndexWriter {
   private final List<? extends IndexPart> parts;
   private final Digest seed;
@@ -28,7 +28,7 @@ final class IndexWriter {
     first = parts.getFirst().first();
   }
 
-  /** Writes the file and waits until the disk has it; its name is up to the caller. */
+  /** Writes and syncs the file; the caller is responsible for its name. */
   static void write(List<? extends IndexPart> parts, Digest seed, Disk disk, Path path)
       throws IOException {
     long hashes = 0;
@@ -93,7 +93,9 @@ final class IndexWriter {
     return fences;
   }
 
-  /** Finds the least stream that cursors are at, and those that are at it, in order. */
+  /**
+   * Finds the smallest current stream among the cursors, and collects the cursors on it, in order.
+   */
   private static Digest leastStream(List<StreamCursor> cursors, List<StreamCursor> same) {
     same.clear();
     Digest least = cursors.getFirst().stream();

@@ -4,18 +4,19 @@ import io.hydrion.persistence.log.WalDirectory;
 import java.util.Arrays;
 
 /**
- * Where events begin in a segment: the places of one in about 1 KiB. One thread adds, any thread
- * looks up; what was added is seen by whoever knows of the event.
+ * A sparse index of event offsets in a segment, with about one entry per KiB. One thread adds
+ * entries and any thread may look them up; an entry is visible to every thread that can see its
+ * event.
  */
 final class Offsets {
   private static final int INTERVAL = 1024;
 
-  /** Pairs: how far a position is behind the segment's first one, and its offset in the file. */
+  /** Pairs of a position relative to the segment's first one, and its file offset. */
   private volatile int[] samples = new int[32];
 
   private volatile int count;
 
-  /** Is told of each event, in order. */
+  /** Called for each event, in order. */
   void add(int position, int offset) {
     int n = count;
     if (n == 0 || offset - samples[2 * n - 1] >= INTERVAL) {
@@ -34,7 +35,7 @@ final class Offsets {
     count = n + 1;
   }
 
-  /** An offset to begin at to find an event, or the next one. */
+  /** The offset from which to scan for an event or its successor. */
   int before(long position) {
     int low = 0;
     int high = count;

@@ -14,8 +14,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that are read, of which it keeps the most recently used ones open. Thread-safe: a file
- * may be closed while another thread reads it, which then opens it again.
+ * Reads files and keeps the most recently used ones open. Thread-safe: a file may be closed while
+ * another thread reads it, which then opens it again.
  */
 final class OpenFiles implements Closeable {
   private static final int FILES_MAX = 128;
@@ -35,9 +35,10 @@ final class OpenFiles implements Closeable {
   }
 
   /**
-   * Reads up to so many bytes; returns how many, fewer only at the file's end.
+   * Reads up to {@code len} bytes and returns the count, which is smaller only at the end of the
+   * file.
    *
-   * @throws java.nio.file.NoSuchFileException when it is gone: others have taken its place
+   * @throws java.nio.file.NoSuchFileException if other files have replaced it
    */
   int read(Path file, long at, byte[] into, int off, int len) throws IOException {
     int done = 0;
@@ -69,7 +70,7 @@ final class OpenFiles implements Closeable {
     T get() throws IOException;
   }
 
-  /** Reads, and begins anew when a file was replaced meanwhile. */
+  /** Runs a read, and retries if a file was replaced meanwhile. */
   static <T> T read(Reading<T> reading) throws IOException {
     for (int i = 1; ; i++) {
       try {

@@ -6,7 +6,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/** Reads what a {@link PageWriter} has written, from any number on. For one thread. */
+/** Reads the output of a {@link PageWriter}, starting at any address. Not thread-safe. */
 final class PageReader {
   private final OpenFiles files;
   private final Path file;

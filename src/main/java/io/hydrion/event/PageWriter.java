@@ -6,7 +6,7 @@ import io.hydrion.util.Disk;
 import java.io.Closeable;
 import java.io.IOException;
 
-/** Writes a file of 32-bit numbers, in pages that are records of a log: each has its sum. */
+/** Writes a file of 32-bit numbers in pages. Each page is a log record with its own checksum. */
 final class PageWriter implements Closeable {
   static final int PAGE = 4096;
 
@@ -44,7 +44,7 @@ final class PageWriter implements Closeable {
     putInt((int) (number >>> 32));
   }
 
-  /** Lets the next number begin a page. */
+  /** Aligns the next number to the start of a page. */
   void align() throws IOException {
     while (at != WalDirectory.RECORD_HEAD) {
       putInt(0);
@@ -67,7 +67,7 @@ final class PageWriter implements Closeable {
     page = 0;
   }
 
-  /** Writes what is left and waits until the disk has it all. */
+  /** Writes the remaining data and syncs the file. */
   void finish() throws IOException {
     align();
     flush();

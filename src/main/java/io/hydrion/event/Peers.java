@@ -3,7 +3,7 @@ package io.hydrion.event;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** The stores that divide the streams among them, as one of them sees it. Thread-safe. */
+/** One store's view of the stores across which streams are partitioned. Thread-safe. */
 public interface Peers {
   /** Whether a stream belongs to this store. */
   boolean owns(byte[] stream);
@@ -11,7 +11,7 @@ public interface Peers {
   /** Whether this store may also read the stream and append to it just now. */
   boolean serves(byte[] stream);
 
-  /** A number that changes when streams get another owner. */
+  /** A number that changes when streams change owners. */
   long layout();
 
   /** Calls {@link EventStore#answer} at the owner of a stream. */

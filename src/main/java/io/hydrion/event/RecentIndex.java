@@ -18,7 +18,7 @@ final class RecentIndex implements IndexPart {
   private final IdTable ids;
   private final Map<Digest, Long> deletions = new LinkedHashMap<>();
 
-  /** A stream's events: the array is as long as the count says before the count says so. */
+  /** A stream's events. The array grows before the count is increased. */
   private static final class Positions implements Versions {
     private final long firstVersion;
     private volatile long[] positions = new long[2];
@@ -64,7 +64,7 @@ final class RecentIndex implements IndexPart {
     ids = new IdTable(idCount);
   }
 
-  /** The part that follows this one, with room for as much, so that it need not grow. */
+  /** Creates the next part, presized like this one so that it need not grow. */
   RecentIndex following() {
     return new RecentIndex(end, streams.size(), ids.size());
   }
@@ -110,7 +110,7 @@ final class RecentIndex implements IndexPart {
     deletions.put(stream, nextVersion);
   }
 
-  /** Takes back the newest event of a stream. */
+  /** Rolls back the newest event of a stream. */
   void undo(Digest stream, @Nullable Digest id) {
     Positions positions = streams.get(stream);
     assert positions != null;
@@ -125,7 +125,7 @@ final class RecentIndex implements IndexPart {
     }
   }
 
-  /** Tells up to where all is in it. */
+  /** Sets the position up to which this part is complete. */
   void end(long position) {
     end = position;
   }

@@ -8,8 +8,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads records in the order of their positions, from any one on: what readers, subscriptions, the
- * index, the scavenger and copies for replicas stand on. For one thread, which may be any while
+ * Reads records in position order, starting anywhere. Used by readers, subscriptions, the index,
+ * the scavenger and full syncs of replicas. Not thread-safe, but any one thread may use it while
  * others append and scavenge.
  */
 final class RecordCursor {
@@ -32,7 +32,7 @@ final class RecordCursor {
   private int at;
 
   /**
-   * @param end the position to stop at; all in front of it has been written
+   * @param end the position to stop at; everything before it has been written
    */
   RecordCursor(Segments segments, long end) {
     this.segments = segments;
@@ -44,7 +44,7 @@ final class RecordCursor {
     return record;
   }
 
-  /** Goes in front of the first record at a position or behind it. */
+  /** Moves to just before the first record at or after a position. */
   void seek(long position) {
     Segment wanted = segments.of(position);
     int offset = wanted.offsets().before(position - wanted.first());
@@ -104,7 +104,7 @@ final class RecordCursor {
     return false;
   }
 
-  /** The length of the next payload, all of it in the buffer; 0 at the segment's end. */
+  /** Buffers the next payload and returns its length; 0 at the end of the segment. */
   private int length() throws IOException {
     if (!has(HEAD)) {
       return 0;

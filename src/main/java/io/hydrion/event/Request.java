@@ -5,9 +5,9 @@ import io.hydrion.util.Bytes;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Something that is to be appended, and what became of it; for one thread at a time. */
+/** An append request and its outcome. Used by one thread at a time. */
 final class Request {
-  /** What it takes in memory besides its bytes, about. */
+  /** The approximate memory overhead of a request. */
   private static final int OVERHEAD = 256;
 
   final EventRecord.Kind kind;
@@ -18,15 +18,15 @@ final class Request {
   final byte[] type;
   final byte[] data;
 
-  /** The version to expect; of a snapshot, the last one that is in it. */
+  /** The expected version; for a snapshot, the last version it covers. */
   final long version;
 
-  /** What another store has decided on; null for a new event. */
+  /** The location and time assigned by another store; null for a new event. */
   final @Nullable Original original;
 
   final CompletableFuture<Appended> future = new CompletableFuture<>();
 
-  /** Where it was appended, or an event with its id before. */
+  /** The location of this event, or of an earlier one with the same id. */
   @Nullable Appended where;
 
   /** Where its record begins in the batch. */
@@ -34,13 +34,13 @@ final class Request {
 
   @Nullable AppendException error;
 
-  /** Whether another store has passed it on, so that it is not passed on again. */
+  /** Whether another store forwarded it, in which case it is not forwarded again. */
   boolean isForwarded;
 
   /** Whether its stream moves here: it keeps the version of the original, but not the position. */
   boolean isMoved;
 
-  /** Where and when another store has got something that is to be here as well. */
+  /** The location and time of a record in the store it is copied from. */
   record Original(Appended where, long timeMillis) {}
 
   Request(
@@ -74,12 +74,12 @@ final class Request {
     idDigest = id.length == 0 ? null : Digest.of(id, 0, id.length, stream);
   }
 
-  /** One that is about a stream as a whole. */
+  /** Creates a request that applies to a whole stream. */
   Request(EventRecord.Kind kind, Digest stream, byte[] streamName, byte[] data, long version) {
     this(kind, stream, streamName, Bytes.EMPTY, Bytes.EMPTY, data, version);
   }
 
-  /** A record of another store, which is to have the same place here. */
+  /** Creates a request for another store's record, which keeps its location. */
   static Request of(EventRecord record, Digest stream) {
     Appended where = new Appended(record.position(), record.version(), false);
     return new Request(
@@ -118,7 +118,7 @@ final class Request {
     return place != null && !place.isDuplicate();
   }
 
-  /** What its events are found by in the index. */
+  /** The index key of its events. */
   Digest indexed() {
     return kind.isOfSnapshots() ? stream.ofSnapshots() : stream;
   }
@@ -127,7 +127,7 @@ final class Request {
     error = new AppendException(reason, cause);
   }
 
-  /** Tells who waits. */
+  /** Notifies the waiting caller. */
   void complete() {
     if (error != null) {
       future.completeExceptionally(error);

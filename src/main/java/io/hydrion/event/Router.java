@@ -19,9 +19,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Passes reads and appends on to the one among the {@link Peers} that owns the stream. Thread-safe.
- */
+/** Forwards reads and appends to whichever of the {@link Peers} owns the stream. Thread-safe. */
 final class Router {
   /*
    * A question is an operation (one byte) and its arguments. An answer is a status (one byte) and the
@@ -46,7 +44,7 @@ final class Router {
   private final EventReader reader;
   private final Semaphore questions = new Semaphore(QUESTIONS_MAX);
 
-  /** By stream, the last request that is on its way. The appender bounds their number. */
+  /** The last in-flight request of each stream. The appender bounds their number. */
   private final Map<Digest, CompletableFuture<Appended>> forwarding = new ConcurrentHashMap<>();
 
   Router(Peers peers, Appender appender, EventReader reader) {
@@ -123,7 +121,7 @@ final class Router {
         : null;
   }
 
-  /** The source for one read of a stream, or of all events: that one fails when streams move. */
+  /** The source for one read of a stream, or of all events; the latter fails when streams move. */
   Feed.Source source(@Nullable String stream) {
     if (stream == null) {
       long layout = peers.layout();
@@ -170,7 +168,7 @@ final class Router {
 
   // ---- asking
 
-  /** Asks the owner of a stream, and again while the stream is moving. */
+  /** Asks the owner of a stream, retrying while the stream is moving. */
   private ByteBuffer ask(byte[] stream, byte[] question) throws IOException {
     questions.acquireUninterruptibly();
     try {
@@ -206,7 +204,7 @@ final class Router {
 
   // ---- answering
 
-  /** Answers the question of another store; blocks. */
+  /** Handles a request from another store; blocks. */
   byte[] answer(byte[] question) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(question);
     byte operation = in.get();

@@ -1,10 +1,10 @@
 package io.hydrion.event;
 
 /**
- * What a scavenging has removed.
+ * The result of a scavenging run.
  *
- * @param events how many events of deleted streams, and snapshots that a later one replaced
- * @param bytes by how much the files are smaller
- * @param segments how many files were written anew
+ * @param events the number of records removed: events of deleted streams, and superseded snapshots
+ * @param bytes the number of bytes reclaimed
+ * @param segments the number of files rewritten
  */
 public record ScavengeReport(long events, long bytes, int segments) {}

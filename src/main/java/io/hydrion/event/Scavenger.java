@@ -7,12 +7,13 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Takes out of segments what nobody can read any more. For one thread at a time, while others read
- * and append.
+ * Removes records that can no longer be read from segments. Used by one thread at a time, while
+ * others read and append.
  *
- * <p>Of an event of a deleted stream its place and its id stay: no other gets them. Deletions stay
- * too, and whatever is the last of its segment, so that the end of the store can be told from it. A
- * segment is written anew as a file of the next generation, which replaces the old one in one step.
+ * <p>An event of a deleted stream keeps its location and id, so that neither is reused. Deletions
+ * are kept too, as is the last record of each segment, from which the end of the store is
+ * determined. A segment is rewritten as a file of the next generation, which atomically replaces
+ * the old one.
  */
 final class Scavenger {
   private static final int BUFFER = 1 << 20;
@@ -30,7 +31,7 @@ final class Scavenger {
     this.seed = seed;
   }
 
-  /** What is to become of a record. */
+  /** What to do with a record. */
   private enum Fate {
     KEPT,
     ERASED,
@@ -38,7 +39,7 @@ final class Scavenger {
   }
 
   /**
-   * @param end the position behind the segment
+   * @param end the position after the segment
    */
   private Fate fate(EventRecord record, long end) throws IOException {
     return switch (record.kind()) {
@@ -54,7 +55,7 @@ final class Scavenger {
     return OpenFiles.read(() -> reader.lastSnapshot(stream)) == record.position();
   }
 
-  /** Goes through all segments but the one that is written to. */
+  /** Scavenges all segments except the active one. */
   ScavengeReport scavenge() throws IOException {
     long events = 0;
     long bytes = 0;
@@ -118,7 +119,7 @@ final class Scavenger {
       out.write(trailer, 0, trailer.length);
       out.sync();
     }
-    // The deletions that made events superfluous must not be lost when these are gone.
+    // The deletions must be durable before the events they made obsolete are removed.
     writer.sync();
     disk.rename(temporary, made.file());
     disk.syncDirectory(directory);

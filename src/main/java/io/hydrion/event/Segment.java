@@ -4,9 +4,9 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file of events. What was scavenged is in a file of the next generation.
+ * A file of events. Scavenging rewrites it as a file of the next generation.
  *
- * @param first the position that no event in it is in front of
+ * @param first a lower bound on the positions of its events
  * @param offsets where events begin in it
  */
 record Segment(long first, int generation, Path file, Offsets offsets) {
@@ -18,7 +18,7 @@ record Segment(long first, int generation, Path file, Offsets offsets) {
     return new Segment(first, generation, directory.resolve(name), new Offsets());
   }
 
-  /** The segment that a file is; null where it is named otherwise. */
+  /** The segment for a file name; null if it is not a segment's name. */
   static @Nullable Segment of(Path directory, String name) {
     int end = name.length() - SUFFIX.length();
     if (!name.matches("00[0-9]{18}\\.[0-9]{1,9}\\.events")) {

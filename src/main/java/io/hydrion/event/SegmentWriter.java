@@ -9,20 +9,20 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes events behind the others, and begins a new segment when the last one is long enough. One
- * thread writes; any may sync.
+ * Appends events to the active segment, and starts a new one when it is full. One thread writes;
+ * any thread may sync.
  *
- * <p>In front of what is written after a sync stands a mark that tells of it (see {@link
- * WalReader}): what is damaged in front of a mark was not torn by a crash.
+ * <p>The first write after a sync is preceded by a sync mark (see {@link WalReader}), so damage
+ * before a mark cannot be a torn write from a crash.
  */
 final class SegmentWriter {
-  /** How many bytes in front of what is written {@link #write} may use. */
+  /** How many bytes of headroom {@link #write} may use before the data. */
   static final int ROOM = WalDirectory.RECORD_HEAD + WalReader.mark(0, 0).length;
 
-  /** A segment that nothing can follow is written on up to here. */
+  /** The size to which a segment may grow if the next one can't be created. */
   private static final long SIZE_MAX = 1L << 30;
 
-  /** How many bytes the file is made longer at a time where each sync is waited for. */
+  /** How many bytes are preallocated at a time when appends wait for each sync. */
   private static final int PADDING = 1 << 20;
 
   private final Segments segments;
@@ -41,17 +41,16 @@ final class SegmentWriter {
   private volatile long syncedSize;
   private long markedSize;
 
-  /** Up to where the file has padding to be written over; 0 without. */
+  /** The end of the preallocated padding; 0 if there is none. */
   private long paddedTo;
 
   private volatile @Nullable IOException failure;
 
   /**
-   * Goes on behind the last event.
+   * Resumes writing after the last event.
    *
-   * @param next the position to go on at
-   * @param pads whether to make the file longer than it need be, so that a sync has only data to
-   *     save
+   * @param next the position at which to resume
+   * @param pads whether to preallocate file space, so that a sync only has to save data
    */
   SegmentWriter(Segments segments, long next, long segmentBytes, boolean pads) throws IOException {
     this.segments = segments;
@@ -64,7 +63,7 @@ final class SegmentWriter {
     } else {
       segment = segments.list().getLast();
       out = segments.disk().append(segment.file());
-      // What a killed process left may be in the system's memory only.
+      // Data written by a killed process may be only in the page cache.
       out.sync();
       segments.disk().syncDirectory(segments.directory());
     }
@@ -97,7 +96,7 @@ final class SegmentWriter {
         disk.syncDirectory(segments.directory());
       } catch (IOException again) {
         e.addSuppressed(again);
-        failure = e; // a start would take it for the segment to go on with
+        failure = e; // a restart would mistake it for the active segment
       }
       throw e;
     }
@@ -113,7 +112,7 @@ final class SegmentWriter {
     return segment;
   }
 
-  /** The offset at which the next event will stand. */
+  /** The offset at which the next event will be written. */
   int offset() {
     return (int) size;
   }
@@ -123,7 +122,7 @@ final class SegmentWriter {
   /**
    * Writes records.
    *
-   * @param from there are {@link #ROOM} bytes in front
+   * @param from the start of the records, preceded by {@link #ROOM} spare bytes
    * @return the offset of the first
    * @throws IOException when nothing was written
    */
@@ -145,7 +144,7 @@ final class SegmentWriter {
     return (int) size - (to - from);
   }
 
-  /** A place in the segment as {@link WalReader} counts. */
+  /** Converts a segment offset to a {@link WalReader} position. */
   private long logPosition(long offset) {
     return segment.first() + offset - WalDirectory.SEGMENT_HEAD;
   }
@@ -200,7 +199,7 @@ final class SegmentWriter {
   /**
    * Makes sure that what was written survives a power cut. Several callers share one sync.
    *
-   * @throws IOException when nobody knows whether it does; nothing can be written any more
+   * @throws IOException if durability is unknown; no further writes are possible
    */
   void sync() throws IOException {
     syncLock.lock();
@@ -232,10 +231,11 @@ final class SegmentWriter {
   // ---- changing the file
 
   /**
-   * Begins the next segment if this one is long enough; without room for it this one is written on.
+   * Starts the next segment if this one is full. If there is no space for a new segment, writing
+   * continues in this one.
    *
    * @param next the position of the next event
-   * @return whether it has
+   * @return whether a new segment was started
    * @throws IOException when a sync has failed
    */
   boolean rotate(long next) throws IOException {
@@ -294,7 +294,7 @@ final class SegmentWriter {
       trim(file);
       sync();
     } catch (IOException e) {
-      // All events are synced; the mark would only have told so.
+      // All events are synced; the mark would only have recorded that.
     }
   }
 }

@@ -13,11 +13,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files of events, in order. Thread-safe: readers see a list that does not change, while one
- * thread at a time makes another one.
+ * The files of events, in order. Thread-safe: readers see an immutable list, while one thread at a
+ * time replaces it.
  *
- * <p>A segment is a file as {@link WalDirectory} has them, named by the position of its first
- * event. What a segment ends with, once another follows, tells where its events begin: records
+ * <p>A segment is a file in the format of {@link WalDirectory}, named after the position of its
+ * first event. Once it has a successor, a segment ends with these records, which hold the offsets
+ * of its events:
  *
  * <pre>
  *   code 6 u8, 3 × 0 u8, {@link Offsets} u32 each
@@ -64,7 +65,7 @@ final class Segments {
     return i < all.size() ? all.get(i) : null;
   }
 
-  /** The last segment that does not begin behind a position; -1 without one. */
+  /** The last segment that starts at or before a position; -1 if there is none. */
   private static int indexOf(List<Segment> all, long position) {
     int low = 0;
     int high = all.size();
@@ -92,7 +93,7 @@ final class Segments {
     list = List.copyOf(changed);
   }
 
-  /** Puts a segment in the place of one that is not written to any more, and deletes that. */
+  /** Replaces a sealed segment and deletes its file. */
   void replace(Segment old, Segment made) throws IOException {
     synchronized (this) {
       List<Segment> changed = new ArrayList<>(list);
@@ -106,10 +107,10 @@ final class Segments {
   // ---- opening
 
   /**
-   * Finds the files, cuts off what a crash has torn, and deletes what it has left over.
+   * Finds the files, truncates torn writes, and deletes leftovers from a crash.
    *
-   * @return the position behind the last event
-   * @throws LogDamageException for what a crash does not explain
+   * @return the position after the last event
+   * @throws LogDamageException for damage that a crash cannot explain
    */
   long open() throws IOException {
     List<Segment> found = new ArrayList<>();
@@ -150,7 +151,7 @@ final class Segments {
    * Reads a segment from front to back.
    *
    * @param isLast whether a crash may have torn it
-   * @return the position behind its last event; -1 where it had not been begun
+   * @return the position after its last event; -1 if it was never initialized
    */
   private long scan(Segment segment, boolean isLast) throws IOException {
     long end = segment.first();
@@ -189,10 +190,10 @@ final class Segments {
   // ---- where events begin
 
   /**
-   * What a segment ends with.
+   * Builds a segment's trailer.
    *
-   * @param at the offset where it is to stand
-   * @param end the position behind the last event
+   * @param at the offset at which it will be written
+   * @param end the position after the last event
    */
   static byte[] trailer(Offsets offsets, int at, long end) {
     int count = offsets.count();
@@ -213,8 +214,8 @@ final class Segments {
   }
 
   /**
-   * Reads where a segment's events begin; returns the position behind the last, or -1 where the
-   * segment does not say so.
+   * Reads a segment's event offsets; returns the position after its last event, or -1 if the
+   * segment does not record them.
    */
   private long readOffsets(Segment segment) throws IOException {
     long trailerAt = disk.size(segment.file()) - TRAILER_SIZE;

@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param stream the stream; null for all
  * @param from the first version of the stream, or the first position of all
- * @param includesDeleted whether deleted streams are read as well, as far as they have not been
- *     scavenged; among all events, deletions too
+ * @param includesDeleted whether to include events of deleted streams that have not been scavenged;
+ *     when reading all events, deletions are included too
  */
 public record Selection(@Nullable String stream, long from, boolean includesDeleted) {
   public Selection {
@@ -17,17 +17,17 @@ public record Selection(@Nullable String stream, long from, boolean includesDele
     }
   }
 
-  /** All events from a position on. */
+  /** All events starting at a position. */
   public static Selection all(long from) {
     return new Selection(null, from, false);
   }
 
-  /** A stream's events from a version on. */
+  /** A stream's events starting at a version. */
   public static Selection stream(String name, long from) {
     return new Selection(name, from, false);
   }
 
-  /** The same with what was deleted. */
+  /** The same selection, including deleted events. */
   public Selection withDeleted() {
     return new Selection(stream, from, true);
   }

@@ -15,7 +15,7 @@ public interface SnapshotStrategy {
    */
   boolean isDue(Event event, @Nullable StoredSnapshot last);
 
-  /** Once there are so many events that the last snapshot does not have. */
+  /** Due once the given number of events has been appended since the last snapshot. */
   static SnapshotStrategy everyEvents(long count) {
     if (count < 1) {
       throw new IllegalArgumentException("count: " + count);
@@ -29,7 +29,7 @@ public interface SnapshotStrategy {
     return (event, last) -> wanted.contains(event.type());
   }
 
-  /** When the newest event was appended so long after the last snapshot was saved. */
+  /** Due when the newest event was appended the given time after the last snapshot was saved. */
   static SnapshotStrategy every(Duration time) {
     long millis = time.toMillis();
     return (event, last) -> last == null || event.timeMillis() - last.timeMillis() >= millis;
@@ -39,7 +39,7 @@ public interface SnapshotStrategy {
     return (event, last) -> false;
   }
 
-  /** When one of these says so. */
+  /** Due when any of the given strategies is due. */
   static SnapshotStrategy anyOf(SnapshotStrategy... strategies) {
     SnapshotStrategy[] all = strategies.clone();
     return (event, last) -> {

@@ -1,11 +1,12 @@
 package io.hydrion.event;
 
 /**
- * What an application made of a stream's events, so that it need not read them all again.
+ * State that an application derived from a stream's events, saved so that it need not replay them
+ * all.
  *
- * @param version of the last event that is in it
+ * @param version the version of the last event it covers
  * @param timeMillis when it was saved, in ms since the epoch
- * @param data the application's
+ * @param data application-defined data
  */
 @SuppressWarnings("ArrayRecordComponent") // read and written far more often than compared
 public record StoredSnapshot(String stream, long version, long timeMillis, byte[] data) {}

@@ -1,7 +1,7 @@
 package io.hydrion.event;
 
 /**
- * Which versions of a stream there are.
+ * The version range of a stream.
  *
  * @param first the first one that can be read: those before it were deleted
  * @param next the version that the next event will get
@@ -12,7 +12,7 @@ public record StreamVersions(long first, long next) {
     return next - first;
   }
 
-  /** What to expect for an append in which nothing has changed since. */
+  /** The expected version for an append that requires the stream to be unchanged. */
   public long expected() {
     return next > first ? next : EventStore.NO_STREAM;
   }

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** Those who are to be told of new events. Thread-safe. */
+/** The feeds to notify of new events. Thread-safe. */
 final class Subscriptions {
   private final Set<Feed> ofAll = ConcurrentHashMap.newKeySet();
   private final Map<Digest, Set<Feed>> ofStreams = new ConcurrentHashMap<>();
@@ -38,7 +38,7 @@ final class Subscriptions {
     }
   }
 
-  /** Wakes those whom new events may concern. */
+  /** Wakes the feeds that the new events may affect. */
   void appended(List<Request> batch) {
     ofAll.forEach(Feed::wake);
     if (!ofStreams.isEmpty()) {

@@ -5,9 +5,9 @@ import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Has what was written synced as often as the durability asks for, where appends do not wait for
- * it; in copies of other stores every second at least. For the thread that appends, but for the
- * syncs.
+ * Schedules the syncs that appends do not wait for, as often as the durability requires, and at
+ * least once a second on replicas. Everything except the syncs themselves runs on the appending
+ * thread.
  */
 final class SyncSchedule {
   private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(1);
@@ -21,7 +21,7 @@ final class SyncSchedule {
   /** How many bytes have been written since the last sync was asked for. */
   private long bytes;
 
-  /** When the next sync is due, if there are any. */
+  /** When the next sync is due, if there are unsynced bytes. */
   private long dueNs;
 
   private volatile boolean isSyncing;
@@ -35,13 +35,13 @@ final class SyncSchedule {
     this.threads = threads;
   }
 
-  /** Is told of what was acknowledged without a sync. */
+  /** Records bytes that were acknowledged without a sync. */
   void written(int count) {
     dueNs = bytes == 0 ? clock.nanos() + intervalNs : dueNs;
     bytes += count;
   }
 
-  /** How long nothing need be done. */
+  /** The time until the next sync is due. */
   long nanosLeft() {
     return bytes == 0 ? IDLE_NS : Math.max(1, dueNs - clock.nanos());
   }
@@ -68,7 +68,7 @@ final class SyncSchedule {
     try {
       writer.sync();
     } catch (IOException e) {
-      // The writer has failed: the next request is told.
+      // The writer has failed; the next request gets the error.
     }
   }
 }

@@ -1,14 +1,13 @@
 /**
- * An event store: streams of events that are appended, read and subscribed to, on the disk. {@link
- * io.hydrion.event.EventStore} is all of it; it knows neither the keys nor the protocols of the
- * server, and works without one.
+ * An on-disk event store, with streams that can be appended to, read and subscribed to. {@link
+ * io.hydrion.event.EventStore} is the entry point. It is independent of the server's keys and
+ * protocols, and works without a server.
  *
- * <p>How an append goes: a {@code Request} is submitted to the {@code Appender}, whose thread alone
- * decides on order, versions and ids, and writes what it accepted by a {@code SegmentWriter}. The
- * {@code Index} finds a stream's events and those who had an id. An {@code EventReader} reads pages
- * of events with a {@code RecordCursor}; a {@code Feed} brings them to a subscriber. The {@code
- * Scavenger} makes segments smaller. {@code docs/decisions/0041} tells why the files are as they
- * are.
+ * <p>An append submits a {@code Request} to the {@code Appender}, whose thread alone decides order,
+ * versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code Index}
+ * finds events by stream and by id. An {@code EventReader} reads pages of events with a {@code
+ * RecordCursor}; a {@code Feed} delivers them to a subscriber. The {@code Scavenger} compacts
+ * segments. {@code docs/decisions/0041} explains the file design.
  */
 @NullMarked
 package io.hydrion.event;

@@ -14,8 +14,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Vert.x's access to sockets, with a handler of ours in front of every connection: Vert.x itself
- * shows a connection only after its first request, and slow clients never get that far.
+ * A Vert.x transport that installs our handler first on every connection: Vert.x itself exposes a
+ * connection only after its first request, and slow clients never get that far.
  */
 final class AcceptTransport implements Transport {
   private final io.vertx.core.spi.transport.Transport implementation;

@@ -18,9 +18,12 @@ import java.util.Base64;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Decides which requests are served: those with the password, and not those of foreign pages. */
+/**
+ * Decides which requests are served: they must have the password and must not come from pages of
+ * other origins.
+ */
 final class Access {
-  /** Paths that need no password, for those who watch over the server. */
+  /** Paths that need no password, for monitoring. */
   private static final Set<String> PUBLIC = Set.of("/", "/health", "/ready", "/openapi.json");
 
   private static final String WRONG_PASSWORD = "WRONGPASS invalid or missing auth token";
@@ -72,7 +75,7 @@ final class Access {
 
   // ---- users
 
-  /** The user of a request, as which its commands run. */
+  /** The user that a request's commands run as. */
   static User userOf(RoutingContext context) {
     return context.get(USER);
   }
@@ -102,8 +105,8 @@ final class Access {
   private record Credentials(String user, String password) {}
 
   /**
-   * Who a request says it is from: the default user by a bearer token or {@code _token}, any user
-   * by Basic.
+   * A request's credentials: a bearer token or {@code _token} for the default user, or Basic
+   * authentication for any user.
    */
   private static @Nullable Credentials credentials(HttpServerRequest request) {
     String header = request.getHeader("authorization");
@@ -134,8 +137,8 @@ final class Access {
   // ---- browsers
 
   /**
-   * Refuses what a browser sends for pages of foreign origins, which could otherwise reach a server
-   * on the user's machine; answers its question whether a page may send a request.
+   * Rejects browser requests from foreign origins, which could otherwise reach a server on the
+   * user's machine, and answers CORS preflight requests.
    */
   private boolean answersBrowser(RoutingContext context) {
     HttpServerRequest request = context.request();

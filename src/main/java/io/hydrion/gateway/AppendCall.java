@@ -100,14 +100,14 @@ final class AppendCall {
     }
   }
 
-  /** Notes that one more result of a batch is there, or that all its events are submitted. */
+  /** Notes that one more result of a batch has arrived, or that all its events are submitted. */
   private void arrived(Batch batch) {
     if (batch.missing.decrementAndGet() == 0) {
       call.exchange.execute(this::respond);
     }
   }
 
-  /** Sends the responses that are ready. Another batch is read for each one that has left. */
+  /** Sends the responses that are ready. Another batch is read for each one that has been sent. */
   private void respond() {
     while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
       List<Result> results = pending.remove().results;

@@ -16,8 +16,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code /cache/KEY}: keys with strings as documents with a content type and a time to live. A
- * content type that says something has a key of its own, next to the document's.
+ * {@code /cache/KEY}: serves string keys as documents with a content type and a time to live. A
+ * meaningful content type is stored under a separate key next to the document's.
  */
 final class CacheRoutes implements Routes {
   private static final String PREFIX = "/cache/";

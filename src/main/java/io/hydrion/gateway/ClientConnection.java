@@ -38,14 +38,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class ClientConnection extends ChannelDuplexHandler implements LocalConnection.User {
   /*
-   * A connection counts as a client, so it has a session from the start. HTTP/2 requests run side by
-   * side; each that finds no idle session gets another one. Requests must not notice each other, so
-   * a session that a command has changed, by SELECT for example, is not used again.
+   * A connection counts as a client, so it has a session from the start. HTTP/2 requests run
+   * concurrently; each that finds no idle session gets another one. Requests must not affect each
+   * other, so a session that a command has changed, by SELECT for example, is not used again.
    */
-  /** How long a refused client may go on sending before its connection is closed. */
+  /** How long a refused client may keep sending before its connection is closed. */
   private static final long LINGER_MS = 2000;
 
-  /** How often it is checked whether a client that sends no more has its responses. */
+  /** How often to check whether a half-closed client has been sent its responses. */
   private static final long ANSWER_CHECK_MS = 10;
 
   private final Engine engine;
@@ -72,10 +72,10 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   /** The session of the latest request that runs commands. */
   private @Nullable LocalConnection current;
 
-  /** There may be responses that go on until the client leaves. */
+  /** Whether responses may keep streaming until the client disconnects. */
   private boolean isEndless;
 
-  /** Since when the server waits for input from the client; 0: it does not. */
+  /** When the server began waiting for input from the client; 0 if it is not waiting. */
   private long waitingSinceNanos;
 
   ClientConnection(Engine engine, LoopWorkers workers) {
@@ -83,7 +83,7 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
     this.workers = workers;
   }
 
-  /** The connection that a request came by. */
+  /** The connection that a request arrived on. */
   static ClientConnection of(HttpServerRequest request) {
     return of(request.connection());
   }
@@ -142,7 +142,7 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
     }
   }
 
-  /** A client that sends no more still gets its responses. */
+  /** A half-closed client still gets its responses. */
   @Override
   public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
     if (event == ChannelInputShutdownEvent.INSTANCE) {
@@ -155,8 +155,8 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
   }
 
   /**
-   * Closes the connection once the requests that have come are answered. It can't be seen whether a
-   * client that sends no more still reads, so nothing waits for it: no command, no request's end.
+   * Closes the connection once all received requests are answered. There is no way to tell whether
+   * a half-closed client is still reading, so neither commands nor incomplete requests wait for it.
    *
    * @param begunBefore {@link #begun} at the last check if the connection was idle then, else -1;
    *     it also looks idle for a moment between two pipelined requests
@@ -269,7 +269,7 @@ final class ClientConnection extends ChannelDuplexHandler implements LocalConnec
     isEndless |= version == HttpVersion.HTTP_2; // where a stream ends, not the connection
   }
 
-  /** The response goes on until the client leaves. */
+  /** Notes that the response keeps streaming until the client disconnects. */
   void expectNoEnd() {
     isEndless = true;
   }

@@ -10,7 +10,7 @@ import io.vertx.ext.web.handler.HttpException;
 final class CommandParser {
   private static final char END = '\0';
 
-  /** How many all commands of a request may have; each takes more memory than its JSON. */
+  /** The argument limit for all commands of a request; each takes more memory than its JSON. */
   private static final int ARGUMENTS_MAX = 1_000_000;
 
   private final byte[] json;

@@ -6,7 +6,7 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 
-/** {@code /config}: the file that all nodes of a cluster have in common. */
+/** {@code /config}: the file shared by all nodes of a cluster. */
 final class ConfigRoutes implements Routes {
   private static final String JSON = "application/json";
 

@@ -14,9 +14,9 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why the event store has refused something, as HTTP and gRPC say it.
+ * An event store refusal in HTTP and gRPC terms.
  *
- * @param refusal the store's own, for our clients; null without one
+ * @param refusal the store's original exception, for our clients; null if there is none
  */
 record EventFailure(
     int httpStatus, GrpcStatus grpcStatus, String text, @Nullable AppendException refusal) {
@@ -53,7 +53,7 @@ record EventFailure(
     return new EventFailure(503, GrpcStatus.UNAVAILABLE, text, null);
   }
 
-  /** What to expect the next time; -1 when that is not the matter. */
+  /** The version to expect next time; -1 if not applicable. */
   private long currentVersion() {
     return httpStatus == 409 && refusal != null ? refusal.currentVersion() : -1;
   }
@@ -79,7 +79,7 @@ record EventFailure(
         .end(body.add('}').toBuffer());
   }
 
-  /** Ends a call; the text has the current version where it is the matter. */
+  /** Ends a call; the text includes the current version where relevant. */
   void send(GrpcServerResponse<?, ?> response, boolean hasSentHeaders) {
     long version = currentVersion();
     putReason(hasSentHeaders ? response.trailers() : response.headers());

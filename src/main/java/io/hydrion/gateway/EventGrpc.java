@@ -46,7 +46,7 @@ final class EventGrpc implements Routes {
   private final Gateway gateway;
   private final Events events;
 
-  /** Made by the first call, as most servers get none. */
+  /** Created on the first call, since most servers never receive one. */
   private @Nullable GrpcServer server;
 
   /** The exchange of the call that {@link #server} is passing to its handler. */
@@ -151,7 +151,7 @@ final class EventGrpc implements Routes {
 
   // ---- calls with one response
 
-  /** Goes on with the result of an operation on the call's event loop, or fails the call. */
+  /** Continues with the result of an operation on the call's event loop, or fails the call. */
   private static <T> void await(GrpcCall call, CompletableFuture<T> operation, Consumer<T> next) {
     operation.whenComplete(
         (result, failure) ->
@@ -165,7 +165,7 @@ final class EventGrpc implements Routes {
                 }));
   }
 
-  /** The stream that a message names, if the client has the right to it. */
+  /** The stream that a message names, if the client may access it. */
   private static String allowed(GrpcCall call, EventRight right, DynamicMessage message) {
     String stream = text(message, "stream_id");
     right.check(call.exchange, stream);
@@ -224,7 +224,7 @@ final class EventGrpc implements Routes {
           Future<Void> write(List<Event> page) {
             Future<Void> last = Future.succeededFuture();
             for (Event event : page) {
-              last = call.write(EventMessages.of(event).toByteArray()); // they leave in order
+              last = call.write(EventMessages.of(event).toByteArray()); // sent in order
             }
             return last;
           }
@@ -245,7 +245,7 @@ final class EventGrpc implements Routes {
           if (count > 0) {
             stream.send(events.call(open -> open.read(which, count)));
           } else {
-            call.sendHeaders(); // there may be no event for long
+            call.sendHeaders(); // the first event may take a long time
             store.pages(which, isLive).subscribe(stream);
           }
         });

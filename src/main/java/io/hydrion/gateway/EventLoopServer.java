@@ -23,7 +23,7 @@ final class EventLoopServer extends VerticleBase {
   /** How much an HTTP/2 client may send before it is read. */
   private static final int WINDOW = 1 << 20;
 
-  /** Paths that are not taken for commands when no route serves the request's method. */
+  /** Paths that are not treated as commands when no route serves the request's method. */
   private static final List<String> NO_COMMANDS =
       List.of(
           "/pipeline",
@@ -61,7 +61,7 @@ final class EventLoopServer extends VerticleBase {
     return all;
   }
 
-  /** Here other groups of paths are mounted, and gRPC services. */
+  /** Mounts the route groups and gRPC services; add new ones here. */
   private Router router() {
     Router router = Router.router(vertx);
     HttpErrors.handle(router);

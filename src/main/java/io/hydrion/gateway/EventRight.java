@@ -15,8 +15,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The right to use the event store in one way. HTTP and gRPC are allowed what the corresponding
- * command would be allowed: by the user's ACL rules, and by the state of the server.
+ * Permission for one kind of event store operation. An HTTP or gRPC request is allowed if the
+ * user's ACL rules and the server's state would allow the corresponding command.
  */
 enum EventRight {
   APPEND("event.append", ""),

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The event store: appending, deleting, reading as lines of JSON, and subscribing by server-sent
- * events, whose ids tell where to go on after an interruption.
+ * events, whose ids indicate where to resume after an interruption.
  */
 final class EventRoutes implements Routes {
   private final Gateway gateway;
@@ -94,7 +94,9 @@ final class EventRoutes implements Routes {
     respond(context, 200, events.whenOpen().thenCompose(store -> store.delete(stream, expected)));
   }
 
-  /** Goes on with what comes of an operation, on the client's event loop; or responds a failure. */
+  /**
+   * Continues with an operation's result on the client's event loop, or sends an error response.
+   */
   private static <T> void await(
       RoutingContext context, CompletableFuture<T> operation, Consumer<T> next) {
     ClientConnection connection = ClientConnection.of(context.request());
@@ -225,7 +227,7 @@ final class EventRoutes implements Routes {
     }
   }
 
-  /** How many events to send at the most; 0 for all. */
+  /** How many events to send at most; 0 for all. */
   private static int count(RoutingContext context) {
     long count = number(context, "count", 0);
     if (count < 0 || count > Integer.MAX_VALUE) {

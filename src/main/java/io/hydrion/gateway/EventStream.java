@@ -9,9 +9,9 @@ import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends events to a client, a page at a time: the next is read when the last has left, so a client
- * that reads slowly costs a page at the most, which counts as its memory. The user's rights are
- * checked again for each page. Belongs to an event loop.
+ * Sends events to a client, a page at a time: the next is read once the previous one has been sent,
+ * so a client that reads slowly costs a page at most, which counts as its memory. The user's rights
+ * are checked again for each page. Belongs to an event loop.
  */
 abstract class EventStream implements Flow.Subscriber<List<Event>> {
   /** About how many bytes an encoded event has besides its data and names. */
@@ -45,7 +45,7 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
     return size;
   }
 
-  /** Sends events; succeeds when they have left. */
+  /** Sends events; succeeds when they have been sent. */
   abstract Future<Void> write(List<Event> events);
 
   /** Ends the response: there are no more events, or reading them has failed. */

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A request whose commands run in a session of their own, and the response to it. Belongs to the
- * event loop of its connection. What fails becomes an error response.
+ * event loop of its connection. Failures become error responses.
  */
 final class Exchange {
   /** Up to this size, bodies are not counted as the client's memory. */
@@ -146,7 +146,7 @@ final class Exchange {
         });
   }
 
-  /** The rest of the body is read, else the client might not see the response, but not kept. */
+  /** Reads and discards the rest of the body; otherwise the client might not see the response. */
   private void refuseBody(HttpServerRequest request) {
     request.handler(rest -> {});
     request.endHandler(end -> {});
@@ -158,7 +158,7 @@ final class Exchange {
       session.session().queryCapacity = length;
       clientMemory.update(session.session());
       if (length / UNCOUNTED_MAX != (length - more) / UNCOUNTED_MAX) {
-        connection.awaitBody(); // it goes on, so the client gets more time
+        connection.awaitBody(); // progress extends the client's timeout
       }
     }
   }
@@ -213,7 +213,7 @@ final class Exchange {
     send(body, response::end);
   }
 
-  /** Sends bytes; if they are many, they count as the client's memory until they have left. */
+  /** Sends bytes; if they are many, they count as the client's memory until they have been sent. */
   void send(Buffer bytes, Function<Buffer, Future<Void>> sender) {
     int length = bytes.length();
     if (length <= UNCOUNTED_MAX) {
@@ -224,7 +224,7 @@ final class Exchange {
     }
   }
 
-  /** Responds that it is done. */
+  /** Sends an empty success response. */
   void respondEmpty() {
     context.response().setStatusCode(204).end();
   }

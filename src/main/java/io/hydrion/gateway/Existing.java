@@ -7,12 +7,13 @@ import java.io.IOException;
 import java.util.NoSuchElementException;
 
 /**
- * Looks for what a client wants to read; a {@link NoSuchElementException} tells what is missing.
+ * Looks up data that a client wants to read, and throws {@link NoSuchElementException} if it is
+ * missing.
  */
 final class Existing {
   private Existing() {}
 
-  /** Checks that there is the stream, unless deleted events are wanted too; returns the store. */
+  /** Checks that the stream exists, unless deleted events are wanted too; returns the store. */
   static EventStore stream(EventStore store, Selection which) throws IOException {
     String stream = which.stream();
     if (stream != null && !which.includesDeleted() && store.versions(stream).count() == 0) {

@@ -16,8 +16,8 @@ import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A gRPC call, with its messages as bytes. Whatever is wrong with a message ends the call with a
- * status, and nothing is sent once it has ended or been cancelled. Belongs to an event loop.
+ * A gRPC call, with its messages as bytes. Any invalid message ends the call with a status, and
+ * nothing is sent once it has ended or been cancelled. Belongs to an event loop.
  */
 final class GrpcCall {
   /** Takes a message; throws an {@link IOException} when it is malformed. */
@@ -97,7 +97,7 @@ final class GrpcCall {
     }
   }
 
-  /** Stops one byte beyond the longest message; Vert.x would go on until the memory is full. */
+  /** Stops one byte beyond the longest message; Vert.x would continue until memory runs out. */
   private static byte[] decompress(GrpcMessage message) throws IOException {
     byte[] payload = message.payload().getBytes();
     if ("identity".equals(message.encoding())) {
@@ -117,7 +117,7 @@ final class GrpcCall {
     }
   }
 
-  /** Sends a message; succeeds when it has left. */
+  /** Sends a message; succeeds when it has been sent. */
   Future<Void> write(byte[] message) {
     hasSentHeaders = true;
     return isOver

@@ -102,7 +102,7 @@ final class HttpErrors {
     }
   }
 
-  /** Answers what is not HTTP, or has lines that are too long, and closes the connection. */
+  /** Responds to invalid HTTP or overlong lines, and closes the connection. */
   static void refuseInvalid(HttpServerRequest request) {
     Throwable cause = request.decoderResult().cause();
     ClientConnection.of(request).refuse();

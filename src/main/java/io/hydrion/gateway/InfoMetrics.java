@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * that its dashboards and alerts work.
  */
 final class InfoMetrics {
-  /** Fields of INFO, each followed by {@code =name} where the metric is called otherwise. */
+  /** Fields of INFO, each followed by {@code =name} where the metric has a different name. */
   private static final String GAUGES =
       """
       uptime_in_seconds process_id io_threads_active hz configured_hz
@@ -243,7 +243,9 @@ final class InfoMetrics {
     out.gauge("connected_slave_lag_seconds", part(parts, "lag"), labels);
   }
 
-  /** What the server is, as labels; and of a replica, how it gets along with its primary. */
+  /**
+   * Adds labels that describe the server and, for a replica, the state of its link to the primary.
+   */
   private void addInstance() {
     out.gauge("instance_info", "1", labels(INSTANCE_LABELS));
     String host = fields.get("master_host");

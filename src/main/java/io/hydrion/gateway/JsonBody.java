@@ -10,9 +10,9 @@ import io.hydrion.util.Bytes;
 import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
 
-/** Parses request bodies into trees of bounded size. Whatever is wrong with them is a 400. */
+/** Parses request bodies into trees of bounded size. Any invalid body results in a 400. */
 final class JsonBody {
-  /** A token of one byte can take dozens in the tree, so the body's length is no bound. */
+  /** A token of one byte can take dozens in the tree, so the body's length does not bound it. */
   private static final int TOKENS_MAX = 200_000;
 
   /** Has room for the longest event in Base64. */

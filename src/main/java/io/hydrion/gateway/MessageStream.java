@@ -15,11 +15,11 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A response that goes on: what a subscriber or a monitoring client receives, as server-sent
- * events. An event's data is the message, its parts separated by commas.
+ * A streaming response that carries what a subscriber or a monitoring client receives, as
+ * server-sent events. An event's data is the message, its parts separated by commas.
  */
 final class MessageStream implements LocalConnection.User {
-  /** All that ends a line for a browser; a message could otherwise forge events. */
+  /** Every line terminator that browsers accept; a message could otherwise forge events. */
   private static final Pattern LINE_END = Pattern.compile("\r\n|\r|\n");
 
   private final RoutingContext context;
@@ -77,7 +77,7 @@ final class MessageStream implements LocalConnection.User {
     }
   }
 
-  /** What waits for a client that is cut off is dropped. */
+  /** Drops the pending output of a client that is being disconnected. */
   @Override
   public long pendingBytes() {
     return session.session().isCutOff() ? 0 : unsentBytes.get();

@@ -8,7 +8,7 @@ import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.Base64;
 
-/** Growing bytes, to which JSON and RESP are written. */
+/** A growable byte buffer for writing JSON and RESP. */
 final class Output {
   private static final byte[] HEX = Bytes.of("0123456789abcdef");
 

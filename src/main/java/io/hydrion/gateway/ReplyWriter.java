@@ -13,7 +13,7 @@ final class ReplyWriter {
   private final boolean isBase64;
   private int at;
 
-  /** How many elements each array still open lacks. */
+  /** The number of elements remaining in each open array. */
   private int[] open = new int[8];
 
   private int depth;
@@ -181,7 +181,7 @@ final class ReplyWriter {
     return (int) Bytes.parseLong(replies, start, line() - start);
   }
 
-  /** Moves behind a line; returns where its text ends. */
+  /** Moves past a line; returns where its text ends. */
   private int line() {
     int end = at;
     while (replies[end] != '\r') {

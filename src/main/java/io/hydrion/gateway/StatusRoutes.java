@@ -11,11 +11,11 @@ import java.io.UncheckedIOException;
 import java.util.Objects;
 
 /**
- * What probes and tools ask: whether the server lives, whether it serves, and its OpenAPI page. For
- * people there is a page to run commands and look at keys.
+ * Endpoints for probes and tools: liveness, readiness and the OpenAPI page. Also serves a page on
+ * which people can run commands and browse keys.
  */
 final class StatusRoutes implements Routes {
-  /** The page is one file, talks to this server only, and stands in no other page. */
+  /** The page is one file, talks to this server only, and cannot be framed. */
   private static final String OWN_ONLY =
       "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src"
           + " 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";

@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * {@code POST /v1/execute}: GET and SET commands that run as one, all or none of them. The results
- * are the values read and written; a missing one is an empty string.
+ * {@code POST /v1/execute}: GET and SET commands that run atomically. The results are the values
+ * read and written; a missing one is an empty string.
  */
 final class TransactionRoutes implements Routes {
   /** Reads before it writes, so that nothing is changed when a read fails. */

@@ -1,5 +1,5 @@
 /**
- * The HTTP port: commands as JSON, in the way of Upstash's clients, transactions, cached documents,
+ * The HTTP port: commands as JSON, as Upstash's clients send them, transactions, cached documents,
  * metrics. {@link io.hydrion.gateway.Gateway} starts and stops it, {@link
  * io.hydrion.gateway.Access} checks who may use it, and each class named {@code …Routes} serves
  * some paths; new ones are mounted in {@link io.hydrion.gateway.EventLoopServer}.

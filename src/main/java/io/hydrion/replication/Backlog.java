@@ -14,16 +14,16 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The latest bytes of the stream of changes, once for all replicas. Thread-safe.
+ * The latest bytes of the replication stream, shared by all replicas. Thread-safe.
  *
- * <p>It keeps as many bytes as repl-backlog-size says in memory, and more while a replica still
- * needs them: first in memory, then on disk.
+ * <p>Keeps repl-backlog-size bytes in memory, and more while a replica still needs them: first in
+ * memory, then on disk.
  */
 final class Backlog implements Journal.Reader, AutoCloseable {
   /*
-   * Writers only ever append to memory. When there is much more than repl-backlog-size, a thread of
-   * the backlog's own moves the oldest blocks to disk. It also reads them again, one for each
-   * position that has got there. It ends when nobody needs anything on disk.
+   * Writers only ever append to memory. When the backlog far exceeds repl-backlog-size, a dedicated
+   * thread spills the oldest blocks to disk. It also reads them back, one block for each position
+   * that needs one. The thread exits when nothing on disk is needed.
    */
   private static final Logger LOG = LogManager.getLogger(Backlog.class);
 
@@ -41,7 +41,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   private static final long CLEAN_MILLIS = 1000;
 
-  /** A place in the stream from which on a replica still needs the bytes. */
+  /** The point in the stream from which a replica still needs data. */
   static final class Position {
     private long offset;
 
@@ -67,7 +67,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       return isLost;
     }
 
-    /** How many bytes of the stream precede it; only for whoever reads it. */
+    /** Its offset in the stream; only for its reader. */
     long offset() {
       return offset;
     }
@@ -95,7 +95,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private byte @Nullable [] last;
 
-  /** Blocks before this one are on disk, as far as they are kept. */
+  /** Retained blocks before this one are on disk. */
   @GuardedBy("this")
   private long onDisk;
 
@@ -112,25 +112,25 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /**
    * @param onBytes runs when there are more bytes to read; it must be quick
-   * @param newOverflow keeps what is too much for memory
+   * @param newOverflow creates storage for blocks that do not fit in memory
    */
   Backlog(Runnable onBytes, Supplier<Overflow> newOverflow) {
     this.onBytes = onBytes;
     this.newOverflow = newOverflow;
   }
 
-  /** Sets how many bytes are kept for replicas that are away. */
+  /** Sets how many bytes are kept for disconnected replicas. */
   synchronized void resize(long value) {
     size = value;
     trim();
   }
 
-  /** Sets how far behind a position may be; 0: as far as there is memory. */
+  /** Sets how far behind a position may be; 0: limited only by memory. */
   void limit(long bytes) {
     limit = bytes == 0 ? Long.MAX_VALUE : bytes;
   }
 
-  /** Begins there, unless the bytes before that offset are already here. */
+  /** Starts at the given offset, unless the bytes before it are already here. */
   @Override
   public synchronized void begin(long offset) {
     if (end != offset) {
@@ -141,7 +141,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
-  /** Sets how far behind a position may be if the disk helps; 0: it does not. */
+  /** Sets how far behind a position may be when spilling to disk; 0 disables spilling. */
   void diskLimit(long bytes) {
     diskLimit = bytes;
   }
@@ -165,7 +165,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     onBytes.run();
   }
 
-  /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
+  /** Starts a block, and checks the limits: doing so forevery record would slow writers down. */
   @GuardedBy("this")
   private byte[] addBlock() {
     giveUpSlow();
@@ -194,14 +194,14 @@ final class Backlog implements Journal.Reader, AutoCloseable {
         && positions.stream().anyMatch(position -> behind(position) - size > SPARE);
   }
 
-  /** Gives up the positions that are further behind than they may be. */
+  /** Drops the positions that lag beyond the limit. */
   @GuardedBy("this")
   private void giveUpSlow() {
     long allowed = diskLimit > 0 ? diskLimit : limit;
     giveUp(end - Math.max(size, hasRoom() ? allowed : 0));
   }
 
-  /** Gives up the positions before an offset. */
+  /** Drops the positions before an offset. */
   @GuardedBy("this")
   private void giveUp(long least) {
     positions.removeIf(
@@ -228,9 +228,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   }
 
   /**
-   * Begins reading after so many bytes of the stream; {@link #close} must follow.
+   * Starts reading at an offset; the caller must call {@link #close}.
    *
-   * @return null when they are not here (any more)
+   * @return null if the offset is not in the backlog
    */
   synchronized @Nullable Position open(long offset) {
     trim();
@@ -267,7 +267,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     trim();
   }
 
-  /** Moves a position back to where its replica may go on, as far as that is still kept. */
+  /** Rewinds a position to where its replica may resume, as far as the data is retained. */
   synchronized void rewind(Position position, long offset) {
     if (position.isLost) {
       return;
@@ -278,7 +278,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     position.waits = false;
   }
 
-  /** Returns the next bytes and moves the position behind them; null when there are none yet. */
+  /** Returns the next bytes and advances the position past them; null when there are none yet. */
   synchronized @Nullable Piece read(Position position) {
     long from = position.offset;
     if (from == end || position.isLost) {
@@ -320,7 +320,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   // ---- on disk
 
-  /** Lets the thread look for work. */
+  /** Wakes the disk thread. */
   @GuardedBy("this")
   private void work() {
     if (isWorking) {
@@ -338,7 +338,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return isWorking;
   }
 
-  /** Gives up all positions, and gives the disk back; {@link #openFirst} still works. */
+  /** Drops all positions and frees the disk space; {@link #openFirst} still works. */
   @Override
   public synchronized void close() {
     isClosed = true;
@@ -360,7 +360,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     synchronized (this) {
       loseDisk();
     }
-    onBytes.run(); // whoever was there learns that it is lost
+    onBytes.run(); // affected readers learn that their positions are lost
   }
 
   @GuardedBy("this")
@@ -368,7 +368,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     isWorking = false;
     giveUp(onDisk * BLOCK);
     first = Math.max(first, onDisk * BLOCK);
-    giveUpSlow(); // without the disk they may be less far behind
+    giveUpSlow(); // the lag limit is lower without the disk
     trim();
   }
 
@@ -377,7 +377,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    *
    * @return false when nothing on disk is needed any more
    */
-  @SuppressWarnings("WaitNotInLoop") // the caller is one
+  @SuppressWarnings("WaitNotInLoop") // the caller loops
   private boolean serve(Overflow overflow) throws IOException, InterruptedException {
     @Nullable Position reader;
     long number;

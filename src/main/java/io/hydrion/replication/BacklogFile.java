@@ -12,9 +12,9 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The latest part of the stream while the server does not run: a replica that lacks some of it can
- * still go on after the restart. The file has a line of text that names the stream and the offset
- * of the first byte, the bytes, and their CRC32C in hexadecimal digits.
+ * Persists the backlog across a restart, so that a lagging replica can still resume. The file has a
+ * line of text that names the stream and the offset of the first byte, the bytes, and their CRC32C
+ * in hexadecimal digits.
  */
 record BacklogFile(Disk disk, Path path) {
   private static final int HEAD = head(History.NO_ID, 0).length;
@@ -28,7 +28,7 @@ record BacklogFile(Disk disk, Path path) {
     return Bytes.of(String.format(Locale.ROOT, "%08x", (int) crc.getValue()));
   }
 
-  /** Replaces the file. It is not synced: a damaged one only costs a copy of all keys. */
+  /** Replaces the file. It is not synced: a damaged one only costs a full sync. */
   void write(String id, Backlog backlog) throws IOException {
     disk.delete(path);
     try (Disk.Output out = disk.create(path)) {
@@ -50,10 +50,10 @@ record BacklogFile(Disk disk, Path path) {
   }
 
   /**
-   * Reads what precedes a place in the stream, and deletes the file.
+   * Reads the backlog that ends at a point in the stream, and deletes the file.
    *
-   * @param empty makes what is filled
-   * @return null when there is none, or it belongs elsewhere
+   * @param empty creates the backlog to fill
+   * @return null if there is no file, or it does not match
    * @throws IOException when it is damaged
    */
   @Nullable Backlog read(RdbFileWriter.Replication place, Supplier<Backlog> empty)

@@ -3,11 +3,11 @@ package io.hydrion.replication;
 import java.io.IOException;
 
 /**
- * What a server has besides its keys, and its replicas have as well: its events. Changes to it are
- * told to the replicas in the same stream. Thread-safe; a copy is received by one thread.
+ * Replicated state other than keys, namely the events. Its changes travel in the same replication
+ * stream. Thread-safe; a full copy is received by one thread.
  */
 public interface Companion {
-  /** Takes what belongs into a copy besides the keys, as notes with a name. */
+  /** Accepts named notes to include in a full copy alongside the keys. */
   @FunctionalInterface
   interface Notes {
     void add(String name, byte[] value) throws IOException;
@@ -32,25 +32,27 @@ public interface Companion {
         public void drop() {}
       };
 
-  /** Writes notes into the copy for a replica: at least what there is when this is called. */
+  /**
+   * Writes notes into a replica's full copy, covering at least the state at the time of the call.
+   */
   void write(Notes copy) throws IOException;
 
   /**
-   * Tells the replicas how much there is, so that one that lacks something asks for a copy. Does
-   * not block.
+   * Announces the end position, so that a replica with missing data requests a full copy. Does not
+   * block.
    */
   void tellEnd();
 
   /**
-   * Takes a note of the copy that this server gets, if it is one of {@link #write}.
+   * Accepts a note from an incoming full copy, if {@link #write} produced it.
    *
    * @throws java.io.UncheckedIOException when it can't be stored
    */
   void receive(String name, byte[] a, int off, int len);
 
-  /** Puts what was received in place of what there was; does nothing if the copy has no notes. */
+  /** Replaces the current state with the received one; does nothing if the copy has no notes. */
   void replace() throws IOException;
 
-  /** Forgets what was received. */
+  /** Discards the received state. */
   void drop();
 }

@@ -15,8 +15,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Replies that wait until replicas have the changes that they tell of: as many replicas as
- * min-replicas-sync says, or all that are in sync, or both. Thread-safe.
+ * Holds replies until replicas have the changes they report: min-replicas-sync replicas, all
+ * in-sync replicas, or both. Thread-safe.
  */
 public final class Confirmations {
   private static final long CHECK_MILLIS_MAX = 100;
@@ -33,7 +33,7 @@ public final class Confirmations {
   @FunctionalInterface
   public interface Listener {
     /**
-     * @param isConfirmed false: they have waited for too long, or nobody can confirm them any more
+     * @param isConfirmed false if the wait timed out or confirmation is no longer possible
      */
     void ended(boolean isConfirmed);
   }
@@ -59,10 +59,7 @@ public final class Confirmations {
     settings.follow(this::check, "min-replicas-sync");
   }
 
-  /**
-   * Sets what tells how much of the stream all replicas in sync have, in bytes; -1: this server
-   * does not know.
-   */
+  /** Sets the supplier of the offset that all in-sync replicas have reached; -1 means unknown. */
   public void setInSync(LongSupplier value) {
     inSync = value;
   }
@@ -76,7 +73,7 @@ public final class Confirmations {
                 >= settings.number("min-replicas-sync"));
   }
 
-  /** Tells a listener once, perhaps before this method returns. */
+  /** Notifies a listener once, perhaps before this method returns. */
   public void await(Unconfirmed replies, Listener listener) {
     await(replies.offset(), () -> isConfirmed(replies), listener);
   }
@@ -118,7 +115,7 @@ public final class Confirmations {
     return settings.clusterEnabled() && settings.text("cluster-acks").equals("in-sync");
   }
 
-  /** Waits for so many bytes of the stream, counting only replicas that have an event store. */
+  /** Waits for a stream offset, counting only replicas that have an event store. */
   public void awaitEvents(long offset, Listener listener) {
     await(
         offset,
@@ -135,7 +132,7 @@ public final class Confirmations {
     }
   }
 
-  /** Called when a replica has told how far it is, and when other replicas count. */
+  /** Called when a replica acknowledges an offset, or the set of replicas that count changes. */
   public void check() {
     for (Wait wait : waits) {
       if (wait.isConfirmed.getAsBoolean()) {

@@ -17,7 +17,7 @@ public final class Failover {
   private static final Logger LOG = LogManager.getLogger(Failover.class);
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** How far it is. */
+  /** The stage of a failover. */
   public enum State {
     NONE("no-failover"),
     WAITING("waiting-for-sync"),
@@ -29,7 +29,7 @@ public final class Failover {
       this.text = text;
     }
 
-    /** INFO's word for it. */
+    /** The name shown by INFO. */
     public String text() {
       return text;
     }
@@ -56,10 +56,10 @@ public final class Failover {
   }
 
   /**
-   * Begins to hand over, in a thread of its own.
+   * Starts the failover on its own thread.
    *
    * @param target null: the first replica that has all changes
-   * @param timeoutMillis after this time it is given up, or done all the same; 0: never
+   * @param timeoutMillis the time after which it is aborted or forced; 0: never
    * @param isForced whether the target takes over after the timeout, even if it lacks changes
    * @return false when another one is under way
    */
@@ -78,9 +78,9 @@ public final class Failover {
   }
 
   /**
-   * Gives up: this server stays or becomes a primary.
+   * Aborts the failover; this server stays or becomes a primary.
    *
-   * @return false when there was nothing to give up
+   * @return false if there was nothing to abort
    */
   public boolean abort() {
     return abort("Failover manually aborted");

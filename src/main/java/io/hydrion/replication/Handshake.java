@@ -11,7 +11,7 @@ import java.util.Arrays;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** What a replica and its primary tell each other before the changes flow. */
+/** The exchange between a replica and its primary before streaming starts. */
 final class Handshake {
   private static final Logger LOG = LogManager.getLogger(Handshake.class);
   private static final int ID_LENGTH = 40;
@@ -30,11 +30,11 @@ final class Handshake {
   private final Settings settings;
 
   /**
-   * How the primary goes on.
+   * The primary's response to a sync request.
    *
-   * @param isFull with a copy of all keys; else with the changes that this server lacks
-   * @param id the name of its stream
-   * @param offset the length of the stream at the copy
+   * @param isFull true for a full sync, false if only the missing changes follow
+   * @param id its replication id
+   * @param offset the stream offset of the full copy
    */
   record Answer(boolean isFull, String id, long offset) {}
 
@@ -132,7 +132,7 @@ final class Handshake {
     return line();
   }
 
-  /** The next line; a primary that is busy sends empty ones, so that nobody gives up. */
+  /** Reads the next line. A busy primary sends empty lines as keepalives. */
   private String line() throws IOException {
     for (int i = 0; i < PAUSES_MAX; i++) {
       String line = client.line();

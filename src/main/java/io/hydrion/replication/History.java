@@ -11,19 +11,19 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stream of changes that this server's keys stand for. A server that has the same stream up to
- * some offset only needs the rest. Thread-safe.
+ * The replication stream that produced this server's dataset. A server that has the same stream up
+ * to some offset only needs the rest. Thread-safe.
  */
 public final class History {
   private static final Logger LOG = LogManager.getLogger(History.class);
   static final String NO_ID = "0".repeat(40);
 
   /**
-   * The names of the stream.
+   * The replication ids.
    *
    * @param id 40 hexadecimal digits
-   * @param previousId what it was called until this server took over from its primary
-   * @param previousEnd how many bytes it had then; -1: never
+   * @param previousId the id before this server took over from its primary
+   * @param previousEnd the offset at the takeover; -1 if there was none
    */
   public record Ids(String id, String previousId, long previousEnd) {
     static Ids of(String id) {
@@ -93,7 +93,7 @@ public final class History {
     return journal.changedOffset();
   }
 
-  /** Whether the latest part of the stream is kept, for replicas that have been away. */
+  /** Whether the latest part of the stream is kept, for replicas that reconnect. */
   public boolean isKept() {
     return backlog != null;
   }
@@ -110,7 +110,7 @@ public final class History {
     return current == null ? 0 : current.length();
   }
 
-  /** The memory that these and what replicas still need take, in bytes. */
+  /** The memory used by the backlog, including data that replicas still need, in bytes. */
   public long memory() {
     Backlog current = backlog;
     return current == null ? 0 : current.memory();
@@ -122,8 +122,8 @@ public final class History {
   }
 
   /**
-   * Begins to keep the stream. Nobody has counted its bytes before, so it gets a new name, unless
-   * it is another server's.
+   * Starts keeping a backlog. The offset was not tracked until now, so the stream gets a new id
+   * unless it is another server's.
    */
   synchronized Backlog open(boolean isOwn) {
     Backlog current = backlog;
@@ -149,8 +149,8 @@ public final class History {
   }
 
   /**
-   * Stops keeping the stream: there have been no replicas for long. Its bytes are no longer
-   * counted, so it loses its name.
+   * Drops the backlog after a long time without replicas. The offset is no longer tracked, so the
+   * stream loses its id.
    */
   synchronized void expire() {
     close();
@@ -179,8 +179,8 @@ public final class History {
   }
 
   /**
-   * Goes on where the files that have been loaded end: replicas that have the same need no copy,
-   * nor do those that lack only what is in the file of {@link #save}.
+   * Resumes where the loaded files end. Replicas at that offset need no full sync, nor do those
+   * that lack only data in the file written by {@link #save}.
    *
    * @param isPrimary whether this server's own changes follow
    */
@@ -206,7 +206,7 @@ public final class History {
     }
   }
 
-  /** Saves what is kept of the stream, to which nothing is added any more. */
+  /** Saves the backlog once the stream has stopped growing. */
   synchronized void save(BacklogFile file) {
     Backlog current = backlog;
     if (current != null) {
@@ -218,7 +218,7 @@ public final class History {
     }
   }
 
-  /** Continues the stream of a primary, which may have a new name. */
+  /** Continues the stream of a primary, which may have a new id. */
   synchronized void resume(String id) {
     Ids old = ids;
     if (!id.equals(old.id)) {
@@ -232,13 +232,13 @@ public final class History {
     journal.follow();
   }
 
-  /** Continues the stream with this server's own changes, under a new name. */
+  /** Continues the stream with this server's own changes, under a new id. */
   synchronized void lead() {
     ids = new Ids(newId.get(), ids.id, journal.offset());
     journal.lead();
   }
 
-  /** Begins to read this server's own changes at this moment, at which nothing changes. */
+  /** Starts reading this server's own changes from now. No change may be in progress. */
   public Tail tail() {
     Backlog current = open(true);
     Backlog.Position position = current.open(journal.offset());
@@ -247,20 +247,20 @@ public final class History {
     return new Tail(current, position, tails::decrementAndGet);
   }
 
-  /** Whether anybody reads by {@link #tail}. */
+  /** Whether any {@link #tail} is open. */
   boolean hasTails() {
     return tails.get() > 0;
   }
 
-  /** Gives the stream a new name: no replica can go on where it was. */
+  /** Gives the stream a new id, so that no replica can resume. */
   public synchronized void rename() {
     ids = Ids.of(newId.get());
   }
 
   /**
-   * Begins reading the stream for a replica that has so many bytes of it.
+   * Starts reading the stream at a replica's offset.
    *
-   * @param id what the replica calls it
+   * @param id the replica's replication id
    * @return null when the replica has another stream, or lacks too much of it
    */
   Backlog.@Nullable Position openFor(String id, long offset) {

@@ -11,14 +11,13 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * The blocks of a {@link Backlog} that are too many for memory, in files. A file loses its name as
- * soon as it is open, so that nothing is left of it, whatever ends the server. Belongs to one
- * thread.
+ * Stores the blocks of a {@link Backlog} that do not fit in memory. Each file is unlinked as soon
+ * as it is open, so nothing is left behind however the server exits. Confined to one thread.
  */
 final class Overflow implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Overflow.class);
 
-  /** How many blocks a file has: it is given back to the disk as a whole. */
+  /** The number of blocks per file. Disk space is freed a whole file at a time. */
   static final int FILE_BLOCKS = 1024;
 
   private final Disk disk;
@@ -68,7 +67,7 @@ final class Overflow implements AutoCloseable {
   private void delete(Path path) {
     try {
       disk.delete(path);
-    } catch (IOException e) { // some systems keep the names of open files
+    } catch (IOException e) { // some systems can't unlink open files
       LOG.debug("Cannot delete {} yet: {}", path, e.toString());
     }
   }
@@ -95,7 +94,7 @@ final class Overflow implements AutoCloseable {
     }
   }
 
-  /** Gives back the files that have only blocks before this one. */
+  /** Frees the files that have only blocks before this one. */
   void dropBefore(long block) {
     for (Segment first; (first = segments.peek()) != null && first.next() <= block; ) {
       segments.remove();

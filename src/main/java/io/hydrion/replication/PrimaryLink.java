@@ -31,16 +31,19 @@ public final class PrimaryLink implements Runnable {
   private static final Logger LOG = LogManager.getLogger(PrimaryLink.class);
   private static final int PIECE = 64 * 1024;
 
-  /** The pause before the next connection; it doubles while connections achieve nothing. */
+  /** The reconnect delay; it doubles while connections make no progress. */
   private static final long RETRY_MILLIS_MIN = 50;
 
   private static final long RETRY_MILLIS_MAX = 1000;
   private static final long POLL_MILLIS = 10;
 
-  /** How often the primary is told how far this server is, even if it sends nothing. */
+  /** How often the offset is acknowledged, even if the primary sends nothing. */
   private static final int ACK_MILLIS = 1000;
 
-  /** It is also told after this many bytes, because it keeps them until then. */
+  /**
+   * The offset is also acknowledged after this many bytes, because the primary retains them until
+   * then.
+   */
   private static final int ACK_BYTES = 1024 * 1024;
 
   /** What the thread is doing, as ROLE calls it. */
@@ -73,10 +76,10 @@ public final class PrimaryLink implements Runnable {
   private long retryMillis = RETRY_MILLIS_MIN;
   private volatile @Nullable Follower applying;
 
-  /** How much of the stream this server had when it last could be sure to keep it. */
+  /** The latest offset known to be safely stored. */
   private long safeOffset;
 
-  /** How much of the stream was on disk when the primary was last told. */
+  /** The offset that was on disk at the last acknowledgement. */
   private long syncedOffset;
 
   /** A later offset, and the position that the append log had then. */
@@ -144,7 +147,7 @@ public final class PrimaryLink implements Runnable {
     return current == null ? firstDatabase : current.database();
   }
 
-  /** Tells the primary soon how far this server is (REPLCONF GETACK). */
+  /** Schedules an acknowledgement to the primary (REPLCONF GETACK). */
   void acknowledgeSoon() {
     mustAcknowledge = true;
   }
@@ -364,7 +367,7 @@ public final class PrimaryLink implements Runnable {
     }
   }
 
-  /** Records how far this server is, if a whole command has been applied since the last call. */
+  /** Records the current offset, if a whole command has been applied since the last call. */
   private void notePlace() {
     long offset = replication.history().offset();
     if (offset != notedOffset) {

@@ -14,7 +14,7 @@ public final class Replica {
   /** How many bytes are given to the connection before it has transmitted earlier ones. */
   private static final int PENDING_MAX = 256 * 1024;
 
-  /** How far it is. */
+  /** The replica's sync stage. */
   public enum State {
     /** It has only introduced itself. */
     NEW(""),
@@ -28,7 +28,7 @@ public final class Replica {
       this.text = text;
     }
 
-    /** INFO's word for it. */
+    /** The name shown by INFO. */
     public String text() {
       return text;
     }
@@ -82,7 +82,7 @@ public final class Replica {
     return state == State.ONLINE;
   }
 
-  /** Where it listens, as far as it has told. */
+  /** Its listening address, as far as it has announced it. */
   public String address() {
     return address;
   }
@@ -99,7 +99,7 @@ public final class Replica {
     port = value;
   }
 
-  /** Whether it can go on under a new name of the stream (capa psync2). */
+  /** Whether it can resume under a new replication id (capa psync2). */
   public boolean knowsNewIds() {
     return knowsNewIds;
   }
@@ -135,7 +135,7 @@ public final class Replica {
     wantsFileOnly = value;
   }
 
-  /** Whether that is to contain functions but no keys. */
+  /** Whether the copy should contain functions but no keys. */
   public boolean wantsFunctionsOnly() {
     return wantsFunctionsOnly;
   }
@@ -154,7 +154,7 @@ public final class Replica {
     return synced;
   }
 
-  /** When it last told how far it is, in ms since the epoch. */
+  /** When it last acknowledged its offset, in ms since the epoch. */
   public long heardMillis() {
     return heardMillis;
   }
@@ -172,9 +172,9 @@ public final class Replica {
   }
 
   /**
-   * Notes how far it is.
+   * Records an acknowledgement.
    *
-   * @return whether it tells for the first time since it gets the stream
+   * @return whether it is the first one since streaming started
    */
   boolean acknowledge(long offset, long syncedOffset, long nowMillis) {
     acknowledged = Math.max(acknowledged, offset);
@@ -196,13 +196,13 @@ public final class Replica {
 
   // ---- the stream
 
-  /** Sets from where on it needs the stream, which then waits for {@link #begin}. */
+  /** Sets the replica's starting point in the stream. Nothing is sent until {@link #begin}. */
   void setSource(Backlog of, Position from) {
     backlog = of;
     position = from;
   }
 
-  /** Moves on to an offset of the stream that the copy of all keys belongs to. */
+  /** Skips ahead to the stream offset of the full copy. */
   void skip(long offset) {
     Backlog from = backlog;
     Position at = position;
@@ -229,7 +229,7 @@ public final class Replica {
     session.outlet().close(false);
   }
 
-  /** Stops needing the stream. */
+  /** Releases its position in the stream. */
   void end() {
     state = State.NEW;
     free();

@@ -34,7 +34,7 @@ public final class Replicas {
   private static final long WAIT_NANOS = 1_000_000;
   private static final byte[] PAUSE = {'\n'};
 
-  /** How many replicas are expected back at the same time. */
+  /** The maximum number of disconnected replicas to wait for. */
   private static final int AWAY_MAX = 100;
 
   private final Environment environment;
@@ -45,13 +45,13 @@ public final class Replicas {
   private final History history;
   private final Map<Session, Replica> bySession = new ConcurrentHashMap<>();
 
-  /** The clients in WAIT and WAITAOF, and whether they have waited long enough. */
+  /** The clients in WAIT and WAITAOF, and whether their conditions are met. */
   private final Map<Session, BooleanSupplier> waiting = new ConcurrentHashMap<>();
 
-  /** Those that were connected lately, by where they listen: they still need the stream. */
+  /** Recently disconnected replicas that still need the stream, by listening address. */
   private final Map<String, Replica> away = new ConcurrentHashMap<>();
 
-  /** Those that get the stream. */
+  /** The replicas that are receiving the stream. */
   private volatile Replica[] online = {};
 
   private final AtomicLong copied = new AtomicLong();
@@ -62,7 +62,7 @@ public final class Replicas {
   /** Nothing more goes into the stream: the server is shutting down. */
   private volatile boolean isEnding;
 
-  /** Until when a shutdown waits for replicas, in ms since the epoch. */
+  /** The deadline for replicas during shutdown, in ms since the epoch. */
   private volatile long endMillis;
 
   private volatile Companion companion = Companion.NONE;
@@ -73,7 +73,7 @@ public final class Replicas {
 
   private volatile Runnable onAcknowledged = () -> {};
 
-  /** When there last was a replica, or no stream of this server's own that is kept for one. */
+  /** The last time this server either had a replica or kept no backlog of its own. */
   private volatile long neededMillis;
 
   Replicas(Environment environment, Execution execution, Snapshots snapshots, History history) {
@@ -92,7 +92,7 @@ public final class Replicas {
     companion = value;
   }
 
-  /** Whether events should be in the stream: not when there are only servers of other makes. */
+  /** Whether the stream should include events; false if there are only non-Hydrion replicas. */
   public boolean takeEvents() {
     boolean others = false;
     for (Replica replica : bySession.values()) {
@@ -110,7 +110,7 @@ public final class Replicas {
     return environment.clock().millis();
   }
 
-  /** The replica at the other end of a connection, which says that it is one. */
+  /** The replica for a connection that has identified itself as one. */
   public Replica of(Session session) {
     return bySession.computeIfAbsent(session, key -> new Replica(key, sentBytes::addAndGet));
   }
@@ -139,7 +139,7 @@ public final class Replicas {
     return replica.address() + " " + replica.port();
   }
 
-  /** Called when a replica gets the stream again, or all keys. */
+  /** Called when a replica resumes or gets a full sync. */
   private void forgetAway(Replica back) {
     Replica before = away.remove(name(back));
     if (before != null) {
@@ -169,17 +169,17 @@ public final class Replicas {
         .toList();
   }
 
-  /** How many copies of all keys have been requested. */
+  /** The number of full syncs requested. */
   public long copied() {
     return copied.get();
   }
 
-  /** How many replicas could go on where they were. */
+  /** The number of accepted partial resyncs. */
   public long resumed() {
     return resumed.get();
   }
 
-  /** How many could not. */
+  /** The number of refused partial resyncs. */
   public long refused() {
     return refused.get();
   }
@@ -204,7 +204,7 @@ public final class Replicas {
     }
   }
 
-  /** Closes all connections: the replicas have to ask again how to go on. */
+  /** Closes all connections: the replicas have to resynchronize. */
   void disconnect() {
     connected().forEach(Replica::disconnect);
   }
@@ -212,10 +212,10 @@ public final class Replicas {
   // ---- synchronizing
 
   /**
-   * Goes on with a replica that has so many bytes of the stream, and tells it so.
+   * Resumes streaming at a replica's offset, and notifies the replica.
    *
-   * @param id what the replica calls the stream
-   * @return false when it needs a copy of all keys
+   * @param id the replica's replication id
+   * @return false if it needs a full sync
    */
   public boolean resume(Replica replica, String id, long offset) {
     if (id.equals("?")) {
@@ -239,7 +239,7 @@ public final class Replicas {
    * Sends a copy of all keys to a replica, and then the stream. Returns when the copy has been
    * sent.
    *
-   * @param tellsPlace whether to tell first to which place in the stream the copy belongs
+   * @param tellsPlace whether to announce the copy's place in the stream first
    */
   public void copyTo(Replica replica, boolean tellsPlace) {
     Session session = replica.session();
@@ -334,7 +334,7 @@ public final class Replicas {
     }
   }
 
-  /** Keeps the stream for a replica from an earlier place on; false when it is gone. */
+  /** Retains the stream for a replica from an earlier offset; false if that data is gone. */
   private boolean open(Replica replica, String id, long offset) {
     Backlog backlog = history.backlog();
     Position position = backlog == null ? null : history.openFor(id, offset);
@@ -346,7 +346,7 @@ public final class Replicas {
     return true;
   }
 
-  /** Keeps the stream for a replica from this moment on, at which nothing changes. */
+  /** Retains the stream for a replica from now on. No change may be in progress. */
   private void open(Replica replica) {
     neededMillis = now();
     Backlog backlog = history.open(true);
@@ -359,13 +359,13 @@ public final class Replicas {
   private void begin(Replica replica, boolean isReady) {
     replica.begin(now(), isReady);
     update();
-    replica.wake(); // for what has been added before it was known
+    replica.wake(); // for data added before the replica was registered
     if (replica.knowsEvents()) {
       companion.tellEnd();
     }
   }
 
-  // ---- what replicas tell
+  // ---- acknowledgements
 
   /**
    * Notes how much of the stream a replica has applied, and how much its log has on disk.
@@ -384,12 +384,12 @@ public final class Replicas {
     }
   }
 
-  /** Sets what runs whenever a replica has told how far it is. */
+  /** Sets a task to run whenever a replica acknowledges an offset. */
   void onAcknowledged(Runnable task) {
     onAcknowledged = task;
   }
 
-  /** How many replicas have so many bytes of the stream. */
+  /** How many replicas have reached an offset. */
   public int count(long offset, ToLongFunction<Replica> reached) {
     int count = 0;
     for (Replica replica : online) {
@@ -399,7 +399,7 @@ public final class Replicas {
   }
 
   /**
-   * How much of the stream each of some replicas has, in bytes; -1 when one of them is not there.
+   * The lowest offset among the given replicas; -1 if one of them is not connected.
    *
    * @param names where they listen: {@code host:port}
    */
@@ -417,8 +417,8 @@ public final class Replicas {
   }
 
   /**
-   * Ends the wait of a client, which is about to be blocked, once replicas have told what it waits
-   * for, or {@link #serveWaiting} is called.
+   * Registers a client that is about to block. Its wait ends once replicas have acknowledged what
+   * it waits for, or {@link #serveWaiting} is called.
    */
   public void await(Session client, BooleanSupplier isReached) {
     client
@@ -431,7 +431,7 @@ public final class Replicas {
             });
   }
 
-  /** Ends the waits that have lasted long enough. */
+  /** Ends the waits whose conditions are met. */
   public void serveWaiting() {
     waiting.forEach(
         (client, wanted) -> {
@@ -447,7 +447,7 @@ public final class Replicas {
   // ---- shutting down
 
   /**
-   * Waits until all replicas have the whole stream, to which nothing is added any more.
+   * Waits until all replicas have the whole stream, which has stopped growing.
    *
    * @return false when {@link #stopWaiting} has been called
    */
@@ -475,7 +475,7 @@ public final class Replicas {
     return isEnding;
   }
 
-  /** How much longer {@link #awaitAll} waits at most, in ms; -1: nobody waits there. */
+  /** How much longer {@link #awaitAll} waits at most, in ms; -1: no call is waiting. */
   public long shutdownMillisLeft() {
     return isEnding ? Math.max(0, endMillis - now()) : -1;
   }
@@ -498,12 +498,14 @@ public final class Replicas {
     return true;
   }
 
-  /** Asks all replicas how far they are. */
+  /** Requests an acknowledgement from all replicas. */
   public void askAll() {
     journal.tell(GETACK);
   }
 
-  /** Asks all replicas how far they are, unless they will tell that they have this much. */
+  /**
+   * Requests an acknowledgement from all replicas, unless an earlier request covers this offset.
+   */
   public void askFor(long offset) {
     if (askedOffset < offset || history.offset() < askedOffset) { // another stream
       askedOffset = journal.changedOffset();
@@ -514,7 +516,7 @@ public final class Replicas {
   /**
    * Ends {@link #awaitAll}.
    *
-   * @return false when nobody waits there
+   * @return false when no call is waiting
    */
   public boolean stopWaiting() {
     boolean waits = isEnding;
@@ -525,7 +527,7 @@ public final class Replicas {
   // ---- every second
 
   /**
-   * @param mayPing false while the stream has to stand still, because another server continues it
+   * @param mayPing false while the stream must not advance, because another server continues it
    */
   void check(boolean mayPing) {
     long now = now();
@@ -569,7 +571,7 @@ public final class Replicas {
     }
   }
 
-  /** How many replicas have been heard of within min-replicas-max-lag. */
+  /** How many replicas have been heard from within min-replicas-max-lag. */
   public int good() {
     long now = now();
     long lagSecondsMax = settings.number("min-replicas-max-lag");

@@ -24,9 +24,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Whether this server is a primary or the replica of one, and what follows from that. Thread-safe.
- */
+/** Manages this server's role as a primary or a replica. Thread-safe. */
 public final class Replication implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Replication.class);
 
@@ -56,7 +54,7 @@ public final class Replication implements AutoCloseable {
   private boolean isClosed;
 
   /**
-   * @param newId makes the random names of streams, see {@link History.Ids}
+   * @param newId generates random replication ids, see {@link History.Ids}
    */
   public Replication(
       Environment environment,
@@ -133,7 +131,7 @@ public final class Replication implements AutoCloseable {
     return new Follower(environment, execution, transactions, session, true);
   }
 
-  /** The stream of changes that this server's keys stand for. */
+  /** The replication stream that produced this server's dataset. */
   public History history() {
     return history;
   }
@@ -148,7 +146,7 @@ public final class Replication implements AutoCloseable {
     return confirmations;
   }
 
-  /** The handing over of this server's role to a replica. */
+  /** The handover of this server's role to a replica. */
   public Failover failover() {
     return failover;
   }
@@ -168,7 +166,7 @@ public final class Replication implements AutoCloseable {
     replicas.resetCounts();
   }
 
-  /** Does what is due every second. */
+  /** Runs the once-a-second tasks. */
   void check() {
     replicas.check(link == null && failover.state() == Failover.State.NONE);
   }
@@ -219,9 +217,9 @@ public final class Replication implements AutoCloseable {
   }
 
   /**
-   * Becomes the replica of a server, which may be connected later.
+   * Becomes a replica of a server; the connection may be made later.
    *
-   * @return false when it is that already
+   * @return false if it already replicates that server
    */
   public boolean follow(String host, int port) {
     return follow(host, port, false);
@@ -256,14 +254,14 @@ public final class Replication implements AutoCloseable {
       "UNBLOCKED force unblock from blocking operation, instance state changed (master ->"
           + " replica?)";
 
-  /** Becomes a primary with the keys that there are; does nothing if this server is one. */
+  /** Becomes a primary with the current dataset; does nothing if this server is one. */
   public synchronized void lead() {
     PrimaryLink old = link;
     if (old == null) {
       return;
     }
     old.close();
-    replicas.disconnect(); // they go on, but have to learn the new name
+    replicas.disconnect(); // they can resume, but must learn the new id
     history.lead();
     link = null;
     replicas.countGood();
@@ -272,7 +270,10 @@ public final class Replication implements AutoCloseable {
     LOG.info("MASTER MODE enabled");
   }
 
-  /** Sets who is told whether this server is a replica, now and whenever that may have changed. */
+  /**
+   * Sets a listener that is told whether this server is a replica, now and whenever that may have
+   * changed.
+   */
   public void onRole(Consumer<Boolean> listener) {
     onRole = listener;
     listener.accept(link != null);
@@ -311,7 +312,7 @@ public final class Replication implements AutoCloseable {
     return (environment.conditions().restrictions() & Conditions.PAUSED) != 0;
   }
 
-  /** Tells the primary soon how far this server is, if it is the primary who asks. */
+  /** Schedules an acknowledgement, if the request came from the primary. */
   public void acknowledge(Session asking) {
     PrimaryLink current = link;
     if (current != null && asking.isPrimary()) {
@@ -319,7 +320,7 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** Continues the stream of the primary, which may have a new name. */
+  /** Continues the stream of the primary, which may have a new id. */
   void resume(String id) {
     boolean isRenamed = !id.equals(history.ids().id());
     history.resume(id);
@@ -328,7 +329,7 @@ public final class Replication implements AutoCloseable {
     }
   }
 
-  /** Gives up the stream: the primary has to send a copy of everything. */
+  /** Abandons the stream, forcing a full sync from the primary. */
   public void needCopy() {
     history.rename();
   }
@@ -336,7 +337,7 @@ public final class Replication implements AutoCloseable {
   /** Replaces all keys by the primary's, and continues its stream from there. */
   void replaceKeys(Follower follower, Loading.Copy copy, Handshake.Answer from) throws IOException {
     replicas.disconnect(); // theirs have to be replaced, too
-    companion.replace(); // first: should it fail, the next attempt begins anew
+    companion.replace(); // first, so that the next attempt starts over if it fails
     durability.replaceKeys(
         () ->
             follower.replaceKeys(

@@ -8,9 +8,8 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stream of changes from some moment on, for a reader within this process. It waits where the
- * stream waits for replicas, so a slow reader costs no more than a slow replica. Belongs to one
- * thread.
+ * Reads the replication stream within this process, from a given moment. Unread data stays in the
+ * replicas' backlog, so a slow reader costs no more than a slow replica. Confined to one thread.
  */
 public final class Tail implements Closeable {
   private final Backlog backlog;

@@ -16,7 +16,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Shows the nodes of a cluster as a table, or lets one leave. */
+/** Shows the nodes of a cluster as a table, or makes one leave. */
 @Command(
     name = "hydrion cluster",
     sortOptions = false,
@@ -112,7 +112,7 @@ public final class ClusterTool extends OptionsProgram {
     }
   }
 
-  /** What a node says of itself; null: it does not answer. */
+  /** The details that a node reports; null if it does not respond. */
   private record Details(String keys, long offset, String moves) {}
 
   private int status() throws IOException {

@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Appends and reads events on a running server, and tells how many it took and how fast. */
+/** Appends and reads events on a running server, and reports throughput and latency. */
 @Command(
     name = "hydrion stress",
     sortOptions = false,
@@ -107,7 +107,7 @@ public final class Stress extends OptionsProgram {
   private EventClient open() throws URISyntaxException {
     String user = password == null ? null : ":" + password;
     URI server = new URI(protocol, user, host, port == 0 ? 9080 : port, null, null, null);
-    // By gRPC, many requests share a connection.
+    // With gRPC, many requests share a connection.
     return EventClient.open(
         server, protocol.equals("http") ? clients : Math.min(clients, CONNECTIONS_MAX));
   }
@@ -127,7 +127,7 @@ public final class Stress extends OptionsProgram {
       for (int i = 0; i < clients; i++) {
         StressClient client = client(shared, name + i);
         all.add(client);
-        client.append("first", new byte[size]); // connects, and fails when nobody is there
+        client.append("first", new byte[size]); // connects; fails if no server is listening
       }
       long begin = clock.nanos();
       long end = begin + (long) (seconds * 1e9);
@@ -162,7 +162,7 @@ public final class Stress extends OptionsProgram {
     }
   }
 
-  /** Moves what was recorded to the sum; returns how many there were. */
+  /** Moves the recorded values to the total; returns their count. */
   private static long take(Recorder from, Histogram sum) {
     Histogram latest = from.getIntervalHistogram();
     sum.add(latest);

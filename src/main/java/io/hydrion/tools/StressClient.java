@@ -18,7 +18,7 @@ interface StressClient extends AutoCloseable {
   /** How many events are read at once. */
   int PAGE = 100;
 
-  /** Appends an event; its id has not been there before. */
+  /** Appends an event with a previously unused id. */
   void append(String id, byte[] data) throws IOException;
 
   /** Reads the first events. */

@@ -1,5 +1,5 @@
 /**
- * Command-line tools, which the launcher starts by its first argument: {@link
+ * Command-line tools, which the launcher selects by its first argument: {@link
  * io.hydrion.tools.CheckLog} and {@link io.hydrion.tools.CheckRdb}. Each runs on the thread that
  * calls it.
  */

@@ -16,22 +16,21 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides for the whole cluster, on the node that leads the voters and for as long as it does.
+ * Makes cluster-wide decisions. Runs on the leader of the voters, for as long as it leads.
  *
- * <p>At most one node serves a slot at any time. Each node serves only while it has a {@link
- * Lease}, which the leader renews only while a majority of the voters has just confirmed that it
- * leads. A replica takes over only after the lease of its primary has ended. A new leader does not
- * know what the one before it has promised, and takes it that everybody has got a whole lease at
- * the last moment.
+ * <p>At most one node serves a slot at any time. A node serves only while it holds a {@link Lease},
+ * which the leader renews only if a majority of voters has just confirmed its leadership. A replica
+ * takes over only after its primary's lease has expired. A new leader does not know which leases
+ * its predecessor granted, so it assumes that every node got a full lease at the last moment.
  */
 public final class Controller {
   /** The answer to a node that has to stop serving. */
   public static final long STOP = -1;
 
-  /** How much faster than the leader's clock that of a node may run: one part in so many. */
+  /** How much faster a node's clock may run than the leader's: one part in this many. */
   private static final int DRIFT = 20;
 
-  /** The part of a lease for which no node may have joined before a new cluster places slots. */
+  /** The fraction of a lease that must pass without joins before a new cluster assigns slots. */
   private static final int QUIET = 2;
 
   /** For how many leases to wait for a primary without a replica in sync. */
@@ -41,7 +40,7 @@ public final class Controller {
   private static final int VOTER_LEASES = 10;
 
   /**
-   * What the operator wants.
+   * The operator's settings.
    *
    * @param leaseNanos how long a node serves after the last confirmation
    * @param replicas how many each primary has
@@ -62,7 +61,7 @@ public final class Controller {
     /** Whether it gets no new lease, because another node is about to take over. */
     boolean isRevoked;
 
-    /** Whether it has started anew as a primary, perhaps without its keys. */
+    /** Whether it has restarted as a primary, perhaps without its keys. */
     boolean isRestarted;
   }
 
@@ -101,11 +100,11 @@ public final class Controller {
   }
 
   /**
-   * Takes notice of a report.
+   * Processes a report.
    *
-   * @param confirmedNanos since when at the latest a majority has confirmed this leader
-   * @return for how long the node may serve from when it sent the report, in ns; 0: as long as it
-   *     may already; {@link #STOP}: no more
+   * @param confirmedNanos a time since which a majority has confirmed this leader
+   * @return how long the node may serve, in ns from when it sent the report; 0: its lease is
+   *     unchanged; {@link #STOP}: it must stop
    */
   public long hear(Report report, Topology topology, long confirmedNanos, long nowNanos) {
     Seen seen = seen(report.id());
@@ -134,7 +133,7 @@ public final class Controller {
     return left;
   }
 
-  /** Whether a primary has started anew with less than one of its replicas has. */
+  /** Whether a primary has restarted with less data than one of its replicas. */
   private boolean hasLostWrites(Node node, Topology topology, long nowNanos) {
     if (!seen(node.id()).isRestarted || !node.isPrimary() || !topology.hasSlots(node.id())) {
       return false;
@@ -155,7 +154,7 @@ public final class Controller {
                         : seen(replica.id()).report == null);
   }
 
-  /** Whether nothing has been heard of a node for so many leases. */
+  /** Whether a node has been silent for the given number of leases. */
   private boolean isSilent(String id, long nowNanos, int leases) {
     Seen seen = seen(id);
     Report report = seen.report;
@@ -164,10 +163,10 @@ public final class Controller {
   }
 
   /**
-   * Whether a promotion may be put in the log: the old primary serves no more. It gets no lease
-   * until {@link #endPromotion}.
+   * Whether a promotion may be put in the log: the old primary has stopped serving. It gets no
+   * lease until {@link #endPromotion}.
    *
-   * @param insists whether its lease is not to be renewed although it still serves
+   * @param insists whether to stop renewing its lease even though it is still serving
    */
   public boolean mayPromote(String replica, boolean insists, Topology topology, long nowNanos) {
     Node node = topology.node(replica);
@@ -194,7 +193,7 @@ public final class Controller {
       boolean isOut = node == null && report != null && topology.left().contains(report.id());
       if (report != null
           && !report.isLeaving()
-          && (!isOut || report.epoch() == 0) // it has started anew
+          && (!isOut || report.epoch() == 0) // it has restarted
           && (node == null || !node.info().equals(report.info()))) {
         changes.add(new Change.Join(report.id(), report.info()));
       }
@@ -206,7 +205,7 @@ public final class Controller {
     if (!changes.isEmpty()) {
       return changes;
     }
-    for (Node node : topology.nodes()) { // first what clients wait for
+    for (Node node : topology.nodes()) { // first the changes that clients are waiting for
       if (node.isPrimary()
           && topology.hasSlots(node.id())
           && (isSilent(node.id(), nowNanos, 1) || hasLostWrites(node, topology, nowNanos))) {
@@ -254,14 +253,14 @@ public final class Controller {
     }
   }
 
-  /** The replica in sync that has the most; null when none is there. */
+  /** The most up-to-date in-sync replica; null if none is available. */
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
     return longest(primary, topology, nowNanos, Node::isInSync);
   }
 
   /**
-   * The replica that has the most, when none is in sync and the primary does not come back; null
-   * when none has anything, or nothing may be lost.
+   * The most up-to-date replica, for when none is in sync and the primary does not return; null if
+   * none has any data, or data loss is not allowed.
    */
   private @Nullable Node lateSuccessor(Node primary, Topology topology, long nowNanos) {
     return rules.mayLose && isSilent(primary.id(), nowNanos, LOSS_LEASES)
@@ -320,7 +319,7 @@ public final class Controller {
       primaries.addAll(next); // the others will give them slots
       idle.removeAll(next);
     }
-    // Those that are too few for a primary with replicas are better than nothing as replicas.
+    // If too few nodes remain to form a primary with replicas, use them as extra replicas.
     boolean areFew = rules.rebalances || idle.size() <= rules.replicas;
     for (Node node : idle) {
       int enough = areFew || node.info().weight() == 0 ? Integer.MAX_VALUE : rules.replicas;
@@ -335,7 +334,7 @@ public final class Controller {
     }
   }
 
-  /** Gives a replica that one primary has beyond what it needs to another that lacks one. */
+  /** Moves a surplus replica to a primary that lacks one. */
   private void evenOut(Topology topology, List<Node> primaries, List<Change> changes) {
     for (Node primary : primaries) {
       List<Node> replicas =
@@ -352,7 +351,7 @@ public final class Controller {
   }
 
   /**
-   * Who should vote.
+   * Chooses the voters.
    *
    * @return differs from the current voters by one node at most
    */

@@ -1,9 +1,9 @@
 package io.hydrion.cluster.control;
 
 /**
- * The right of a node to serve its slots, which ends by itself unless it is renewed. The leader
- * counts it from a moment before the node does, so that a slow message only makes it shorter.
- * Renewed by one thread, read by all.
+ * The right of a node to serve its slots, which expires unless it is renewed. The leader counts it
+ * from a moment before the node does, so that a slow message only makes it shorter. Renewed by one
+ * thread, read by all.
  */
 public final class Lease {
   private static final long NONE = Long.MIN_VALUE;
@@ -11,7 +11,7 @@ public final class Lease {
   private volatile long untilNanos = NONE;
 
   /**
-   * Does what the leader has answered.
+   * Applies the leader's answer.
    *
    * @param askedNanos when the node asked, on its monotonic clock
    * @param nanos how long the lease holds from then on, unless it holds longer already; {@link

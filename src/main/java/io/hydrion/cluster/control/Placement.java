@@ -20,15 +20,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which node should have which slots and replicas.
+ * Decides which node should have which slots and replicas.
  *
  * <p>Slots are placed by consistent hashing with bounded loads: each primary has virtual nodes on
  * the ring of slots, as many as its weight demands, and a slot belongs to the next one whose
- * primary has not got its share yet. A slot that is somewhere stays there while its owner has no
- * more than its share, so no more slots move than the shares require.
+ * primary has not got its share yet. An assigned slot stays put while its owner has no more than
+ * its share, so no more slots move than the shares require.
  */
 public final class Placement {
-  /** How many virtual nodes a node of average weight has: as many ranges, more or less. */
+  /** How many virtual nodes a node of average weight has, and so roughly how many slot ranges. */
   private static final int VIRTUAL_NODES = 8;
 
   private Placement() {}
@@ -59,7 +59,7 @@ public final class Placement {
     String[] ring = ring(primaries);
     keep(topology, open, placed, room, ring, true);
     keep(topology, open, placed, room, ring, false);
-    int at = 0; // nodes in front of it are full, and stay so
+    int at = 0; // earlier nodes are full, and stay so
     for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
       at = Math.max(at, slot);
       while (room.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
@@ -74,10 +74,10 @@ public final class Placement {
   public record Transfer(BitSet slots, String to) {}
 
   /**
-   * What a primary has too much of.
+   * A primary's surplus slots.
    *
    * @param slotsMax how many slots at most
-   * @return for one other node; null: nothing
+   * @return a transfer to one other node; null if there is no surplus
    */
   public static @Nullable Transfer surplus(Topology topology, String id, int slotsMax) {
     BitSet own = topology.slots(id);
@@ -101,7 +101,7 @@ public final class Placement {
     return null;
   }
 
-  /** Leaves slots with their owners, as far as these have room. */
+  /** Leaves slots with their owners, up to the owners' capacity. */
   private static void keep(
       Topology topology,
       BitSet open,
@@ -170,7 +170,7 @@ public final class Placement {
     }
     String[] ring = new String[Slots.COUNT];
     String next = "";
-    for (int i = 2 * Slots.COUNT - 1; i >= 0; i--) { // twice around: the last ones have a next, too
+    for (int i = 2 * Slots.COUNT - 1; i >= 0; i--) { // two passes, to wrap around the ring
       String point = points[i % Slots.COUNT];
       next = point == null ? next : point;
       ring[i % Slots.COUNT] = next;
@@ -184,8 +184,8 @@ public final class Placement {
   }
 
   /**
-   * Which nodes of a new cluster become primaries: as many as can have enough replicas, from all
-   * zones alike.
+   * Which nodes of a new cluster become primaries: as many as can have enough replicas, spread
+   * evenly across zones.
    */
   public static List<Node> primaries(Collection<Node> nodes, int replicas) {
     List<Node> able = nodes.stream().filter(node -> node.info().weight() > 0).toList();
@@ -210,8 +210,8 @@ public final class Placement {
   }
 
   /**
-   * The primary that most needs a node as a replica: the one with the fewest, then one in whose
-   * zones the node is not.
+   * The primary that most needs a node as a replica: the one with the fewest, then one whose zones
+   * do not include the node's.
    *
    * @param replicas how many are enough
    * @return null when all have enough
@@ -243,7 +243,8 @@ public final class Placement {
   }
 
   /**
-   * Who should vote: the leader, then nodes from all zones alike, and those that do already first.
+   * Chooses the voters: the leader, then nodes spread evenly across zones, preferring current
+   * voters.
    *
    * @param able the nodes that answer
    */

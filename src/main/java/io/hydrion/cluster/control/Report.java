@@ -10,7 +10,7 @@ import java.util.Set;
  * @param hasLease whether it still serves its slots
  * @param offset how much of the replication stream it has, in bytes
  * @param inSync the ids of its replicas that have all acknowledged writes
- * @param isLeaving whether it is about to stop, and serves nothing any more
+ * @param isLeaving whether it is about to stop, and no longer serves
  * @param isRestarted whether it has had no lease since it started, and so may have lost keys
  */
 public record Report(

@@ -1,8 +1,8 @@
 /**
- * The decisions in a cluster, without threads, clocks or sockets. {@link
+ * The cluster's decision logic, without threads, clocks or sockets. {@link
  * io.hydrion.cluster.control.Controller} is the leader's part: who has failed, who takes over, who
- * may serve. {@link io.hydrion.cluster.control.Lease} is the part of each node. Callers see to it
- * that one thread at a time uses an object.
+ * may serve. {@link io.hydrion.cluster.control.Lease} is the part of each node. Callers ensure that
+ * only one thread at a time uses an object.
  */
 @NullMarked
 package io.hydrion.cluster.control;

@@ -19,13 +19,13 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
 /**
- * Slots on their way to this node. Until they belong to it, no client gets at their keys. Answers
- * in order, on a thread of its own; only that thread uses the fields that are not final.
+ * An incoming slot migration. Clients cannot access the keys until this node owns the slots.
+ * Messages are handled in order on a dedicated thread, which alone uses the non-final fields.
  */
 final class Arrival {
   private static final Logger LOG = LogManager.getLogger(Arrival.class);
 
-  /** The other node waits for each answer, so there is hardly more than one. */
+  /** The other node waits for each answer, so there is rarely more than one. */
   private static final int WAITING_MAX = 8;
 
   private static final long REPLICAS_MILLIS_MAX = 10_000;
@@ -43,7 +43,7 @@ final class Arrival {
   private boolean isOver;
   private volatile boolean hasEnded;
 
-  /** Begins with none of the keys: what an earlier attempt has left is removed. */
+  /** Starts by removing any keys left by an earlier attempt. */
   Arrival(Server server, String from, BitSet slots) {
     this.server = server;
     this.from = from;
@@ -89,7 +89,7 @@ final class Arrival {
     return hasEnded;
   }
 
-  /** Does what the other node wants, after all that it wanted before. */
+  /** Handles a message from the other node, after all earlier ones. */
   CompletableFuture<byte[]> answer(Message message) {
     heardMillis = now();
     CompletableFuture<byte[]> answer = new CompletableFuture<>();

@@ -17,11 +17,11 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Slots on their way from this node to another one. Run by one thread; others may look at it.
+ * An outgoing slot migration. One thread runs it; others may inspect it.
  *
- * <p>The other node gets the keys as they are at one moment, and then all changes since. When it
- * has nearly caught up, commands on the slots wait for a moment: it gets the last changes, and then
- * the slots. If anything fails before that, they stay here, and nobody notices.
+ * <p>The target node receives a snapshot of the keys, followed by all later changes. When it has
+ * nearly caught up, commands on the slots pause briefly while it receives the last changes and then
+ * the slots. If anything fails before that, the slots stay here and clients notice nothing.
  */
 public final class Departure {
   private static final Logger LOG = LogManager.getLogger(Departure.class);
@@ -29,7 +29,7 @@ public final class Departure {
   /** How much is sent at once. The other node answers before it gets more. */
   private static final int PIECE = 256 * 1024;
 
-  /** Commands begin to wait when the other node lacks less than this. */
+  /** Commands pause once the target node lags by less than this. */
   private static final int CLOSE_BYTES = 64 * 1024;
 
   private static final long ANSWER_MILLIS = 30_000;
@@ -40,7 +40,7 @@ public final class Departure {
   private static final long CATCH_UP_NANOS_MAX = 600_000_000_000L;
   private static final long WAIT_NANOS = 200_000;
 
-  /** How far a move is. */
+  /** The stage of a move. */
   public enum State {
     COPYING,
     CATCHING_UP,
@@ -62,7 +62,7 @@ public final class Departure {
   /** The position in the event store up to which the new node has the events. */
   private long eventPosition;
 
-  /** Whether the new node has got something that its log or its replicas may lack. */
+  /** Whether the new node has received something that its log or its replicas may lack. */
   private boolean isUnsettled = true;
 
   /**
@@ -91,7 +91,7 @@ public final class Departure {
     return state;
   }
 
-  /** How many bytes of commands the new node has got. */
+  /** How many bytes of commands the new node has received. */
   public long sent() {
     return sent;
   }
@@ -166,7 +166,7 @@ public final class Departure {
     } while (changes.behind() > CLOSE_BYTES);
   }
 
-  /** Sends so many bytes of the stream, as far as they concern the slots. */
+  /** Reads the given number of stream bytes, and sends the changes that affect the slots. */
   private void send(Tail changes, Filter filter, long bytes) throws IOException {
     for (long left = bytes; left > 0; ) {
       if (isAborted) {
@@ -206,7 +206,7 @@ public final class Departure {
     sent += body.length;
   }
 
-  /** Waits until a crash of the new node would not lose what it has got. */
+  /** Waits until a crash of the new node would not lose what it has received. */
   private void settle() throws IOException {
     if (isUnsettled) {
       ask(new Message(Kind.SETTLE, number, new byte[0]), timeoutMillis());
@@ -224,7 +224,7 @@ public final class Departure {
     server.cluster().beginHandOver(slots);
     try {
       send(changes, filter, changes.behind());
-      settle(); // clients have been told of the last changes, too
+      settle(); // the last changes were acknowledged to clients too
       String refusal = server.cluster().handOver(change);
       if (refusal != null) {
         throw new IOException(refusal);
@@ -242,7 +242,7 @@ public final class Departure {
         TimeUnit.NANOSECONDS.toMillis(took));
   }
 
-  /** Tells the new node, so that it knows before its clients come. */
+  /** Notifies the new node, so that it knows before its clients arrive. */
   private void take() {
     try {
       ask(new Message(Kind.TAKE, number, new byte[0]), TAKE_MILLIS);

@@ -15,13 +15,13 @@ import java.util.BitSet;
 import java.util.Set;
 
 /**
- * Passes on those commands of this server's stream of changes that concern some slots. Transactions
- * become single commands: nobody sees the slots before all have arrived. Belongs to one thread.
+ * Forwards the commands in the replication stream that affect the given slots. Transactions become
+ * single commands: nobody sees the slots before all have arrived. Belongs to one thread.
  */
 final class Filter implements RecordedCommands.Target {
   private static final int KEPT_MAX = 1 << 20;
 
-  /** What empties or exchanges databases: then the keys have to be copied again. */
+  /** Commands that flush or swap databases, after which the keys must be copied again. */
   private static final Set<String> UPHEAVALS = Set.of("flushall", "flushdb", "swapdb");
 
   private final BitSet slots;

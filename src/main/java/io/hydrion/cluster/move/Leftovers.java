@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
-/** Keys that moves have left on this node: of slots that have gone, or have not arrived. */
+/** Keys left on this node by moves, in slots that moved away or never arrived. */
 final class Leftovers {
   private static final Logger LOG = LogManager.getLogger(Leftovers.class);
 
@@ -31,7 +31,10 @@ final class Leftovers {
     return found;
   }
 
-  /** Deletes keys, once the cluster has agreed that their slots will not be handed over to here. */
+  /**
+   * Deletes keys, once the cluster has agreed that their slots will not be handed over to this
+   * node.
+   */
   static void abandon(Server server, BitSet slots) {
     String error = server.cluster().change(new Change.Abandon(slots, server.cluster().id()));
     if (error == null) {

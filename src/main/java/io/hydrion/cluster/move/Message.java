@@ -8,8 +8,8 @@ import java.nio.ByteBuffer;
 import java.util.BitSet;
 
 /**
- * What the old node of slots tells the new one, and some messages of other nodes: {@code [kind, 1
- * byte][number of the move, 8][body]}. An answer is empty.
+ * A message from the source of a slot move to its target, or one of a few other inter-node
+ * messages: {@code [kind, 1 byte][number of the move, 8][body]}. An answer is empty.
  */
 record Message(Kind kind, long move, byte[] body) {
   private static final int HEADER = 1 + Long.BYTES;
@@ -23,7 +23,7 @@ record Message(Kind kind, long move, byte[] body) {
     /** A part of the commands that create and change the keys. */
     COMMANDS(2),
 
-    /** Answered when the new node would not lose what it has got. */
+    /** Answered when the new node would not lose what it has received. */
     SETTLE(3),
 
     /** The slots belong to the new node. */
@@ -66,7 +66,7 @@ record Message(Kind kind, long move, byte[] body) {
     return new Message(Kind.BEGIN, move, body);
   }
 
-  /** A message of a node that only says which one it is. */
+  /** Creates a message that contains only the sender's id. */
   static Message of(Kind kind, String id) {
     return new Message(kind, 0, id.getBytes(US_ASCII));
   }
@@ -103,7 +103,7 @@ record Message(Kind kind, long move, byte[] body) {
     ByteBuffer in = ByteBuffer.wrap(bytes);
     Kind kind = Kind.of(in.get());
     long move = in.getLong();
-    byte[] body = new byte[in.remaining()]; // they have arrived
+    byte[] body = new byte[in.remaining()]; // already received
     in.get(body);
     return new Message(kind, move, body);
   }

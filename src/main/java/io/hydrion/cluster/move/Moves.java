@@ -25,15 +25,15 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The moves of slots to and from this node, which gives away on its own what {@link Placement}
- * wants elsewhere. Thread-safe.
+ * Manages slot moves to and from this node. It automatically gives away the slots that {@link
+ * Placement} assigns elsewhere. Thread-safe.
  */
 public final class Moves implements Authority.Service, AutoCloseable {
   /*
-   * Each node decides for itself which slots it gives away: all come to the same result, since they
-   * have the same topology. So a move is known to its two nodes only, and the log of the cluster
-   * just says whose the slots are. A node gives away to one other at a time, a bounded number of
-   * slots, and takes from few.
+   * Each node decides independently which slots to give away; all reach the same result because
+   * they share the topology. Only the two nodes involved know about a move, and the cluster log
+   * records only slot ownership. A node sends a bounded number of slots to one node at a time, and
+   * receives from only a few.
    */
   private static final Logger LOG = LogManager.getLogger(Moves.class);
 
@@ -45,7 +45,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   private static final int ARRIVALS_MAX = 3;
   private static final int REQUESTED_MAX = 1000;
 
-  /** For how long to leave a node in peace that has not taken slots. */
+  /** How long to back off from a node that failed to take slots. */
   private static final long RETRY_MILLIS = 2000;
 
   private static final long LEAVE_MILLIS_MAX = 600_000;
@@ -61,7 +61,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   private final AtomicLong done = new AtomicLong();
   private final AtomicLong failed = new AtomicLong();
 
-  /** What somebody wants elsewhere. */
+  /** Explicitly requested transfers. */
   private final Queue<Placement.Transfer> requested = new ArrayDeque<>();
 
   private volatile @Nullable Departure departure;
@@ -79,7 +79,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   private long settledMillis;
   private long notBeforeMillis;
 
-  /** The topology with which this node has nothing to give away. */
+  /** The epoch of the topology in which this node has nothing to give away. */
   private long idleEpoch = -1;
 
   public Moves(Server server) {
@@ -103,12 +103,12 @@ public final class Moves implements Authority.Service, AutoCloseable {
     return departure;
   }
 
-  /** How many moves to other nodes have worked. */
+  /** How many moves to other nodes have succeeded. */
   public long done() {
     return done.get();
   }
 
-  /** How many moves to other nodes have failed, after which the slots were where they had been. */
+  /** How many outgoing moves have failed, leaving their slots in place. */
   public long failed() {
     return failed.get();
   }
@@ -139,7 +139,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
         .ask(node, new Message(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
   }
 
-  // ---- slots that come
+  // ---- incoming slots
 
   @Override
   public CompletableFuture<byte[]> answer(byte[] question) {
@@ -180,7 +180,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   /**
    * Takes over from this replica's primary, which hands over all writes.
    *
-   * @return the error to reply; null when this node is the primary
+   * @return the error reply; null when this node is the primary
    */
   public @Nullable String takeOver() {
     Node self = cluster.view().self();
@@ -229,7 +229,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
     return arrival;
   }
 
-  // ---- slots that leave
+  // ---- outgoing slots
 
   private synchronized void check() {
     arrivals.values().removeIf(Arrival::hasEnded);
@@ -311,7 +311,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
    * Moves slots of this node to another one, where they then stay, as soon as earlier moves have
    * ended.
    *
-   * @return the error to reply; null when that is planned
+   * @return the error reply; null when that is planned
    */
   public synchronized @Nullable String request(BitSet slots, String to) {
     Node target = cluster.view().topology().node(to);
@@ -386,7 +386,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
    * Gives all slots to other nodes, and leaves the cluster.
    *
    * @param millisMax how long that may take
-   * @return the error to reply; null when it is done
+   * @return the error reply; null on success
    */
   public @Nullable String leave(long millisMax) {
     boolean hasHeirs =

@@ -14,7 +14,7 @@ public interface Streams {
   /** Waits for the appends that have been admitted. */
   void awaitAppends();
 
-  /** Writes the records of some slots from a position on, and returns the next position. */
+  /** Writes the records of some slots starting at a position, and returns the next position. */
   long export(BitSet slots, long from, Sink to) throws IOException;
 
   /** Appends what another node has exported. */

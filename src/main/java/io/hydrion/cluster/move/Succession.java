@@ -16,8 +16,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hands the role of this primary over to one of its replicas. Clients wait while that gets the last
- * writes, so none is lost.
+ * Hands the role of this primary over to one of its replicas. Clients wait while the replica
+ * receives the last writes, so none is lost.
  */
 final class Succession {
   private static final Logger LOG = LogManager.getLogger(Succession.class);
@@ -65,7 +65,7 @@ final class Succession {
     }
   }
 
-  /** Tells the new primary, so that it knows before its clients come. */
+  /** Notifies the new primary, so that it knows before its clients arrive. */
   private void tell(String id) {
     try {
       server

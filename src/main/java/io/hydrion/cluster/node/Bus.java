@@ -33,11 +33,11 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All messages between nodes, over one port and one kind of connection. Nodes are addressed as
- * {@code host:port}. Thread-safe.
+ * Carries all messages between nodes, over one port and one kind of connection. Nodes are addressed
+ * as {@code host:port}. Thread-safe.
  *
- * <p>A message is {@code [length, 4 bytes][kind, 1][number, 8][body]}; number 0 wants no answer. A
- * connection carries the questions of the node that opened it, and the answers to them.
+ * <p>A message is {@code [length, 4 bytes][kind, 1][number, 8][body]}; number 0 means no response
+ * is expected. A connection carries the requests of the node that opened it, and their responses.
  */
 final class Bus implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Bus.class);
@@ -78,7 +78,7 @@ final class Bus implements AutoCloseable {
     }
   }
 
-  /** Answers questions, on an event loop: it must not block. */
+  /** Handles requests on an event loop: it must not block. */
   @FunctionalInterface
   interface Service {
     CompletableFuture<byte[]> answer(byte[] question);
@@ -192,12 +192,12 @@ final class Bus implements AutoCloseable {
   }
 
   private static byte[] body(ByteBuf frame) {
-    byte[] body = new byte[frame.readableBytes()]; // they have arrived
+    byte[] body = new byte[frame.readableBytes()]; // already received
     frame.readBytes(body);
     return body;
   }
 
-  // ---- questions from others
+  // ---- incoming requests
 
   private SimpleChannelInboundHandler<ByteBuf> accepted() {
     return new SimpleChannelInboundHandler<>() {
@@ -239,14 +239,14 @@ final class Bus implements AutoCloseable {
     context.close();
   }
 
-  // ---- questions to others
+  // ---- outgoing requests
 
   private final class Connection extends SimpleChannelInboundHandler<ByteBuf> {
     private final String address;
     private final AtomicLong numbers = new AtomicLong();
     private final Map<Long, CompletableFuture<byte[]>> asked = new ConcurrentHashMap<>();
 
-    /** Messages before the connection is ready; null: it is. Guarded by this. */
+    /** Messages queued until the connection is ready; null afterwards. Guarded by this. */
     private @Nullable Queue<Message> early = new ArrayDeque<>();
 
     private volatile @Nullable Channel channel;

@@ -55,7 +55,7 @@ final class BusRpc implements RaftServerRpc {
     }
   }
 
-  /** How Ratis finds this class: by the name of this one, which it creates itself. */
+  /** The factory through which Ratis finds this transport; Ratis instantiates it by class name. */
   public static final class Type implements RpcType, ServerFactory {
     private final @Nullable Link link;
 
@@ -110,7 +110,7 @@ final class BusRpc implements RaftServerRpc {
   private final RaftServer server;
   private final Type type;
 
-  /** Runs what may wait for the disk. */
+  /** Runs tasks that may block on disk I/O. */
   private final ExecutorService threads;
 
   private BusRpc(Link link, RaftServer server, Type type) {

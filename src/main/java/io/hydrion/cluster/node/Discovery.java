@@ -25,7 +25,7 @@ final class Discovery {
 
   private static final long ANSWER_MILLIS = 5000;
 
-  /** For how long no further node may have been found before a cluster is founded. */
+  /** How long discovery must find no new nodes before a cluster is founded. */
   private static final long QUIET_NANOS = 1_000_000_000;
 
   /** For how long a new cluster waits for the nodes that were there when it was founded. */
@@ -115,7 +115,7 @@ final class Discovery {
         && founders.stream().anyMatch(node -> topology.node(node) == null);
   }
 
-  /** Joins the cluster of another node, unless the file that all have in common differs here. */
+  /** Joins another node's cluster, unless this node's cluster file differs from the shared one. */
   private void join(Card other) throws IOException {
     String theirs = Objects.requireNonNull(other.cluster());
     if (file == null) {

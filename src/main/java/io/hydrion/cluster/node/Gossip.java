@@ -29,13 +29,13 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** Who is there, by the SWIM protocol (scalecube-cluster) over the {@link Bus}. Thread-safe. */
+/**
+ * Tracks membership with the SWIM protocol (scalecube-cluster) over the {@link Bus}. Thread-safe.
+ */
 final class Gossip implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Gossip.class);
 
-  /**
-   * An address that stands for the seeds: the library wants to greet somebody from time to time.
-   */
+  /** A placeholder address for the seeds, because the library periodically contacts one. */
   private static final String SEEDS = "seeds:1";
 
   private static final String GREETING = "sc/membership/sync";
@@ -59,7 +59,7 @@ final class Gossip implements AutoCloseable {
   }
 
   /**
-   * A node that is there.
+   * A live node.
    *
    * @param member its process: a node that has restarted is another member
    */
@@ -102,7 +102,7 @@ final class Gossip implements AutoCloseable {
     started.subscribe(done -> {}, failure -> LOG.error("Gossip has not started", failure));
   }
 
-  /** The other nodes that are there. */
+  /** The other live nodes. */
   List<Card> others() {
     return others.values().stream().map(Known::card).toList();
   }
@@ -123,7 +123,10 @@ final class Gossip implements AutoCloseable {
     }
   }
 
-  /** Makes this node known to another one, unless it is; that answers with all that it knows. */
+  /**
+   * Introduces this node to another one, unless it is already known there. The other node replies
+   * with everything it knows.
+   */
   void greet(String id, String address) {
     byte[] message = greeting;
     if (message != null && !id.equals(own.id()) && find(id) == null) {
@@ -155,7 +158,7 @@ final class Gossip implements AutoCloseable {
     return bytes;
   }
 
-  /** What nodes say about themselves is bytes already. */
+  /** Node metadata is already encoded as bytes. */
   private static final class Bytes implements MetadataCodec {
     @Override
     public Object deserialize(ByteBuffer buffer) {
@@ -259,7 +262,7 @@ final class Gossip implements AutoCloseable {
     }
   }
 
-  /** Takes leave of the others. */
+  /** Tells the other nodes that this one is leaving. */
   @Override
   public void close() {
     members.shutdown();

@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who a node is, kept over restarts.
+ * A node's identity, which persists across restarts.
  *
  * @param id 40 hexadecimal digits
  * @param cluster the id of the cluster that it belongs to; null: it has not found one yet

@@ -19,20 +19,20 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a node does while it leads the voters: it puts the decisions of its {@link Controller} in
- * the log. For one term and one thread.
+ * The leader's role: appends the decisions of its {@link Controller} to the log. Used for one term,
+ * by one thread.
  */
 final class Leader {
   private static final Logger LOG = LogManager.getLogger(Leader.class);
 
-  /** How long a promotion waits until the old primary serves no more. */
+  /** How long a promotion waits for the old primary to stop serving. */
   private static final long PROMOTION_MILLIS = 5000;
 
   private static final long RETRY_MILLIS = 20;
   private static final long STALL_NANOS = 500_000_000;
   private static final long VOTERS_SECONDS_MAX = 30;
 
-  /** Starts and ends voters on other nodes. */
+  /** Starts and stops voters on other nodes. */
   interface Ballots {
     /** Completed when a node can be added. */
     CompletableFuture<Void> begin(String node);
@@ -57,7 +57,7 @@ final class Leader {
   private boolean hasEnded;
 
   /**
-   * @param id the node's own
+   * @param id this node's id
    * @param loop the thread
    */
   Leader(
@@ -86,7 +86,7 @@ final class Leader {
     return current == voter && voter.isLeader() && voter.term() == term;
   }
 
-  /** Called when it leads no more. */
+  /** Called when this node loses leadership. */
   void end() {
     hasEnded = true;
   }
@@ -96,7 +96,7 @@ final class Leader {
     return controller.hear(report, topology.get(), confirmedNanos, clock.nanos());
   }
 
-  /** Does what is due; called several times in each lease. */
+  /** Runs pending work; called several times per lease. */
   void work() {
     long now = clock.nanos();
     controller.setRules(rules.get());
@@ -107,7 +107,7 @@ final class Leader {
     if (!isChanging && !isChangingVoters) {
       progressNanos = now;
     } else if (now - progressNanos > STALL_NANOS) {
-      // Ratis checks how far a voter is when that confirms a new entry.
+      // Ratis checks a voter's progress when the voter acknowledges a new entry.
       progressNanos = now;
       var unused = voter.appendNothing();
     }
@@ -150,15 +150,15 @@ final class Leader {
                     }));
   }
 
-  /** Puts a change in the log that somebody has asked for. */
+  /** Appends a requested change to the log. */
   CompletableFuture<Topology> propose(Change change) {
     return put(change, true, 0);
   }
 
   /**
-   * Puts a change in the log. A promotion waits until the old primary serves no more.
+   * Puts a change in the log. A promotion waits until the old primary stops serving.
    *
-   * @param insists whether that one is told to stop
+   * @param insists whether the old primary is told to stop
    */
   private CompletableFuture<Topology> put(Change change, boolean insists, long waitedMillis) {
     if (hasEnded) {
@@ -192,7 +192,7 @@ final class Leader {
     }
   }
 
-  /** Completes a future as another one. */
+  /** Completes one future with the outcome of another. */
   static <T> void pass(CompletableFuture<T> from, CompletableFuture<T> to) {
     from.whenComplete(
         (value, failure) -> {

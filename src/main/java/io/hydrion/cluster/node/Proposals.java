@@ -19,7 +19,7 @@ final class Proposals {
   private static final long PROPOSAL_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
 
-  /** What became of a proposal. */
+  /** The outcome of a proposal. */
   private record Outcome(@Nullable String refusal, @Nullable Topology topology) {}
 
   private final Bus bus;

@@ -38,8 +38,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The authority over nodes in many processes. Gossip finds the others, a few of them vote on the
- * topology by Raft, and their leader decides what is due. All nodes report to it, and get the
- * topology and their leases in return. Thread-safe.
+ * topology by Raft, and their leader decides which changes to make. All nodes report to it, and get
+ * the topology and their leases in return. Thread-safe.
  */
 public final class RaftAuthority implements Authority {
   private static final Logger LOG = LogManager.getLogger(RaftAuthority.class);
@@ -55,14 +55,14 @@ public final class RaftAuthority implements Authority {
   private static final long ANSWER_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
 
-  /** How often a node may spread news about itself: each costs many messages. */
+  /** How often a node may announce its details: each announcement costs many messages. */
   private static final long ANNOUNCE_NANOS = 500_000_000;
 
   private static final long FOUNDING_MILLIS = 30_000;
   private static final long LEAVING_MILLIS = 3000;
 
   /**
-   * How far a server is with its data.
+   * The state of a server's data.
    *
    * @param offset how much of the replication stream it has, in bytes
    * @param hasKeys whether it has data that clients would miss
@@ -74,10 +74,10 @@ public final class RaftAuthority implements Authority {
   private record Question(String cluster, Report report) {}
 
   /**
-   * What a node gets for its report.
+   * The response to a report.
    *
    * @param leader the id of the leader; null: unknown
-   * @param isLeader whether the leader itself answers; only then the lease counts
+   * @param isLeader whether the leader itself answers; the lease is valid only then
    * @param topology null: the node has the newest one
    */
   private record Answer(
@@ -103,10 +103,10 @@ public final class RaftAuthority implements Authority {
   private final Lease lease = new Lease();
   private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
 
-  /** Decides; never waits for anything. */
+  /** Makes decisions; never blocks. */
   private final Loop loop = new Loop("hydrion-cluster");
 
-  /** Calls the listeners, which may take their time. */
+  /** Calls the listeners, which may be slow. */
   private final Loop delivery = new Loop("hydrion-topology");
 
   private final Voting voting;
@@ -125,7 +125,7 @@ public final class RaftAuthority implements Authority {
   /** The epoch of the newest topology that the listeners have applied. */
   private volatile long deliveredEpoch;
 
-  // Of the loop:
+  // Confined to the loop:
   private @Nullable Leader leadership;
   private boolean isReporting;
 
@@ -148,7 +148,7 @@ public final class RaftAuthority implements Authority {
    *
    * @param info what this node says about itself
    * @param port where it listens for others; 0: any free one, which it then announces, too
-   * @param directory for what must survive a restart
+   * @param directory holds the state that must survive a restart
    */
   public RaftAuthority(
       NodeInfo info,
@@ -306,7 +306,7 @@ public final class RaftAuthority implements Authority {
             });
   }
 
-  // ---- messages of others
+  // ---- incoming messages
 
   @Override
   public void serve(String self, Service service) {
@@ -359,7 +359,7 @@ public final class RaftAuthority implements Authority {
 
   // ---- finding a cluster
 
-  /** Makes the file of this node, which leads, that of all. */
+  /** Publishes the file of this node, the leader, as the shared cluster file. */
   private void shareFile(Leader leading) {
     ClusterFile own = file;
     if (own != null && topology.file() == null && topology.node(id) != null && !isSharing) {
@@ -423,7 +423,7 @@ public final class RaftAuthority implements Authority {
     return gossip.others().stream().anyMatch(card -> other.equals(card.cluster()));
   }
 
-  /** Whether a node belongs to a cluster as far as one can see. */
+  /** Whether a node appears to belong to a cluster. */
   private boolean stays(String node, String in) {
     Card card = gossip.find(node);
     return card == null || in.equals(card.cluster());
@@ -455,7 +455,7 @@ public final class RaftAuthority implements Authority {
       }
       belongTo(to);
       Thread.startVirtualThread(() -> voting.end(own));
-      lead(); // no more
+      lead(); // steps down
       leader = null;
       lease.end();
       isMoving = true;
@@ -532,7 +532,9 @@ public final class RaftAuthority implements Authority {
 
   // ---- reports
 
-  /** The id of the leader: as this node's voter knows it, or as others have told; null: unknown. */
+  /**
+   * The id of the leader: as this node's voter knows it, or as others have reported; null: unknown.
+   */
   private @Nullable String leader() {
     Voter current = voting.voter();
     String voted = current == null ? null : current.leader();
@@ -636,7 +638,7 @@ public final class RaftAuthority implements Authority {
     }
   }
 
-  /** Brings the slots that this node had before it came to this cluster. */
+  /** Claims the slots that this node had before it joined this cluster. */
   private void claimBroughtSlots() {
     BitSet slots = broughtSlots;
     Topology current = topology;

@@ -20,8 +20,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a node looks for others: {@code host:port}, or {@code host:port@busport}, in a list. Looks
- * them up again and again, asks who is there, and makes this node known to them.
+ * Where a node looks for others: {@code host:port}, or {@code host:port@busport}, in a list.
+ * Periodically resolves and probes them, and introduces this node to them.
  */
 final class Seeds {
   private static final Logger LOG = LogManager.getLogger(Seeds.class);
@@ -32,7 +32,7 @@ final class Seeds {
   /** A seed that has just started answers slowly. */
   private static final long ANSWER_MILLIS = 3000;
 
-  /** How many addresses are tried; a name may stand for many. */
+  /** How many addresses are tried; a name may resolve to many. */
   private static final int ADDRESSES_MAX = 1000;
 
   private final Bus bus;
@@ -41,7 +41,7 @@ final class Seeds {
   private final RandomGenerator random;
   private final Executor loop;
 
-  // Of the loop:
+  // Confined to the loop:
   private Set<String> addresses = Set.of();
   private final Map<String, Card> reached = new HashMap<>();
 
@@ -60,7 +60,7 @@ final class Seeds {
     return !settings.text("cluster-seeds").isBlank();
   }
 
-  /** Looks the seeds up until the thread is interrupted. Name servers may take their time. */
+  /** Looks the seeds up until the thread is interrupted. Name servers may be slow. */
   void watch() {
     while (!Thread.currentThread().isInterrupted()) {
       try {
@@ -113,7 +113,7 @@ final class Seeds {
         && reached.size() == found.size()
         && !found.isEmpty()
         && reached.values().stream().allMatch(card -> card.cluster() != null)) {
-      asked = List.of(asked.get(random.nextInt(asked.size()))); // whom gossip may have lost
+      asked = List.of(asked.get(random.nextInt(asked.size()))); // gossip may have lost this one
     }
     for (String address : asked) {
       bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
@@ -141,13 +141,13 @@ final class Seeds {
   }
 
   /**
-   * Whether most of the seeds have answered. Of two halves of a network, at most one can say so.
+   * Whether a majority of the seeds have answered. This holds on at most one side of a partition.
    */
   boolean areMostReached() {
     return !addresses.isEmpty() && reached.size() > addresses.size() / 2;
   }
 
-  /** Whether there are several seeds, each stands for one address, and all have answered. */
+  /** Whether there are several seeds, each resolves to one address, and all have answered. */
   boolean areAllListedReached() {
     int listed = split(settings.text("cluster-seeds")).length;
     return listed > 1 && addresses.size() == listed && reached.size() == listed;

@@ -11,10 +11,12 @@ import java.io.File;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Encrypts the connections between nodes; both ends show a certificate of the same authority. */
+/**
+ * Encrypts the connections between nodes; both ends present a certificate from the same authority.
+ */
 record Tls(SslContext accepting, SslContext connecting) {
 
-  /** As the settings want it; null: no encryption. */
+  /** Creates the contexts from the settings; null if encryption is off. */
   static @Nullable Tls of(Settings settings) throws IOException {
     if (!settings.flag("tls-cluster")) {
       return null;

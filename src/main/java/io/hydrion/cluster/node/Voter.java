@@ -70,7 +70,7 @@ final class Voter implements AutoCloseable {
   /**
    * Begins to vote.
    *
-   * @param directory for the logs of all clusters, one below the other
+   * @param directory the parent directory for the logs of all clusters
    * @param timeoutMillis how long a leader may be silent, at least; up to twice as long
    * @param listener gets each topology
    */
@@ -88,7 +88,7 @@ final class Voter implements AutoCloseable {
     machine = new TopologyMachine(listener);
     Path files = directory.resolve(cluster.toString());
     if (start != Start.CONTINUE) {
-      delete(directory, cluster); // of a voter that was dismissed
+      delete(directory, cluster); // left by a removed voter
     }
     server =
         RaftServer.newBuilder()
@@ -136,10 +136,10 @@ final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(timeoutMillis));
-    // By default, a voter that has lost its majority is no candidate for ten seconds.
+    // By default, a voter that has lost its majority does not stand for election for ten seconds.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
         properties, millis(timeoutMillis));
-    // By default, a voter ends for good when its process has been paused for a minute.
+    // By default, a voter shuts down permanently when its process has been paused for a minute.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(365, TimeUnit.DAYS));
     return properties;
   }
@@ -215,7 +215,7 @@ final class Voter implements AutoCloseable {
             });
   }
 
-  /** Appends an entry that changes nothing, on the leader. */
+  /** Appends a no-op entry, on the leader. */
   CompletableFuture<Void> appendNothing() {
     return submit(RaftClientRequest.writeRequestType(), Message.EMPTY).thenAccept(reply -> {});
   }

@@ -14,14 +14,14 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** Starts and ends this node's {@link Voter}, and asks other nodes to do so. Thread-safe. */
+/** Starts and stops this node's {@link Voter}, and asks other nodes to do so. Thread-safe. */
 final class Voting {
   private static final Logger LOG = LogManager.getLogger(Voting.class);
 
   /** A voter loads many classes when it starts. */
   private static final long VOTER_MILLIS = 20_000;
 
-  /** Tells a node to begin to vote, or to end it. */
+  /** Tells a node to start or stop voting. */
   private record Ballot(String cluster, boolean votes) {}
 
   private final String id;
@@ -75,7 +75,7 @@ final class Voting {
     }
   }
 
-  /** Ends voting for good; may take a while. */
+  /** Stops voting permanently; may take a while. */
   synchronized void end(String of) {
     Voter old = voter;
     voter = null;
@@ -108,7 +108,7 @@ final class Voting {
     return done;
   }
 
-  /** How the leader of a cluster starts and ends the voters of other nodes. */
+  /** How the leader of a cluster starts and stops the voters of other nodes. */
   Leader.Ballots ballots(String of) {
     return new Leader.Ballots() {
       @Override

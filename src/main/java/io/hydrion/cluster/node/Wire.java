@@ -28,7 +28,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What nodes tell each other and keep on disk, as JSON: a node ignores fields that only newer
+ * The JSON format for inter-node messages and on-disk state. A node ignores fields that only newer
  * versions know. Sets of slots are text, such as {@code 0-5460,7000}.
  */
 final class Wire {

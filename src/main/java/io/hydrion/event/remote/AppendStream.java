@@ -23,18 +23,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends events by one gRPC call that stays open, in the order in which they come. Those that come
- * while the event loop is busy share a message, so that many cost little more than one. Belongs to
- * the client's event loop.
+ * Appends events in submission order over one long-lived gRPC call. Events submitted while the
+ * event loop is busy share a message, so many cost little more than one. Confined to the client's
+ * event loop.
  */
 final class AppendStream {
-  /** A message ends with the event that brings it to so many bytes. */
+  /** A message ends with the event that brings it to this size. */
   private static final int BATCH_BYTES = 128 * 1024;
 
   private final Vertx vertx;
   private final Supplier<Future<GrpcClientRequest<Buffer, Buffer>>> opener;
 
-  /** What has not been sent, and who waits for it. */
+  /** The unsent events and their waiting callers. */
   private List<Append> events = new ArrayList<>();
 
   private List<Promise<Appended>> waiting = new ArrayList<>();
@@ -85,7 +85,7 @@ final class AppendStream {
     }
     if (!isSendingSoon) {
       isSendingSoon = true;
-      vertx.runOnContext(any -> send()); // behind the appends that wait for the loop already
+      vertx.runOnContext(any -> send()); // after the appends already queued on the loop
     }
     return promise.future();
   }
@@ -176,7 +176,7 @@ final class AppendStream {
       }
     }
 
-    /** Gives the server up when it has something to respond to, and does not. */
+    /** Gives up on the server if it owes a response and stays silent. */
     private void watch() {
       if (!isWatched) {
         isWatched = true;
@@ -196,7 +196,7 @@ final class AppendStream {
       }
     }
 
-    /** Ends it: nobody knows what has become of that which was sent. */
+    /** Ends the call; the outcome of the events already sent is unknown. */
     private void end(Throwable failure) {
       if (call != this) {
         return;

@@ -7,11 +7,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open connection on which events come.
+ * An open connection that delivers events.
  *
- * @param items what comes
- * @param toEvent the event in an item; null for one without an event
- * @param refusal why the server has ended it, if it says so; asked at the end
+ * @param items the incoming items
+ * @param toEvent extracts the event from an item; returns null if it has none
+ * @param refusal supplies the server's reason for ending the connection, if any; called at the end
  * @param cancel closes the connection
  */
 record Arrival<T>(

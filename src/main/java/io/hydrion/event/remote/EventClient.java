@@ -27,20 +27,20 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The event store of a server, over connections that are kept and shared. Thread-safe.
+ * A client for a server's event store, using persistent, shared connections. Thread-safe.
  *
  * <p>Futures fail as those of {@link EventStore} do: with an {@link AppendException} when the store
- * refuses, and with an {@link IllegalArgumentException} for what no store would take. They fail
- * with an {@link IOException} when the server can't be reached or the connection breaks: whether
- * the event was appended is then unknown, and appending it again with the same id is safe. What
- * runs when they complete must not block.
+ * refuses, and with an {@link IllegalArgumentException} for invalid arguments. They fail with an
+ * {@link IOException} when the server can't be reached or the connection breaks: whether the event
+ * was appended is then unknown, and appending it again with the same id is safe. Completion
+ * callbacks must not block.
  */
 public abstract sealed class EventClient implements AutoCloseable
     permits HttpEventClient, GrpcEventClient {
-  /** What is more than this would wait longer than it is worth. */
+  /** Requests beyond this limit would wait too long to be useful. */
   static final int PENDING_MAX = 10_000;
 
-  /** How long a server may say nothing, when it has something to say. */
+  /** How long a server may stay silent while it owes a response. */
   static final int TIMEOUT_MS = 60_000;
 
   private static final int CONNECTIONS = 8;
@@ -75,19 +75,18 @@ public abstract sealed class EventClient implements AutoCloseable
     return "Basic " + Base64.getEncoder().encodeToString(Bytes.utf8(credentials));
   }
 
-  /** Uses a server with 8 connections at the most. */
+  /** Creates a client with at most 8 connections. */
   public static EventClient open(URI server) {
     return open(server, CONNECTIONS);
   }
 
   /**
-   * Uses a server. Connections are made when they are needed, and each subscription has one of its
-   * own.
+   * Creates a client. Connections are opened on demand, and each subscription has one of its own.
    *
    * @param server {@code http://HOST:PORT} or {@code grpc://HOST:PORT}; {@code https} and {@code
-   *     grpcs} for a server behind a proxy with TLS. A password stands before the host: {@code
+   *     grpcs} for a server behind a proxy with TLS. A password goes before the host: {@code
    *     grpc://[USER]:PASSWORD@HOST:PORT}
-   * @param connections how many there may be for requests
+   * @param connections the maximum number of connections for requests
    */
   public static EventClient open(URI server, int connections) {
     if (connections < 1) {
@@ -138,7 +137,7 @@ public abstract sealed class EventClient implements AutoCloseable
   /**
    * Reads events in order.
    *
-   * @param most how many at the most; fewer come when they have more than about 1 MiB
+   * @param most the maximum number of events; fewer are returned if they exceed about 1 MiB
    * @return at least one event, if there is any
    */
   public final CompletableFuture<List<Event>> read(Selection which, int most) {
@@ -149,10 +148,10 @@ public abstract sealed class EventClient implements AutoCloseable
   }
 
   /**
-   * Reads events, and goes on with those that will be appended, each once and in order, at the pace
-   * of the subscriber, which must not block. When a connection breaks, or the server starts anew,
-   * it goes on behind the last event. Fails when there is no connection in the first place;
-   * completes when this client is closed.
+   * Publishes existing events and then new ones, each once and in order, at the subscriber's pace.
+   * The subscriber must not block. If the connection breaks or the server restarts, the
+   * subscription resumes after the last event. Fails if the initial connection fails; completes
+   * when this client is closed.
    */
   public final Flow.Publisher<Event> subscribe(Selection which) {
     return subscriber -> {
@@ -163,16 +162,16 @@ public abstract sealed class EventClient implements AutoCloseable
   }
 
   /**
-   * Saves a snapshot of a stream in place of the last one.
+   * Saves a snapshot of a stream, replacing the previous one.
    *
-   * @param version of the last event that is in it
+   * @param version the version of the last event it covers
    */
   public final CompletableFuture<?> saveSnapshot(String stream, long version, byte[] data) {
     String name = named(stream);
     return call(() -> sendSnapshot(name, version, data));
   }
 
-  /** The snapshot of a stream that was saved last; null without one, and when it was deleted. */
+  /** Loads a stream's latest snapshot; null if there is none or it was deleted. */
   public final CompletableFuture<@Nullable StoredSnapshot> loadSnapshot(String stream) {
     String name = named(stream);
     return call(() -> fetchSnapshot(name));
@@ -192,7 +191,8 @@ public abstract sealed class EventClient implements AutoCloseable
   }
 
   /**
-   * Sends a request. A response that came before somebody listens would be lost, so the loop does.
+   * Sends a request from the event loop, because a response that arrived before its handler was set
+   * would be lost.
    */
   private <T extends @Nullable Object> CompletableFuture<T> call(Supplier<Future<T>> request) {
     if (pending.incrementAndGet() > PENDING_MAX) {
@@ -216,7 +216,7 @@ public abstract sealed class EventClient implements AutoCloseable
     return result;
   }
 
-  /** What is told as the reason of a failure: Vert.x has many classes for a broken connection. */
+  /** Normalizes a failure: Vert.x has many exception classes for a broken connection. */
   static Throwable known(Throwable failure) {
     return failure instanceof IOException
             || failure instanceof AppendException
@@ -225,7 +225,7 @@ public abstract sealed class EventClient implements AutoCloseable
         : new IOException(failure.getMessage(), failure);
   }
 
-  // ---- what HTTP and gRPC do each in their way
+  // ---- implemented separately for HTTP and gRPC
 
   abstract Future<Appended> send(String stream, NewEvent event, long expectedVersion);
 
@@ -233,7 +233,7 @@ public abstract sealed class EventClient implements AutoCloseable
 
   abstract Future<List<Event>> fetch(Selection which, int most);
 
-  /** Opens a connection on which events come, from old ones to each new one. */
+  /** Opens a connection that delivers existing events and then new ones. */
   abstract Future<Arrival<?>> connect(Selection which);
 
   abstract Future<Void> sendSnapshot(String stream, long version, byte[] data);

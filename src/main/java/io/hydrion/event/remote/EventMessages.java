@@ -23,7 +23,7 @@ public final class EventMessages {
 
   private static final ServiceDescriptor SERVICE = describe();
 
-  /** An event with the longest data, and its names. */
+  /** Fits an event with the largest data, and its names. */
   public static final long MESSAGE_MAX = EventStore.DATA_MAX + (1 << 20);
 
   private EventMessages() {}
@@ -77,14 +77,14 @@ public final class EventMessages {
 
   // ---- appending
 
-  /** The version that a request expects; any, when it doesn't say so. */
+  /** The version that a request expects; any version if unspecified. */
   public static long expectedVersion(DynamicMessage request) {
     boolean isExpecting =
         request.hasField(request.getDescriptorForType().findFieldByName("expected_version"));
     return isExpecting ? number(request, "expected_version") : EventStore.ANY_VERSION;
   }
 
-  /** Appends the event of a request; what no store would take is a failure as well. */
+  /** Appends the event of a request; invalid arguments also fail the future. */
   public static CompletableFuture<Appended> append(EventStore store, DynamicMessage request) {
     try {
       NewEvent event =
@@ -96,7 +96,7 @@ public final class EventMessages {
     }
   }
 
-  // ---- what the store has as messages, and back
+  // ---- conversion to and from messages
 
   /** The message for where something was appended. */
   public static DynamicMessage of(Appended where) {

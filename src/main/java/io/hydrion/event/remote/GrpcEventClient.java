@@ -27,12 +27,12 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** Uses the event store by gRPC. */
+/** The gRPC client for the event store. */
 final class GrpcEventClient extends EventClient {
   /** How much the server may send before it is read. */
   private static final int WINDOW = 1 << 20;
 
-  /** A connection each; requests take turns. */
+  /** Each has one connection; requests use them round-robin. */
   private final GrpcClient[] connections;
 
   private final AtomicInteger turn = new AtomicInteger();
@@ -100,7 +100,7 @@ final class GrpcEventClient extends EventClient {
   /**
    * Calls a method with these fields: name, value, name, value.
    *
-   * @return all messages that come; a failure unless the call ends well
+   * @return all response messages; fails unless the call succeeds
    */
   private Future<List<DynamicMessage>> call(String name, Object... fields) {
     return exchange(name, fields)
@@ -111,7 +111,7 @@ final class GrpcEventClient extends EventClient {
                     : Future.failedFuture(reply.refusal));
   }
 
-  /** The same for what may not be there: no messages then. */
+  /** As above, but returns no messages if the item does not exist. */
   private Future<List<DynamicMessage>> find(String name, Object... fields) {
     return exchange(name, fields)
         .compose(
@@ -121,7 +121,7 @@ final class GrpcEventClient extends EventClient {
                     : Future.failedFuture(reply.refusal));
   }
 
-  /** What a call has brought when it is over. */
+  /** The result of a completed call. */
   private record Reply(
       List<DynamicMessage> messages, @Nullable GrpcStatus status, @Nullable Exception refusal) {}
 
@@ -147,7 +147,7 @@ final class GrpcEventClient extends EventClient {
             });
   }
 
-  /** Why a call has ended; null when it has ended well. */
+  /** Why a call failed; null if it succeeded. */
   static @Nullable Exception refusal(GrpcClientResponse<?, ?> response) {
     GrpcStatus status = response.status();
     if (status == GrpcStatus.OK) {
@@ -188,7 +188,7 @@ final class GrpcEventClient extends EventClient {
         .map(messages -> messages.stream().map(EventMessages::event).toList());
   }
 
-  /** On a connection of its own, as a server lets one have so many calls at the same time only. */
+  /** Uses a dedicated connection, because servers limit concurrent calls per connection. */
   @Override
   Future<Arrival<?>> connect(Selection which) {
     MethodDescriptor method =

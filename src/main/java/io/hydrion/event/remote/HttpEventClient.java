@@ -30,9 +30,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Uses the event store by HTTP/1.1, with JSON. */
+/** The event store client for JSON over HTTP/1.1. */
 final class HttpEventClient extends EventClient {
-  /** An event with the longest data, in Base64, and its names. */
+  /** Fits an event with the largest data, in Base64, and its names. */
   private static final int LINE_MAX = EventStore.DATA_MAX / 3 * 4 + (2 << 20);
 
   private static final ObjectMapper JSON =
@@ -42,7 +42,7 @@ final class HttpEventClient extends EventClient {
                   StreamReadConstraints.builder().maxStringLength(LINE_MAX).build())
               .build());
 
-  /** What a line with an event begins with, among server-sent events. */
+  /** The prefix of a server-sent event's data line. */
   private static final String DATA = "data: ";
 
   private final HttpClient requests;
@@ -77,7 +77,7 @@ final class HttpEventClient extends EventClient {
     return client.request(request).compose(open -> open.send(bytes));
   }
 
-  /** The body of the response; a failure when it is none of success. */
+  /** Returns the response body; fails unless the status indicates success. */
   private Future<Buffer> exchange(HttpMethod method, String path, @Nullable ObjectNode body) {
     return send(requests, method, path, body).compose(HttpEventClient::body);
   }
@@ -97,7 +97,7 @@ final class HttpEventClient extends EventClient {
     try {
       text = JSON.readTree(body.getBytes()).path("error").asText();
     } catch (IOException e) {
-      text = ""; // of a proxy
+      text = ""; // from a proxy
     }
     boolean isWrong = response.statusCode() == 400;
     return Refusal.read(
@@ -124,9 +124,9 @@ final class HttpEventClient extends EventClient {
     return "?from=" + which.from() + (which.includesDeleted() ? "&includeDeleted=true" : "");
   }
 
-  // ---- what comes
+  // ---- responses
 
-  /** What a line of JSON has; a failure when it is none. */
+  /** Parses a line of JSON; fails if it is malformed. */
   private static JsonNode parse(byte[] line) {
     try {
       return JSON.readTree(line);

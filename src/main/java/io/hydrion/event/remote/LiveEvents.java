@@ -9,9 +9,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A subscription to a server's events. It knows which event is next: when the connection breaks, it
- * opens another and goes on from there. An event is read from the connection when the subscriber
- * asks for it, so a slow one holds up the server and not this process's memory. Belongs to the
- * client's event loop.
+ * opens another and resumes from there. An event is read from the connection when the subscriber
+ * asks for it, so a slow one applies backpressure to the server instead of filling this process's
+ * memory. Belongs to the client's event loop.
  */
 final class LiveEvents implements Flow.Subscription {
   private static final long RETRY_MIN_MS = 20;
@@ -26,7 +26,7 @@ final class LiveEvents implements Flow.Subscription {
   private long wanted;
   private @Nullable Arrival<?> arrival;
 
-  /** Whether an item was asked for that has not come. */
+  /** Whether a requested item is still outstanding. */
   private boolean isAsking;
 
   private boolean wasConnected;
@@ -141,7 +141,7 @@ final class LiveEvents implements Flow.Subscription {
 
   // ---- the end
 
-  /** Ends it; returns whether it was still going on. */
+  /** Ends the subscription; returns whether it was still active. */
   private boolean stop() {
     if (isOver) {
       return false;

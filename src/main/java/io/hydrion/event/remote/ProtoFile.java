@@ -15,8 +15,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Reads a {@code .proto} file of ours, so that the server and who generates a client use the same.
- * It knows messages with fields, but not with other messages inside, and services.
+ * Parses one of our {@code .proto} files, so that the server and generated clients share one
+ * definition. Supports services and messages with fields, but not nested messages.
  */
 final class ProtoFile {
   private static final Pattern COMMENT = Pattern.compile("//.*");
@@ -67,7 +67,7 @@ final class ProtoFile {
       if ("repeated ".equals(found.group(1))) {
         field.setLabel(Label.LABEL_REPEATED);
       } else if (found.group(1) != null) {
-        // Whether it was sent is known from a group that it has for itself.
+        // A synthetic oneof tracks whether the field is present.
         field.setProto3Optional(true).setOneofIndex(message.getOneofDeclCount());
         message.addOneofDecl(OneofDescriptorProto.newBuilder().setName("_" + found.group(3)));
       }

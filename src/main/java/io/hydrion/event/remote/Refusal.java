@@ -7,15 +7,14 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the reason of an {@link AppendException} travels: as headers of the response, by HTTP and by
- * gRPC, beside the status and the text that others look at; or in the result of one of many
- * appends.
+ * Encodes the reason of an {@link AppendException}: either in HTTP or gRPC response headers,
+ * alongside the status and text that other clients use, or in the result of a batched append.
  */
 public final class Refusal {
   private static final String REASON = "event-error";
   private static final String CURRENT_VERSION = "current-version";
 
-  /** The reason of what no store would take. */
+  /** The reason for an invalid request. */
   public static final String INVALID = "INVALID";
 
   private Refusal() {}
@@ -26,9 +25,9 @@ public final class Refusal {
   }
 
   /**
-   * What a server's refusal is for the application.
+   * Converts a server's refusal to an exception for the application.
    *
-   * @param isWrong whether the request was wrong by itself, whatever the store has
+   * @param isWrong whether the request was invalid regardless of the store's state
    */
   static Exception read(MultiMap headers, boolean isWrong, @Nullable String text) {
     String message = text == null ? "refused" : text;
@@ -48,7 +47,7 @@ public final class Refusal {
     try {
       return new AppendException(Reason.valueOf(reason), message, Long.parseLong(currentVersion));
     } catch (IllegalArgumentException e) {
-      return new IOException(message + " (" + reason + ")", e); // of a newer server
+      return new IOException(message + " (" + reason + ")", e); // from a newer server
     }
   }
 }
