@@ -249,7 +249,7 @@ final class AccessNodes {
     private final int fields;
     private final Site site;
 
-    /** Where a key is null the value is the next element; {@code elements} says how many are. */
+    /** A null key marks a positional element; {@code elements} is the number of those. */
     Constructor(@Nullable Node[] keys, Node[] values, int elements, int fields, Site site) {
       this.keys = keys;
       this.values = values;

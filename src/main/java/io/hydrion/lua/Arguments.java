@@ -3,8 +3,8 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the arguments of functions in Java and raises Lua's errors for what they do not accept.
- * Indexes count from 0, as in the array.
+ * Reads the arguments of Java functions and raises Lua's errors for invalid ones. Indexes are
+ * zero-based, as in the array.
  */
 public final class Arguments {
   private Arguments() {}
@@ -14,7 +14,7 @@ public final class Arguments {
     return index < args.length ? args[index] : null;
   }
 
-  /** An argument of any type, which must be there. */
+  /** A required argument of any type. */
   public static @Nullable Object any(@Nullable Object[] args, int index) {
     if (index >= args.length) {
       throw LuaError.argument(index + 1, "value expected");
@@ -35,7 +35,7 @@ public final class Arguments {
     return s;
   }
 
-  /** A number; strings that spell one are converted. */
+  /** A number; numeric strings are converted. */
   public static double number(@Nullable Object[] args, int index) {
     Double d = Values.toNumber(get(args, index));
     if (d == null) {
@@ -44,12 +44,12 @@ public final class Arguments {
     return d;
   }
 
-  /** A whole number, cut off towards zero as C does; out of range it is {@link Long#MIN_VALUE}. */
+  /** An integer, truncated towards zero as in C; {@link Long#MIN_VALUE} if out of range. */
   public static long integer(@Nullable Object[] args, int index) {
     return toInteger(number(args, index));
   }
 
-  /** A whole number, or a default for nil or nothing. */
+  /** An integer, or a default if the argument is nil or missing. */
   public static long integer(@Nullable Object[] args, int index, long otherwise) {
     return isNone(args, index) ? otherwise : integer(args, index);
   }

@@ -9,16 +9,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The functions that stand among the globals themselves, but for {@code print}, which is the
- * host's. Nothing here reads files, and {@code loadstring} takes source text only.
+ * The global functions, except {@code print}, which the host provides. Nothing here reads files,
+ * and {@code loadstring} takes source text only.
  */
 final class BaseLibrary {
   private BaseLibrary() {}
 
-  /** {@code next}; loops over {@code pairs} know it. */
+  /** {@code next}; loops over {@code pairs} recognise it. */
   static final LuaFunction NEXT = LuaFunction.of(BaseLibrary::next);
 
-  /** What {@code ipairs} returns; loops know it too. */
+  /** The iterator that {@code ipairs} returns; loops recognise it too. */
   static final LuaFunction IPAIRS_NEXT =
       new LuaFunction() {
         @Override
@@ -86,7 +86,7 @@ final class BaseLibrary {
     table.put(LuaString.of(name), LuaFunction.of(body));
   }
 
-  /** An outcome with a value in front. */
+  /** Prepends a value to an outcome. */
   static @Nullable Object[] prepend(@Nullable Object first, @Nullable Object outcome) {
     if (!(outcome instanceof Object[] results)) {
       return new Object[] {first, outcome};
@@ -278,7 +278,7 @@ final class BaseLibrary {
         state.load(Chunk.parse(source, name)), Chunk.bytesFor(source) + name.length());
   }
 
-  /** Levels are known up to 1, the caller; 0 stands for all programs. */
+  /** Only levels 0 (all programs) and 1 (the caller) are supported. */
   private static Object getEnvironment(LuaState state, @Nullable Object[] args) {
     if (Arguments.get(args, 0) instanceof LuaFunction function) {
       return function instanceof LuaClosure closure ? closure.environment : state.globals();
@@ -312,13 +312,13 @@ final class BaseLibrary {
 
   // ---- memory
 
-  /** The Java virtual machine collects garbage by itself: only {@code count} says something. */
+  /** The JVM collects garbage by itself, so only {@code count} is meaningful. */
   private static Object collectGarbage(LuaState state, @Nullable Object[] args) {
     String option = Arguments.isNone(args, 0) ? "collect" : Arguments.string(args, 0).toString();
     return switch (option) {
       case "count" -> state.heldBytes() / 1024.0;
       case "step" ->
-          Arguments.integer(args, 1, 0) * 1024 >= state.heldBytes(); // if that is a cycle
+          Arguments.integer(args, 1, 0) * 1024 >= state.heldBytes(); // a full cycle?
       case "collect", "stop", "restart" -> 0.0;
       case "setpause", "setstepmul" -> 200.0;
       default -> throw LuaError.argument(1, "invalid option '" + option + "'");

@@ -4,7 +4,7 @@ import java.util.function.IntBinaryOperator;
 import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** The library {@code bit}, LuaJIT's BitOp 1.0.2: operations on 32 bits, results with a sign. */
+/** The library {@code bit}, LuaJIT's BitOp 1.0.2: 32-bit operations with signed results. */
 public final class BitLibrary {
   /** 2^52 + 2^51: added to a number, it leaves the rounded integer in the lowest bits. */
   private static final double SHIFTER = 0x1.8p52;

@@ -3,7 +3,7 @@ package io.hydrion.lua;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 
-/** A string that grows, as far as the memory limit of its state allows. */
+/** A growable string, bounded by the memory limit of its state. */
 final class ByteBuilder {
   private static final int CAPACITY_MIN = 64;
 
@@ -17,7 +17,7 @@ final class ByteBuilder {
     bytes = capacity == 0 ? Bytes.EMPTY : new byte[capacity];
   }
 
-  /** The bytes, to write at {@link #length} what {@link #reserve} has made room for. */
+  /** The backing array. Call {@link #reserve}, then write at {@link #length}. */
   byte[] bytes() {
     return bytes;
   }
@@ -26,13 +26,13 @@ final class ByteBuilder {
     return length;
   }
 
-  /** Says where the text ends after bytes have been written behind it. */
+  /** Sets the length after bytes have been written directly to the array. */
   void setLength(int end) {
     assert end <= bytes.length;
     length = end;
   }
 
-  /** Makes room for so many bytes more. */
+  /** Makes room for the given number of additional bytes. */
   void reserve(long more) {
     if (bytes.length - length < more) {
       grow(more);
@@ -71,7 +71,7 @@ final class ByteBuilder {
     length = Numbers.put(bytes, length, number);
   }
 
-  /** Adds a number with so many significant digits. */
+  /** Adds a number with the given number of significant digits. */
   void addNumber(double number, int precision) {
     reserve(Numbers.LENGTH_MAX);
     length = Numbers.put(bytes, length, number, precision);

@@ -7,7 +7,7 @@ final class CallSite extends Site {
   /** Whether the call is the last thing that its function does. */
   private final boolean isTail;
 
-  /** A call of what the operand names. */
+  /** A call of the function that the operand names. */
   CallSite(ChunkName chunk, int line, @Nullable Operand function, boolean isTail) {
     super(chunk, line, function);
     this.isTail = isTail;
@@ -84,7 +84,7 @@ final class CallSite extends Site {
     }
   }
 
-  /** Calls a value that is no function but may have a metamethod for that. */
+  /** Calls a value that is not a function but may have a call metamethod. */
   private @Nullable Object callValue(
       LuaClosure caller, @Nullable Object value, @Nullable Object... args) {
     if (!(caller.state.metamethod(value, Metamethod.CALL) instanceof LuaFunction f)) {
@@ -93,15 +93,15 @@ final class CallSite extends Site {
     return callAll(caller, f, BaseLibrary.prepend(value, args));
   }
 
-  /** Whether the call must wait until its caller has returned, so that the stack stays low. */
+  /** Whether the call must wait until its caller has returned, so that the stack stays shallow. */
   private boolean defers(LuaState state, LuaFunction function) {
     return isTail && state.isDeep() && function instanceof LuaClosure;
   }
 
   /**
-   * Takes note of an error that passes the call; a tail call has no place.
+   * Records that an error is propagating through this call; a tail call has no position.
    *
-   * @return what the call returns after all, if the error was a request to its caller
+   * @return the call's result if the error was a request to its caller
    */
   private Object passed(LuaError e, LuaFunction function, LuaClosure caller) {
     if (e instanceof EnvironmentRequest request) {

@@ -4,7 +4,7 @@ import io.hydrion.util.Heap;
 
 /** A parsed program, ready to run. It is immutable for its users; states may share it. */
 public final class Chunk {
-  /** What a program takes besides its code, in bytes. */
+  /** The memory overhead of a program, excluding its code, in bytes. */
   private static final int FIXED_BYTES = 300;
 
   /** How many bytes of memory a byte of source takes: usually, and in the densest programs. */
@@ -26,7 +26,7 @@ public final class Chunk {
   /**
    * Parses source text; a precompiled program is a syntax error.
    *
-   * @param name what messages call the program: {@code @name}, {@code =name}, or its source text
+   * @param name the program's name in messages: {@code @name}, {@code =name}, or its source text
    * @throws LuaError with the first syntax error, as the reference implementation words it, or "not
    *     enough memory"
    */

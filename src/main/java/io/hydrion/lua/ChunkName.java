@@ -1,20 +1,20 @@
 package io.hydrion.lua;
 
 /**
- * What a program is called.
+ * The name of a program.
  *
  * @param given the name that it was loaded with: {@code @name}, {@code =name}, or its source text
- * @param shown how messages show that
+ * @param shown the form shown in messages
  */
 record ChunkName(String given, String shown) {
-  /** How long a name in a message may be, with what stands around it. */
+  /** The maximum length of a name in a message, including its delimiters. */
   private static final int SHOWN_MAX = 60;
 
   static ChunkName of(String given) {
     return new ChunkName(given, show(given));
   }
 
-  /** {@code =name} and {@code @file} without the mark, else the first line of the source. */
+  /** {@code =name} and {@code @file} without the prefix, else the first line of the source. */
   private static String show(String name) {
     if (name.startsWith("=")) {
       return name.substring(1, Math.min(name.length(), SHOWN_MAX));

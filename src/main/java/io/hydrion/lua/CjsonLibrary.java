@@ -3,7 +3,7 @@ package io.hydrion.lua;
 import io.hydrion.lua.JsonSettings.InvalidNumbers;
 import org.jspecify.annotations.Nullable;
 
-/** The library {@code cjson}: lua-cjson 2.1.0 as Redis 8.0 has it. */
+/** The library {@code cjson}: lua-cjson 2.1.0 as shipped with Redis 8.0. */
 public final class CjsonLibrary {
   private CjsonLibrary() {}
 
@@ -49,7 +49,7 @@ public final class CjsonLibrary {
     return new JsonDecoder(state, settings, Arguments.string(args, 0).bytes()).decode();
   }
 
-  // ---- options: each returns its value, after it has been set where an argument is given
+  // ---- options: each sets its value if given an argument, and returns the value
 
   private static Object sparseArray(JsonSettings settings, @Nullable Object[] args) {
     atMost(args, 3);
@@ -79,7 +79,7 @@ public final class CjsonLibrary {
     return (double) settings.precision;
   }
 
-  /** Kept for programs that set it: the buffer of an encoder is its own. */
+  /** Kept for programs that set it: each encoder has its own buffer. */
   private static Object keepBuffer(JsonSettings settings, @Nullable Object[] args) {
     atMost(args, 1);
     settings.keepsBuffer = flag(args, settings.keepsBuffer);

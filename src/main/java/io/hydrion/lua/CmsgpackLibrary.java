@@ -46,8 +46,9 @@ public final class CmsgpackLibrary {
   /**
    * Unpacks some values.
    *
-   * @param limit how many; 0 and an offset of 0 for all there are, without an offset in front
-   * @return where to go on, or -1 at the end, and the values
+   * @param limit the number of values; if both it and the offset are 0, all values are returned
+   *     without a leading offset
+   * @return the next offset (-1 at the end), followed by the values
    */
   private static Object unpack(LuaState state, @Nullable Object[] args, long limit, long offset) {
     byte[] input = Arguments.string(args, 0).bytes();

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What runs when a Lua function is called: interpreted first, compiled when it is hot. Results are
+ * The executable code of a Lua function: interpreted first, compiled when it is hot. Results are
  * those of {@link LuaFunction}, or {@link Signal#TAIL}.
  */
 abstract class Code {
@@ -19,7 +19,7 @@ abstract class Code {
 
   abstract @Nullable Object call(LuaClosure closure, @Nullable Object[] args);
 
-  /** The arguments behind those that have parameters: the values of {@code ...}. */
+  /** The arguments beyond the named parameters: the values of {@code ...}. */
   static @Nullable Object[] extra(@Nullable Object[] args, int parameters) {
     return args.length > parameters
         ? Arrays.copyOfRange(args, parameters, args.length)

@@ -1,8 +1,8 @@
 package io.hydrion.lua;
 
 /**
- * Turns hot functions into bytecode of the JVM. That takes Java 25, which has a class of its own by
- * this name; on older versions the interpreter runs everything.
+ * Compiles hot functions to JVM bytecode. This requires Java 25, for which there is a separate
+ * version of this class; on older versions the interpreter runs everything.
  */
 final class Compiler {
   private Compiler() {}

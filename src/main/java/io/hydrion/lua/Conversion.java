@@ -26,9 +26,9 @@ final class Conversion {
   private char type;
 
   /**
-   * Reads a conversion from behind its percent sign.
+   * Parses a conversion, starting after its percent sign.
    *
-   * @return the offset behind its letter
+   * @return the offset after its letter
    * @throws LuaError for one that Lua refuses
    */
   int read(byte[] format, int from) {
@@ -127,7 +127,7 @@ final class Conversion {
     return pad(a, from, at, putDigits(a, at, value), precision < 0);
   }
 
-  /** Writes an unsigned number with as many zeros in front as the precision asks. */
+  /** Writes an unsigned number with as many leading zeros as the precision requires. */
   private int putDigits(byte[] a, int at, long value) {
     int end = at;
     if (value != 0 || precision != 0) {
@@ -186,10 +186,10 @@ final class Conversion {
   }
 
   /**
-   * Fills up a range to the width.
+   * Pads a range to the field width.
    *
-   * @param digits where zeros go, behind a sign
-   * @param takesZeros whether the flag for zeros counts
+   * @param digits where zeros go, after any sign
+   * @param takesZeros whether the zero flag applies
    */
   private int pad(byte[] a, int from, int digits, int end, boolean takesZeros) {
     int missing = width - (end - from);
@@ -230,7 +230,7 @@ final class Conversion {
     return pad(a, at, at, at + length, false);
   }
 
-  /** Writes one byte; as in Lua, a zero byte ends the text, so that nothing behind it is seen. */
+  /** Writes one byte; as in Lua, a zero byte ends the text, so that nothing after it is seen. */
   int putByte(byte[] a, int at, int value) {
     a[at] = (byte) value;
     int end = pad(a, at, at, at + 1, false);
@@ -241,7 +241,7 @@ final class Conversion {
     return zero;
   }
 
-  /** A number as C converts it to 64 bits without a sign on x86-64. */
+  /** A number as C converts it to an unsigned 64-bit integer on x86-64. */
   static long toUnsignedLong(double value) {
     return value >= 0x1p63
         ? Arguments.toInteger(value - 0x1p63) ^ Long.MIN_VALUE

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A coroutine. It runs in a {@link Strand} from its first resumption on. */
 public final class Coroutine {
-  /** The stack of a virtual thread that is in use, for the account of memory. */
+  /** The stack size of an active virtual thread, for memory accounting. */
   private static final int STRAND_BYTES = 8192;
 
   enum Status {
@@ -21,7 +21,7 @@ public final class Coroutine {
   private @Nullable Coroutine resumer;
   private Status status = Status.SUSPENDED;
 
-  /** How many functions in Java called back when it was resumed; in more of them it can't yield. */
+  /** The depth of Java callbacks when it was resumed. It can't yield from a greater depth. */
   private int nested;
 
   Coroutine(LuaState state, LuaFunction function) {
@@ -38,7 +38,7 @@ public final class Coroutine {
    * Runs it until it yields, returns or fails.
    *
    * @return what it yields or returns, as an outcome
-   * @throws LuaError its own error, or that it can't be resumed
+   * @throws LuaError if the coroutine fails or can't be resumed
    */
   @Nullable Object resume(@Nullable Object[] args) {
     if (status() != Status.SUSPENDED) {

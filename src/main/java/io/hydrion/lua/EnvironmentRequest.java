@@ -3,8 +3,8 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the function that called {@code getfenv} or {@code setfenv} for its own environment: a
- * function in Java does not know its caller, but the place of the call does.
+ * Asks the function that called {@code getfenv} or {@code setfenv} for its own environment: a Java
+ * function does not know its caller, but the call site does.
  */
 final class EnvironmentRequest extends LuaError {
   private static final long serialVersionUID = 1;

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs a function on its tree of nodes, which is built at the first call. */
 final class InterpretedCode extends Code {
-  /** Arguments of the fixed forms are stored unasked; local variables are set where they begin. */
+  /** Fixed-arity calls store their arguments unconditionally; locals are set when declared. */
   static final int SLOTS_MIN = 3;
 
   private final Syntax.Function function;
@@ -22,7 +22,7 @@ final class InterpretedCode extends Code {
     /** The size of a frame. */
     final int slots;
 
-    /** How deep the nodes nest, in frames of the JVM. */
+    /** The nesting depth of the nodes, in JVM frames. */
     final int frames;
 
     Body(Action[] actions, int[] captured, int slots, int frames) {

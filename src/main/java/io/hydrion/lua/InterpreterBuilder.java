@@ -21,7 +21,7 @@ final class InterpreterBuilder {
 
   private final Syntax.Function function;
 
-  /** Slots behind those of the local variables, for values that wait. */
+  /** Slots for temporaries, after those of the local variables. */
   private int slots;
 
   private int depth;
@@ -213,7 +213,7 @@ final class InterpreterBuilder {
     return node;
   }
 
-  /** Builds an expression that nests on its left; {@code left} is that part if it is there. */
+  /** Builds a left-nested expression; {@code left} is its left part, if already built. */
   private Node buildOn(Expression e, @Nullable Node left) {
     return switch (e) {
       case Syntax.Index i -> index(i, left);
@@ -378,8 +378,8 @@ final class InterpreterBuilder {
 
   /**
    * Builds operands so that they are evaluated as in Lua 5.1: in order, but a local variable is
-   * read only when all others are known, which shows if one of those is a call that assigns to it.
-   * The nodes in {@code waiting} are then to be evaluated first, each into its slot.
+   * read only when all others are known, which is observable if one of those is a call that assigns
+   * to it. The nodes in {@code waiting} must then be evaluated first, each into its slot.
    */
   private Node[] inOrder(List<Node> waiting, Expression... operands) {
     boolean isLate = Syntax.readsLate(operands);

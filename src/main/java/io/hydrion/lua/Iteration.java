@@ -3,10 +3,10 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The course of a generic {@code for} loop. Loops over {@code pairs} and {@code ipairs} take their
+ * The state of a generic {@code for} loop. Loops over {@code pairs} and {@code ipairs} take their
  * values from the table without calls.
  */
-@SuppressWarnings("ReferenceEquality") // it knows two functions
+@SuppressWarnings("ReferenceEquality") // recognises two functions by identity
 final class Iteration {
   @Nullable Object first;
   @Nullable Object second;
@@ -20,7 +20,7 @@ final class Iteration {
   private int position;
   private @Nullable Object outcome;
 
-  /** Begins a loop with the values behind {@code in}. */
+  /** Begins a loop with the values after {@code in}. */
   Iteration(LuaState state, Site site, @Nullable Object[] values) {
     this.state = state;
     this.site = site;
@@ -64,7 +64,7 @@ final class Iteration {
     return first != null;
   }
 
-  /** The value of a variable behind the second, counted from 0. */
+  /** The value of the third or a later loop variable, by zero-based index. */
   @Nullable Object get(int index) {
     return outcome instanceof Object[] results ? Arguments.get(results, index) : null;
   }

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads one value from JSON, as lua-cjson 2.1.0 does. A zero byte ends the text. */
 final class JsonDecoder {
-  /** What stands next in the text; errors name them. */
+  /** The token types, as named in error messages. */
   private enum Token {
     T_OBJ_BEGIN,
     T_OBJ_END,
@@ -27,7 +27,7 @@ final class JsonDecoder {
   private static final int DIGITS_EXACT = 15;
   private static final int STACK_MIN = 16;
 
-  /** Strings up to this length are looked for among the latest ones: most are names of fields. */
+  /** Strings up to this length are looked up among recent ones, since most are field names. */
   private static final int SHORT = 32;
 
   private final LuaState state;
@@ -38,7 +38,7 @@ final class JsonDecoder {
   private int at;
   private int depth;
 
-  /** The places taken on the native stack, the text the first. */
+  /** The number of native stack slots in use; the input takes the first. */
   private int nativeHeight = 1;
 
   /** Where the last token begins, or where it was found to be wrong. */
@@ -47,7 +47,7 @@ final class JsonDecoder {
   /** The value of the last token if it has one, or what is wrong with it. */
   private @Nullable Object value;
 
-  /** The elements of the arrays that have begun, and names and values of the objects. */
+  /** The elements of the open arrays, and the names and values of the open objects. */
   private @Nullable Object[] stack = new Object[STACK_MIN];
 
   private int height;
@@ -88,7 +88,7 @@ final class JsonDecoder {
         "Expected " + expected + " but found " + found + " at character " + (start + 1));
   }
 
-  /** Begins a table that takes so many places on the native stack. */
+  /** Begins a table that takes the given number of native stack slots. */
   private void descend(int places) {
     if (++depth > depthMax || !NativeStack.holds(nativeHeight + places)) {
       throw new LuaError(
@@ -260,7 +260,7 @@ final class JsonDecoder {
     return true;
   }
 
-  /** Whether a number stands there that C reads and JSON has not. */
+  /** Whether the next token is a number that C accepts but JSON does not. */
   private boolean isInvalidNumber() {
     int offset = peek(0) == '-' ? 1 : 0;
     int c = peek(offset);

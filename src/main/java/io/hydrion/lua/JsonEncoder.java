@@ -6,14 +6,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes one value as JSON, as lua-cjson 2.1.0 does. */
 final class JsonEncoder {
-  /** What a nested table takes of Java's stack, in the frames that a state counts. */
+  /** The Java stack used per nested table, in frames as the state counts them. */
   static final int FRAMES = 4;
 
   private static final byte[] NULL = Bytes.of("null");
   private static final byte[] TRUE = Bytes.of("true");
   private static final byte[] FALSE = Bytes.of("false");
 
-  /** What stands for a byte in a string, or null where it stands for itself. */
+  /** The escape sequence for each byte, or null if it needs none. */
   private static final byte[] @Nullable [] ESCAPES = new byte[256][];
 
   static {
@@ -34,7 +34,7 @@ final class JsonEncoder {
   private final ByteBuilder out;
   private int depth;
 
-  /** The places taken on the native stack, the argument the first. */
+  /** The number of native stack slots in use; the argument takes the first. */
   private int height = 1;
 
   JsonEncoder(LuaState state, JsonSettings settings) {

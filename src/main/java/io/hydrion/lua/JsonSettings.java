@@ -3,11 +3,11 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The options of one {@code cjson} table, and what its decoders remember. They belong to the
- * library, not to a program: what one sets, the next one finds, also on another thread.
+ * The options and decoder caches of one {@code cjson} table. They belong to the library rather than
+ * to a program, so one program's settings are visible to the next, even on another thread.
  */
 final class JsonSettings {
-  /** What becomes of numbers that JSON has not, the infinities and NaN. */
+  /** How to handle the numbers that JSON cannot represent: infinities and NaN. */
   enum InvalidNumbers {
     REFUSED,
     WRITTEN,
@@ -16,10 +16,10 @@ final class JsonSettings {
 
   volatile boolean sparseAsObject;
 
-  /** An array may have so many places for each of its elements; 0 for any number. */
+  /** The maximum ratio of an array's length to its element count; 0 for no limit. */
   volatile int sparseRatio = 2;
 
-  /** No array that ends here or earlier is sparse. */
+  /** Arrays up to this length never count as sparse. */
   volatile int sparseSafe = 10;
 
   volatile int encodeDepth = 1_000;
@@ -29,11 +29,11 @@ final class JsonSettings {
   volatile InvalidNumbers encodeInvalid = InvalidNumbers.REFUSED;
   volatile boolean decodeInvalid = true;
 
-  // ---- what decoders remember: races are harmless, since all of it is immutable
+  // ---- decoder caches: races are harmless, since the entries are immutable
 
-  /** Short strings that were read lately, by a part of a hash. */
+  /** Recently read short strings, indexed by part of their hash. */
   final @Nullable LuaString[] latest = new LuaString[256];
 
-  /** The kinds of objects that were read lately, by a part of a hash. */
+  /** Recently read object shapes, indexed by part of their hash. */
   final @Nullable ObjectShape[] shapes = new ObjectShape[64];
 }

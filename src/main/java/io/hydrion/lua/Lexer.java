@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Cuts source text into tokens. A token is a byte of the text or one of the constants here. */
+/** Splits source text into tokens. A token is a byte of the text or one of the constants here. */
 final class Lexer {
   static final int AND = 257;
   static final int BREAK = 258;
@@ -99,7 +99,7 @@ final class Lexer {
     }
   }
 
-  /** The token behind the current one, which stays. */
+  /** Peeks at the next token without consuming the current one. */
   int lookAhead() {
     Object current = value;
     ahead = read();
@@ -218,8 +218,8 @@ final class Lexer {
   }
 
   /**
-   * Reads {@code [==[}: the number of its equals signs. -1 for a single bracket, which is consumed;
-   * less for one with equals signs behind it only.
+   * Reads {@code [==[} and returns the number of equals signs. Returns -1 for a single bracket,
+   * which is consumed, and less than -1 for a bracket followed only by equals signs.
    */
   private int bracket() {
     at++;
@@ -379,7 +379,7 @@ final class Lexer {
     return error(message, token);
   }
 
-  /** An error near a token, or near nothing where that is 0. */
+  /** An error near a token; 0 means no token. */
   LuaError error(String message, int near) {
     String text = chunk + ":" + line + ": " + message;
     if (near != 0) {
@@ -388,7 +388,7 @@ final class Lexer {
     return LuaError.of(LuaString.of(text), 0);
   }
 
-  /** The token as it was read: of a string its value so far, with the quotes. */
+  /** The text of the token; for a string, its value so far, with the quotes. */
   private String text() {
     String text =
         length > 0 ? Bytes.string(buffer, 0, length) : Bytes.string(source, start, at - start);

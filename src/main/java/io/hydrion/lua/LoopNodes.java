@@ -2,7 +2,7 @@ package io.hydrion.lua;
 
 import org.jspecify.annotations.Nullable;
 
-/** Loops. Each turn asks whether the program was interrupted. */
+/** Loops. Each iteration checks whether the program was interrupted. */
 final class LoopNodes {
   private LoopNodes() {}
 
@@ -33,7 +33,7 @@ final class LoopNodes {
     }
   }
 
-  /** What a loop that was left says to the block around it. */
+  /** The outcome that an exited loop passes to its enclosing block. */
   private static @Nullable Object leave(@Nullable Object outcome) {
     return outcome == Signal.BREAK ? Signal.DONE : outcome;
   }

@@ -4,13 +4,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An error that a Lua program can catch. It carries any value. A message gets its position, {@code
- * "chunk:line: "}, and the name of the called function while it passes the calls on its way up: a
- * function in Java just throws it.
+ * "chunk:line: "}, and the name of the called function as it propagates up the call stack, so a
+ * Java function just throws it.
  */
 public sealed class LuaError extends RuntimeException permits EnvironmentRequest {
   private static final long serialVersionUID = 1;
 
-  /** Calls to pass until the position is known; 0 where the value is complete. */
+  /** The number of calls to unwind until the position is known; 0 if the value is complete. */
   private int level;
 
   /** The argument that an error is about, from 1; 0 for others. */
@@ -33,7 +33,7 @@ public sealed class LuaError extends RuntimeException permits EnvironmentRequest
   }
 
   /**
-   * An error with any value. A string or number gets a position in front: level 1 is where the
+   * An error with any value. A string or number is prefixed with a position: level 1 is where the
    * function that raises it was called, 2 where the caller was called, 0 is none.
    */
   public static LuaError of(@Nullable Object value, int level) {
@@ -51,7 +51,7 @@ public sealed class LuaError extends RuntimeException permits EnvironmentRequest
     return new LuaError(LuaString.of(detail), 1, index);
   }
 
-  /** An error of the language itself, at a known place. */
+  /** An error of the language itself, at a known position. */
   static LuaError at(ChunkName chunk, int line, String message) {
     LuaError e = new LuaError(LuaString.of(chunk + ":" + line + ": " + message), 0, 0);
     e.source = chunk.given();
@@ -78,7 +78,7 @@ public sealed class LuaError extends RuntimeException permits EnvironmentRequest
     return line;
   }
 
-  /** Says where the error is: it passes a call in a Lua function. */
+  /** Records the position as the error propagates through a call in a Lua function. */
   void passCall(ChunkName chunk, int atLine, Site.@Nullable Operand function, boolean lost) {
     if (source == null) {
       source = chunk.given();
@@ -95,7 +95,7 @@ public sealed class LuaError extends RuntimeException permits EnvironmentRequest
     }
   }
 
-  /** The error passes a function in Java that called another, or has arrived: no position there. */
+  /** Called when the error propagates through a Java caller or is caught; adds no position. */
   void settle() {
     if (argument != 0) {
       name(null);

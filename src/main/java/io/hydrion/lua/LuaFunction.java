@@ -6,10 +6,10 @@ import org.jspecify.annotations.Nullable;
  * A function, written in Lua or in Java.
  *
  * <p><b>Results</b> are returned in one object: a single result as itself (nil as {@code null}),
- * none or several as an {@code Object[]}, which is no value of Lua. {@link #first} and {@link #all}
+ * none or several as an {@code Object[]}, which is not a Lua value. {@link #first} and {@link #all}
  * read such an outcome.
  *
- * <p><b>A function in Java</b> extends this class and implements {@link #call(LuaState, Object[])},
+ * <p><b>A Java function</b> extends this class and implements {@link #call(LuaState, Object[])},
  * the general form; it may keep neither the array nor the state. {@link Arguments} reads the
  * arguments and raises Lua's own errors. Where speed counts it also overrides a form of fixed arity
  * for the types it expects and leaves all else, errors too, to {@code super}:
@@ -24,7 +24,7 @@ public abstract class LuaFunction {
   /** No arguments, or no results. */
   public static final @Nullable Object[] NONE = {};
 
-  /** A function in Java as a lambda or a method reference, see {@link #of}. */
+  /** A Java function as a lambda or a method reference, see {@link #of}. */
   @FunctionalInterface
   public interface Body {
     @Nullable Object call(LuaState state, @Nullable Object[] args);
@@ -44,7 +44,7 @@ public abstract class LuaFunction {
    * Calls the function.
    *
    * @return a single result, or an {@code Object[]} of any number of them
-   * @throws LuaError what the program may catch
+   * @throws LuaError an error that the program may catch
    */
   public abstract @Nullable Object call(LuaState state, @Nullable Object[] args);
 

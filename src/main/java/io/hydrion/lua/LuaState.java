@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LuaState {
   /*
-   * The depth of calls is counted in frames of the JVM as the nodes of a function nest. A frame takes
-   * at most some 160 bytes, so that a program takes at most 200 KB of the stack it was started on;
-   * what nests deeper goes on in a strand with a stack of its own. Calls are counted too, above the
-   * frames: Lua 5.1 ends a program by their number, whether its functions are compiled or not.
+   * Call depth is measured in JVM frames, based on how deeply a function's nodes nest. A frame
+   * takes at most about 160 bytes, so a program uses at most 200 KB of the stack it started on;
+   * deeper calls continue in a strand with its own stack. Calls are counted too, in the bits above
+   * the frame count, because Lua 5.1 limits their number whether or not the functions are compiled.
    */
   private static final int DEPTH_MAX = 1200;
   private static final int DEEP_MAX = 260_000;
@@ -25,10 +25,10 @@ public final class LuaState {
   private static final long CALL = 1L << Integer.SIZE;
   private static final long CALLS_END = 16_385 * CALL;
 
-  /** From this depth on tail calls wait until their caller has returned. */
+  /** At this depth and beyond, tail calls are deferred until their caller has returned. */
   private static final int DEFERRING_DEPTH = 400;
 
-  /** How many functions in Java and coroutines may be nested in one another. */
+  /** The maximum nesting depth of Java functions and coroutines. */
   static final int NESTED_MAX = 200;
 
   private static final int CLOSURE_BYTES = 48;
@@ -42,7 +42,7 @@ public final class LuaState {
 
   @Nullable Coroutine running;
 
-  /** How many frames are in use on this stack, and {@link #CALL} times how many calls there are. */
+  /** The number of frames in use on this stack, plus {@link #CALL} times the number of calls. */
   long depth;
 
   int depthLimit = DEPTH_MAX;
@@ -118,13 +118,13 @@ public final class LuaState {
     return new LuaTable(account, elements, fields);
   }
 
-  /** A string that the program made, on its account. The bytes must not change any more. */
+  /** Creates a string and charges it to the program. The bytes must not change any more. */
   public LuaString newString(byte[] bytes) {
     return charged(LuaString.of(bytes), bytes.length + 32L);
   }
 
   /**
-   * Asks whether so many bytes may be allocated: call it before you allocate what a program can
+   * Checks that this many bytes may be allocated. Call it before any allocation that a program can
    * make large.
    *
    * @throws LuaError "not enough memory"
@@ -133,13 +133,13 @@ public final class LuaState {
     account.reserve(bytes);
   }
 
-  /** Counts an object that the program has made and that takes this many bytes; returns it. */
+  /** Charges the size of a new object to the program, and returns the object. */
   <T> T charged(T object, long bytes) {
     account.charge(object, bytes);
     return object;
   }
 
-  /** How many bytes programs hold, by estimate; any thread may ask. */
+  /** The estimated number of bytes that programs hold. Any thread may call this. */
   public long heldBytes() {
     return account.held();
   }
@@ -155,7 +155,7 @@ public final class LuaState {
     return closure;
   }
 
-  /** The table {@code arg} of a function that takes any arguments. */
+  /** The {@code arg} table of a vararg function. */
   LuaTable argumentTable(@Nullable Object[] args) {
     LuaTable table = newTable(args.length, 1);
     for (int i = 0; i < args.length; i++) {
@@ -168,16 +168,17 @@ public final class LuaState {
   // ---- interrupts
 
   /**
-   * Has the program's thread run an action soon, at the next call or end of a loop. What it throws
-   * ends the program: {@code pcall} catches nothing but {@link LuaError}. Any thread may call this.
-   * If no program runs the next one takes it, so the action must see for itself whom it meets.
+   * Makes the program's thread run an action soon, at the next call or end of a loop. An exception
+   * from the action ends the program: {@code pcall} catches only {@link LuaError}. Any thread may
+   * call this. If no program is running, the next one runs the action, so the action must check
+   * which program it has interrupted.
    */
   public void interrupt(Runnable action) {
     interrupt = action;
   }
 
   /**
-   * Runs the action of an interrupt if there is one. Functions in Java that may run long (searches,
+   * Runs the action of an interrupt if there is one. Java functions that may run long (searches,
    * sorts, conversions) call it in their loops.
    */
   public void checkInterrupt() {
@@ -199,7 +200,7 @@ public final class LuaState {
   }
 
   /**
-   * Does something on the thread that called {@link #run}: functions that need its locks or its
+   * Runs an action on the thread that called {@link #run}: functions that need its locks or its
    * thread-bound state go through this, since coroutines and deep calls run on other threads.
    */
   public @Nullable Object onProgramThread(Supplier<@Nullable Object> action) {
@@ -210,10 +211,11 @@ public final class LuaState {
   // ---- calls
 
   /**
-   * Runs a program or a function of it from outside. Coroutines that it leaves suspended end.
+   * Runs a program or one of its functions from the host. Any coroutines that it leaves suspended
+   * are terminated.
    *
    * @return an outcome, see {@link LuaFunction}
-   * @throws LuaError what the program did not catch
+   * @throws LuaError an error that the program did not catch
    */
   public @Nullable Object run(LuaFunction function, @Nullable Object... args) {
     depth = 0;
@@ -237,7 +239,7 @@ public final class LuaState {
   }
 
   /**
-   * Calls any value, also one with a {@code __call} metamethod, from a function in Java.
+   * Calls any value, including one with a {@code __call} metamethod, from a Java function.
    *
    * @return an outcome, see {@link LuaFunction}
    */
@@ -257,8 +259,9 @@ public final class LuaState {
   }
 
   /**
-   * A function in Java is about to call functions of the program by itself, not through {@link
-   * #call}; in these no coroutine can yield. After an error, {@link #endCallbacks} is not needed.
+   * Signals that a Java function is about to call the program's functions directly, not through
+   * {@link #call}; no coroutine can yield inside them. After an error, {@link #endCallbacks} is not
+   * needed.
    */
   void beginCallbacks() {
     if (nested >= NESTED_MAX) {
@@ -271,9 +274,7 @@ public final class LuaState {
     nested--;
   }
 
-  /**
-   * Does what {@code pcall} does: true and the results, or false and what a handler makes of it.
-   */
+  /** Implements {@code pcall}: returns true and the results, or false and the handler's result. */
   @Nullable Object[] protect(
       Supplier<@Nullable Object> body, UnaryOperator<@Nullable Object> handler) {
     long outerDepth = depth;
@@ -298,7 +299,7 @@ public final class LuaState {
     }
   }
 
-  /** Begins a call that takes so many frames; false where they do not fit on this stack. */
+  /** Begins a call that needs this many frames; false if they do not fit on this stack. */
   boolean enter(int frames) {
     if (interrupt != null) {
       takeInterrupt();
@@ -320,7 +321,7 @@ public final class LuaState {
   }
 
   /**
-   * Leaves a tail call to {@link #finishTail}, which the caller of the running function reaches.
+   * Defers a tail call to {@link #finishTail}, which the caller of the running function invokes.
    */
   Object deferTail(LuaFunction function, @Nullable Object... args) {
     tailFunction = function;
@@ -347,7 +348,7 @@ public final class LuaState {
     deepStrands.clear();
   }
 
-  /** Goes on in a strand with a large stack. */
+  /** Continues in a strand with a large stack. */
   @Nullable Object callDeeper(Supplier<@Nullable Object> call) {
     if (depthLimit == DEEP_MAX) {
       throw new LuaError("stack overflow");
@@ -375,7 +376,7 @@ public final class LuaState {
     return callDeeper(() -> closure.prototype.code.call(closure, args));
   }
 
-  /** A strand for a coroutine, on the program's account. */
+  /** Creates a strand for a coroutine and charges it to the program. */
   Strand newStrand(Coroutine coroutine, int bytes) {
     account.charge(coroutine, bytes);
     account.checkHeld((suspended.size() + 1L) * bytes);

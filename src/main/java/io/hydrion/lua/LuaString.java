@@ -17,7 +17,7 @@ public final class LuaString implements Comparable<LuaString> {
     }
   }
 
-  /** Messages are copied several times, and on no program's account. */
+  /** Messages are copied several times, and the copies are not charged to any program. */
   private static final int TEXT_MAX = 32 * 1024;
 
   private static final int UNCHECKED_MAX = 1024;
@@ -40,7 +40,7 @@ public final class LuaString implements Comparable<LuaString> {
   }
 
   /**
-   * The string of an ASCII or Latin-1 text, one byte a character.
+   * The string of an ASCII or Latin-1 text, one byte per character.
    *
    * @throws LuaError "not enough memory"
    */
@@ -69,7 +69,7 @@ public final class LuaString implements Comparable<LuaString> {
     return bytes;
   }
 
-  /** The bytes from one offset to another, from 0 and without the last. */
+  /** The bytes between two zero-based offsets, excluding the end. */
   public LuaString substring(int from, int to) {
     return from == 0 && to == bytes.length ? this : copyOf(bytes, from, to - from);
   }
@@ -96,7 +96,8 @@ public final class LuaString implements Comparable<LuaString> {
 
   /**
    * The hash that Redis's Lua 5.1 gives this string; it decides the order in which {@code next}
-   * finds the fields of a table. Other builds of Lua 5.1 leave out some bytes of strings above 31.
+   * finds the fields of a table. Other builds of Lua 5.1 skip some bytes of strings longer than 31
+   * bytes.
    */
   @Override
   public int hashCode() {
@@ -111,7 +112,7 @@ public final class LuaString implements Comparable<LuaString> {
     return h;
   }
 
-  /** The text for names and messages, one character a byte; at most its first 32 KiB. */
+  /** The text for names and messages, one character per byte; at most its first 32 KiB. */
   @Override
   public String toString() {
     return Bytes.string(bytes, 0, Math.min(bytes.length, TEXT_MAX));

@@ -4,23 +4,23 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A table. {@link LuaState#newTable} makes them. Nothing here runs metamethods; {@link Operations}
- * does.
+ * A table. {@link LuaState#newTable} creates tables. Nothing here runs metamethods; {@link
+ * Operations} does.
  *
- * <p>To go through a table, take positions: {@code for (int p = t.next(0); p != 0; p = t.next(p))}
- * with {@link #keyAt} and {@link #valueAt}. While that goes on, existing fields may be assigned to,
- * also with nil; new ones may not be added.
+ * <p>To iterate over a table, use positions: {@code for (int p = t.next(0); p != 0; p = t.next(p))}
+ * with {@link #keyAt} and {@link #valueAt}. During iteration, existing fields may be assigned any
+ * value, including nil; new ones may not be added.
  */
-@SuppressWarnings("ReferenceEquality") // an equal key is mostly the same object
+@SuppressWarnings("ReferenceEquality") // equal keys are usually identical
 public final class LuaTable {
   /*
    * The structure is that of Lua 5.1, so that `next` returns the fields in the same order and `#`
    * finds the same border: an array part, of which more than half is in use whenever its size is
-   * chosen, and a hash part with chained collisions, in which a new key that finds its place taken
-   * by a key from elsewhere drives that one out to a free place (Brent's variation). Free places are
-   * searched from the end; when there is none, both parts are measured anew.
+   * chosen, and a hash part with chained collisions, in which a new key that finds its main
+   * position taken by a displaced key moves that key to a free node (Brent's variation). Free nodes
+   * are searched from the end; when there is none, both parts are resized.
    *
-   * Nodes lie in pairs, key and value, in one array; a chain is linked by numbers from 1.
+   * Nodes are stored as key-value pairs in one array; a chain is linked by 1-based indexes.
    */
   static final String READ_ONLY = "Attempt to modify a readonly table";
 
@@ -31,8 +31,7 @@ public final class LuaTable {
   private static final int TABLE_BYTES = 40;
 
   /**
-   * Both include 16 bytes for each number that may be stored: numbers are not counted by
-   * themselves.
+   * Both include 16 bytes for each number that may be stored: numbers are not counted separately.
    */
   private static final int SLOT_BYTES = 4 + 16;
 
@@ -108,7 +107,7 @@ public final class LuaTable {
     return node < 0 ? null : nodes[node + 1];
   }
 
-  /** Where a number that is not in the array part has its node, or -1. */
+  /** The node of a numeric key outside the array part, or -1. */
   private int find(double key) {
     if (nodes.length == 0) {
       return -1;
@@ -185,7 +184,7 @@ public final class LuaTable {
   /**
    * Sets the value of any key; nil removes it.
    *
-   * @throws LuaError where the key is nil or NaN, or the table is read-only
+   * @throws LuaError if the key is nil or NaN, or the table is read-only
    */
   public void put(@Nullable Object key, @Nullable Object value) {
     if (key instanceof LuaString s) {
@@ -245,7 +244,7 @@ public final class LuaTable {
     if (node >= 0) {
       nodes[node + 1] = value;
     } else {
-      insert(key, value); // also nil takes a place, as it does in Lua 5.1
+      insert(key, value); // even nil takes a node, as in Lua 5.1
     }
   }
 
@@ -390,9 +389,9 @@ public final class LuaTable {
     }
   }
 
-  // ---- going through
+  // ---- iteration
 
-  /** The position of the first field behind a position, 0 for the first of all; 0 at the end. */
+  /** The position of the next field after a position. Pass 0 to start; returns 0 at the end. */
   public int next(int position) {
     int at = position;
     for (; at < array.length; at++) {
@@ -431,7 +430,7 @@ public final class LuaTable {
   /**
    * The position of a key, 0 for nil.
    *
-   * @throws LuaError where the table never had this key, as {@code next} does
+   * @throws LuaError if the table never had this key, as {@code next} does
    */
   public int positionOf(@Nullable Object key) {
     if (key == null) {
@@ -463,12 +462,12 @@ public final class LuaTable {
     return isReadOnly;
   }
 
-  /** Protects the table, or lets it be changed again: the host does so before it changes it. */
+  /** Sets or clears write protection. The host clears it before changing the table. */
   public void setReadOnly(boolean isReadOnly) {
     this.isReadOnly = isReadOnly;
   }
 
-  /** Whether assignments just set the field: nothing else is to be looked at. */
+  /** Whether assignments simply set the field, with no further checks. */
   boolean isPlain() {
     return metatable == null && !isReadOnly;
   }
@@ -479,7 +478,7 @@ public final class LuaTable {
     }
   }
 
-  /** This table's field for an event, read as a metatable; an absent one is found out once. */
+  /** Looks up an event's metamethod in this metatable. Its absence is cached. */
   @Nullable Object metamethod(Metamethod event) {
     if ((absent & event.bit) != 0) {
       return null;

@@ -4,7 +4,7 @@ import java.util.function.DoubleBinaryOperator;
 import java.util.function.DoubleUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Lua's {@code math}. Its random numbers come from a generator that the host gives. */
+/** Lua's {@code math}. Its random numbers come from a generator that the host supplies. */
 public final class MathLibrary {
   private static final double DEGREE = Math.PI / 180;
   private static final double SUBNORMAL_SCALE = 0x1p54;
@@ -103,7 +103,7 @@ public final class MathLibrary {
     return new Object[] {whole, Math.copySign(fraction, x)};
   }
 
-  /** The least argument times a sign. */
+  /** The minimum of the arguments, each multiplied by {@code sign}. */
   private static double least(@Nullable Object[] args, double sign) {
     double least = sign * Arguments.number(args, 0);
     for (int i = 1; i < args.length; i++) {

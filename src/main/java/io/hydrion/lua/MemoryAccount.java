@@ -24,7 +24,7 @@ final class MemoryAccount {
   /** A program that catches the error and frees nothing causes at most this many collections. */
   private static final int FUTILE_COLLECTIONS_MAX = 3;
 
-  /** What all running programs hold or are about to allocate, the small ones aside. */
+  /** The memory that all running programs, except small ones, hold or are about to allocate. */
   private static final AtomicLong CLAIMED = new AtomicLong();
 
   private final long limit;

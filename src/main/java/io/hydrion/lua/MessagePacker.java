@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Writes values in MessagePack, each in its shortest form, as lua-cmsgpack does. */
 final class MessagePacker {
-  /** A table nested as deep as this is written as nil; so tables may hold themselves. */
+  /** Tables nested this deeply are written as nil, so tables may contain themselves. */
   private static final int NESTING_MAX = 16;
 
   private final LuaState state;
@@ -50,7 +50,7 @@ final class MessagePacker {
     out.add(s);
   }
 
-  /** Adds a length of 16 bits behind a tag, or one of 32 bits behind the next tag. */
+  /** Adds the tag and a 16-bit length, or the next tag and a 32-bit length. */
   private void addLength(int tag, int length) {
     if (length < 1 << 16) {
       addTagged(tag, length, 2);
@@ -59,7 +59,7 @@ final class MessagePacker {
     }
   }
 
-  /** Adds a tag and the lowest bytes of a number, the highest of them first. */
+  /** Adds a tag and the low bytes of a number in big-endian order. */
   private void addTagged(int tag, long value, int size) {
     out.reserve(1 + size);
     out.add(tag);
@@ -84,14 +84,14 @@ final class MessagePacker {
       out.add((int) value);
       return;
     }
-    // The tags 0xcc to 0xcf hold 1, 2, 4 and 8 bytes without a sign, those from 0xd0 on with one.
+    // Tags 0xcc to 0xcf are unsigned integers of 1, 2, 4 and 8 bytes; signed ones start at 0xd0.
     int bits = Long.SIZE - Long.numberOfLeadingZeros(value < 0 ? ~value : value);
     int needed = value < 0 ? bits + 1 : bits;
     int size = needed <= 8 ? 0 : needed <= 16 ? 1 : needed <= 32 ? 2 : 3;
     addTagged((value < 0 ? 0xd0 : 0xcc) + size, value, 1 << size);
   }
 
-  /** Whether a table has nothing but the keys from 1 to some number; also if it is empty. */
+  /** Whether a table's keys are exactly 1 to n; true for an empty table. */
   private static boolean isArray(LuaTable table) {
     int arraySize = table.arraySize();
     int largest = 0;

@@ -7,17 +7,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads values in MessagePack, as lua-cmsgpack does: without binary data and extensions. Nothing is
- * allocated for a length before the bytes are there.
+ * allocated for a declared length unless the input contains the bytes.
  */
 final class MessageUnpacker {
-  /** What a nested table takes of Java's stack, in the frames that a state counts. */
+  /** The Java stack used per nested table, in frames as the state counts them. */
   private static final int FRAMES = 3;
 
   private final LuaState state;
   private final byte[] input;
   private int at;
 
-  /** The places taken on the native stack, the input the first. */
+  /** The number of native stack slots in use; the input takes the first. */
   private int height = 1;
 
   MessageUnpacker(LuaState state, byte[] input, int offset) {
@@ -27,9 +27,10 @@ final class MessageUnpacker {
   }
 
   /**
-   * Reads so many values, or as many as there are.
+   * Reads up to the given number of values.
    *
-   * @param withOffset whether the first result tells where to go on; -1 at the end of the input
+   * @param withOffset whether the first result is the next offset, which is -1 at the end of the
+   *     input
    */
   @Nullable Object[] unpack(long limit, boolean withOffset) {
     List<@Nullable Object> results = new ArrayList<>();
@@ -46,7 +47,7 @@ final class MessageUnpacker {
     return results.toArray();
   }
 
-  /** Makes sure that so many bytes are left. */
+  /** Checks that at least {@code count} bytes remain. */
   private void need(long count) {
     if (input.length - at < count) {
       throw new LuaError("Missing bytes in input.");
@@ -85,7 +86,7 @@ final class MessageUnpacker {
     };
   }
 
-  /** A number of some bytes, the highest first. */
+  /** Reads a big-endian integer of {@code size} bytes. */
   private long readInteger(int size) {
     need(size);
     long value = 0;
@@ -124,7 +125,7 @@ final class MessageUnpacker {
     LuaTable table = state.newTable();
     height++;
     for (long i = 0; i < size; i++) {
-      state.checkInterrupt(); // keys with one hash make this slow
+      state.checkInterrupt(); // hash collisions make this slow
       Object key = read();
       height++;
       table.put(key, read());

@@ -1,9 +1,9 @@
 package io.hydrion.lua;
 
 /**
- * The stack that Lua 5.1 gives a function written in C. There is none here, but what does not fit
- * on it fails with an error that programs may know, and it bounds how deep and how much some
- * functions go.
+ * Emulates the limit of the stack that Lua 5.1 gives a C function. There is no such stack here, but
+ * exceeding its size raises an error that programs may expect, and the limit bounds the depth and
+ * size of some operations.
  */
 final class NativeStack {
   private static final int SIZE = 8_000;
@@ -15,7 +15,7 @@ final class NativeStack {
   }
 
   /**
-   * Makes sure that so many values fit.
+   * Checks that this many values fit.
    *
    * @throws LuaError "stack overflow" with a reason
    */

@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An expression as the interpreter runs it. {@code slots} holds the local variables of the running
- * call, those that inner functions use in a {@link Cell}; the last one holds the values of {@code
+ * call, with captured ones wrapped in a {@link Cell}; the last slot holds the values of {@code
  * ...}.
  */
 abstract class Node {
@@ -21,7 +21,7 @@ abstract class Node {
     return Values.isTrue(eval(slots, closure));
   }
 
-  /** The values of a list, of which only the last has more than one. */
+  /** Evaluates an expression list. Only the last expression can yield multiple values. */
   static @Nullable Object[] evalList(Node[] nodes, @Nullable Object[] slots, LuaClosure closure) {
     int last = nodes.length - 1;
     if (last < 0) {
@@ -39,7 +39,7 @@ abstract class Node {
     return values;
   }
 
-  /** Values and those of an outcome behind them. */
+  /** Appends the values of an outcome to an array of values. */
   static @Nullable Object[] append(@Nullable Object[] values, @Nullable Object outcome) {
     return join(values, values.length, LuaFunction.all(outcome));
   }

@@ -6,8 +6,9 @@ import io.hydrion.util.DoubleText;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Numbers as text: {@code %.14g} one way; the other way what {@code strtod} of C99 reads, with
- * hexadecimal digits, infinities and NaN, and {@code strtoul} in any base. A zero byte ends a text.
+ * Converts between numbers and text. Formats like {@code %.14g}. Parses like C99's {@code strtod},
+ * including hexadecimal digits, infinities and NaN, and like {@code strtoul} in any base. A zero
+ * byte ends the text.
  */
 public final class Numbers {
   /** The longest text that {@link #put} writes with up to 17 digits. */
@@ -43,9 +44,9 @@ public final class Numbers {
   }
 
   /**
-   * Writes a number with so many significant digits, as {@code %g} does.
+   * Writes a number with the given number of significant digits, as {@code %g} does.
    *
-   * @return the offset behind its last character
+   * @return the offset after its last character
    */
   static int put(byte[] a, int from, double value, int precision) {
     int at = from;
@@ -60,24 +61,25 @@ public final class Numbers {
   }
 
   /**
-   * C's {@code pow}, which unlike Java's has 1 for 1 to any power, and for -1 to an infinite one.
+   * C's {@code pow}, which unlike Java's returns 1 for 1 to any power, and for -1 to an infinite
+   * one.
    */
   public static double power(double base, double exponent) {
     return base == 1 || (base == -1 && Double.isInfinite(exponent)) ? 1 : Math.pow(base, exponent);
   }
 
-  /** The number that a string spells, blanks around it allowed; null where it spells none. */
+  /** Parses a number, allowing surrounding whitespace; null if the string is not a number. */
   public static @Nullable Double parse(LuaString text) {
     return parse(text.bytes(), 0, text.length());
   }
 
-  /** The number that a range of bytes spells, see {@link #parse(LuaString)}. */
+  /** Parses a range of bytes as a number; see {@link #parse(LuaString)}. */
   public static @Nullable Double parse(byte[] a, int off, int len) {
     int end = end(a, off, off + len);
     return end > off && isBlank(a, end, off + len) ? value(a, off, end) : null;
   }
 
-  /** Where the number ends that stands at the start of a range, or the start if there is none. */
+  /** The end of the number at the start of a range, or the start if there is none. */
   static int end(byte[] a, int from, int to) {
     int at = skipBlanks(a, from, to);
     if (at < to && (a[at] == '-' || a[at] == '+')) {
@@ -108,8 +110,8 @@ public final class Numbers {
   }
 
   /**
-   * The unsigned integer that a whole text spells in some base, blanks around it aside; null where
-   * it spells none. What does not fit into 64 bits counts as the largest that does.
+   * Parses a whole string as an unsigned integer in the given base, allowing surrounding
+   * whitespace; null if it is not one. Values that exceed 64 bits saturate.
    */
   public static @Nullable Double parseInteger(byte[] a, int off, int len, int base) {
     assert base >= 2 && base <= BASE_MAX;
@@ -149,7 +151,7 @@ public final class Numbers {
     return b < 0 ? -1 : Character.digit(b, base);
   }
 
-  /** Behind digits with at most one point among them; 0 where there is no digit. */
+  /** The offset after a run of digits with at most one point; 0 if there is no digit. */
   private static int digitsEnd(byte[] a, int from, int to, int base) {
     int at = from;
     while (at < to && digit(a[at], base) >= 0) {
@@ -181,7 +183,7 @@ public final class Numbers {
     return at == digits ? from : at;
   }
 
-  /** Behind the letters in parentheses that may follow a NaN. */
+  /** The offset after the letters in parentheses that may follow a NaN. */
   private static int payloadEnd(byte[] a, int from, int to) {
     if (from < to && a[from] == '(') {
       int at = from + 1;
@@ -199,7 +201,7 @@ public final class Numbers {
     return to - at >= word.length() && Bytes.equalIgnoreCase(a, at, word.length(), word);
   }
 
-  /** Whether nothing but blanks stands there, up to the first zero byte. */
+  /** Whether the range holds only whitespace, up to the first zero byte. */
   private static boolean isBlank(byte[] a, int from, int to) {
     int at = skipBlanks(a, from, to);
     return at == to || a[at] == 0;

@@ -3,22 +3,22 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names of a JSON object's fields as they stand in the text, and the order in which they go
- * into a table of the right size so that {@code next} finds them as if the table had grown field by
- * field. Objects of one kind are made much faster by that. Immutable.
+ * The field names of a JSON object in source order, and the order in which to insert them into a
+ * presized table so that {@code next} returns them as if the table had grown field by field. This
+ * makes objects with the same shape much faster to build. Immutable.
  */
 record ObjectShape(LuaString[] names, int[] order) {
   /** Larger objects grow field by field. */
   private static final int FIELDS_MAX = 64;
 
-  /** Shapes with longer names, all together, are not remembered. */
+  /** Shapes whose names exceed this total length are not cached. */
   private static final int BYTES_MAX = 1_000;
 
   /**
    * Makes the table of an object.
    *
-   * @param known shapes seen before, by a part of a hash; new ones are put there
-   * @param fields holds names and values in turn, in the range given
+   * @param known shapes seen before, indexed by part of their hash; new ones are put there
+   * @param fields holds alternating names and values, in the range given
    */
   static LuaTable table(
       LuaState state, @Nullable ObjectShape[] known, @Nullable Object[] fields, int from, int to) {
@@ -38,13 +38,13 @@ record ObjectShape(LuaString[] names, int[] order) {
   private static LuaTable grow(LuaState state, @Nullable Object[] fields, int from, int to) {
     LuaTable table = state.newTable();
     for (int i = from; i < to; i += 2) {
-      state.checkInterrupt(); // names with one hash make this slow
+      state.checkInterrupt(); // hash collisions make this slow
       table.put((LuaString) fields[i], fields[i + 1]);
     }
     return table;
   }
 
-  /** Grows a table field by field and remembers its shape, unless a name comes twice. */
+  /** Grows a table field by field and remembers its shape, unless a name occurs twice. */
   private static LuaTable learn(
       LuaState state,
       @Nullable ObjectShape[] known,
@@ -54,14 +54,14 @@ record ObjectShape(LuaString[] names, int[] order) {
       int count) {
     LuaString[] names = new LuaString[count];
     int[] order = new int[count];
-    // A table that grows doubles its size: so many fields are there when it does for the last time.
+    // A table grows by doubling; this is its field count when it last doubles.
     int half = Integer.highestOneBit(count - 1);
     LuaTable table = state.newTable();
     for (int i = 0; i < count; i++) {
       names[i] = (LuaString) fields[from + 2 * i];
       order[i] = i;
       if (i == half) {
-        // It then takes over its fields from the last to the first.
+        // It then reinserts its fields from the last to the first.
         int place = half;
         for (int at = table.next(0); at != 0; at = table.next(at)) {
           order[--place] = indexOf(names, table.keyAt(at));

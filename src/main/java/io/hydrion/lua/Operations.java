@@ -2,7 +2,7 @@ package io.hydrion.lua;
 
 import org.jspecify.annotations.Nullable;
 
-/** Lua's operators on any values, with metamethods, for functions in Java. */
+/** Lua's operators on any values, with metamethods, for Java functions. */
 public final class Operations {
   private static final Site NOWHERE = new Site(ChunkName.of("="), 0, null, null);
 
@@ -33,7 +33,7 @@ public final class Operations {
   /**
    * A value as {@code print} shows it.
    *
-   * @throws LuaError where a {@code __tostring} metamethod returns no string
+   * @throws LuaError if a {@code __tostring} metamethod does not return a string
    */
   public static LuaString toString(LuaState state, @Nullable Object value) {
     Object method = state.metamethod(value, Metamethod.TOSTRING);

@@ -2,9 +2,7 @@ package io.hydrion.lua;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * Expressions with an operator. Strings as numbers, metamethods and errors are left to the site.
- */
+/** Expressions with an operator. String coercion, metamethods and errors are left to the site. */
 final class OperatorNodes {
   private OperatorNodes() {}
 
@@ -134,7 +132,7 @@ final class OperatorNodes {
     }
   }
 
-  /** A number that is known is added. */
+  /** Adds a numeric constant. */
   static final class AddConstant extends Node {
     private final Node left;
     private final double right;
@@ -155,7 +153,7 @@ final class OperatorNodes {
     }
   }
 
-  /** A number that is known is subtracted. */
+  /** Subtracts a numeric constant. */
   static final class SubtractConstant extends Node {
     private final Node left;
     private final double right;

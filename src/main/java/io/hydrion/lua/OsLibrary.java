@@ -2,7 +2,7 @@ package io.hydrion.lua;
 
 import java.util.function.DoubleSupplier;
 
-/** Of Lua's {@code os} the one function that touches nothing: {@code clock}. */
+/** Lua's {@code os} library, reduced to the one function that is harmless: {@code clock}. */
 public final class OsLibrary {
   private OsLibrary() {}
 

@@ -548,7 +548,7 @@ final class Parser {
     lexer.next();
   }
 
-  /** Expects the token that closes what another opened in a line. */
+  /** Expects the closing token that matches an opening token on the given line. */
   private void expectClosing(int token, int opening, int line) {
     if (lexer.token != token && line != lexer.line) {
       throw lexer.error(

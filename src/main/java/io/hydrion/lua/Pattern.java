@@ -4,13 +4,13 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pattern of Lua 5.1, cut into items once so that matching never looks at its text again. A
- * mistake in the text is an item too: Lua reports it when matching gets there, and not before.
+ * A Lua 5.1 pattern, parsed into items once so that matching never rereads its text. A syntax error
+ * also becomes an item, because Lua reports it only when matching reaches it.
  *
  * @param anchored whether a match may begin at the start of the search only
- * @param items the last one is a match or a mistake
- * @param first the item that takes the first byte of every match: a search may pass over all places
- *     where it takes none; null if a match can begin in another way
+ * @param items the last one is a match or an error
+ * @param first the item that consumes the first byte of every match: a search may skip all
+ *     positions where it does not match; null if a match can begin in another way
  * @param captures how many captures there can be at most
  */
 record Pattern(boolean anchored, Item[] items, @Nullable Item first, int captures) {
@@ -20,21 +20,21 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
     ONE,
     /** One byte of the set, or none. */
     OPTIONAL,
-    /** As many as there are, from none on. */
+    /** Zero or more bytes of the set, as many as possible. */
     MANY,
-    /** As few as will do, from none on. */
+    /** Zero or more bytes of the set, as few as possible. */
     FEW,
     OPEN_CAPTURE,
     POSITION_CAPTURE,
     CLOSE_CAPTURE,
-    /** What the capture has matched, once more; the argument is its index. */
+    /** A back-reference; the argument is the index of the capture. */
     SAME_AS_CAPTURE,
-    /** {@code %b}: the argument holds the opening byte, and the closing one above it. */
+    /** {@code %b}: the argument holds the opening byte, and the closing one in the higher bits. */
     BALANCED,
-    /** {@code %f}: behind a byte that is not in the set, before one that is. */
+    /** {@code %f}: after a byte that is not in the set, before one that is. */
     FRONTIER,
     END_OF_TEXT,
-    /** The pattern is through: a match. */
+    /** The end of the pattern: the match succeeds. */
     MATCH,
     MISTAKE
   }
@@ -42,10 +42,10 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
   /**
    * One step of a pattern.
    *
-   * @param literal the only byte that the item takes, or -1 if {@code set} tells
-   * @param set for each byte whether the item takes it; empty where it takes none
+   * @param literal the only byte that the item matches, or -1 to use {@code set}
+   * @param set for each byte whether the item matches it; empty if it matches no bytes
    * @param argument see {@link Kind}
-   * @param mistake the message of an error, for a mistake; else empty
+   * @param mistake the message of an error item; else empty
    */
   record Item(Kind kind, int literal, boolean[] set, int argument, String mistake) {
     boolean takes(byte b) {
@@ -53,7 +53,7 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
     }
   }
 
-  /** What a byte of a pattern may take, at most: a set of 256 flags needs three of them. */
+  /** The maximum memory per pattern byte: three pattern bytes can produce a set of 256 flags. */
   private static final int ITEM_BYTES = 110;
 
   private static final int CACHE_SIZE = 256;
@@ -61,12 +61,12 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
   /** The longest pattern that is kept, which bounds what the cache holds to a few megabytes. */
   private static final int CACHED_LENGTH_MAX = 100;
 
-  /** Patterns used lately, by a part of their hash. Shared by all threads. */
+  /** Recently used patterns, indexed by part of their hash. Shared by all threads. */
   private static final AtomicReferenceArray<Cached> CACHE = new AtomicReferenceArray<>(CACHE_SIZE);
 
   private record Cached(LuaString text, Pattern pattern) {}
 
-  /** The pattern that a text spells for all functions but gmatch. */
+  /** Returns the parsed pattern for any function except gmatch. */
   static Pattern of(LuaState state, LuaString text) {
     if (text.length() > CACHED_LENGTH_MAX) {
       return parse(state, text, true);
@@ -81,9 +81,9 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
   }
 
   /**
-   * Cuts a text into items.
+   * Parses a pattern into items.
    *
-   * @param anchors whether {@code ^} at the start is an anchor; for gmatch it is a byte like others
+   * @param anchors whether {@code ^} at the start is an anchor; for gmatch it is an ordinary byte
    */
   static Pattern parse(LuaState state, LuaString text, boolean anchors) {
     state.reserve((long) text.length() * ITEM_BYTES);
@@ -95,7 +95,7 @@ record Pattern(boolean anchored, Item[] items, @Nullable Item first, int capture
     return (long) items.length * ITEM_BYTES;
   }
 
-  /** Whether a text has a byte that means more than itself, in front of its first zero byte. */
+  /** Whether a string contains a special character before its first zero byte. */
   static boolean isPattern(byte[] text) {
     for (byte b : text) {
       switch (b) {

@@ -29,7 +29,7 @@ final class PatternFunctions {
     return find ? matcher.capturesBehind(matcher.start() + 1.0, (double) end) : matcher.captures();
   }
 
-  /** The first place of a text in another, from an offset on, or -1. */
+  /** The index of the first occurrence of a substring at or after an offset, or -1. */
   private static int indexOf(LuaState state, byte[] text, int from, byte[] wanted) {
     if (wanted.length == 0) {
       return from;

@@ -7,16 +7,15 @@ final class PatternMatcher {
   /*
    * Backtracking, as in Lua, with the same result: an item that may take more or fewer bytes tries
    * the rest of the pattern for each choice, and undoes the captures of a choice that fails. The
-   * recursion is as deep as the pattern has such items. A long search asks now and then whether its
-   * script must end.
+   * recursion depth is the number of such items. A long search checks periodically for interrupts.
    */
 
   static final int CAPTURES_MAX = 32;
 
-  /** How deep the rest of a pattern may be nested in what stands in front of it. */
+  /** The maximum recursion depth of matching. */
   private static final int DEPTH_MAX = 1_000;
 
-  /** So many bytes are looked at between two questions whether the script must end. */
+  /** The number of bytes examined between interrupt checks. */
   static final int STEPS = 1 << 16;
 
   private static final int NO_MATCH = -1;
@@ -48,7 +47,7 @@ final class PatternMatcher {
   }
 
   /**
-   * Looks for the first match at or behind a place, at this place alone if the pattern is anchored.
+   * Finds the first match at or after a position, or exactly there if the pattern is anchored.
    *
    * @return where the match ends, or a negative number if there is none
    */
@@ -74,7 +73,7 @@ final class PatternMatcher {
     return NO_MATCH;
   }
 
-  /** The first place from which a match may begin, at or behind another. */
+  /** The first position at or after {@code from} where a match may begin. */
   private int candidate(int from) {
     Pattern.Item first = pattern.first();
     if (first == null) {
@@ -101,7 +100,7 @@ final class PatternMatcher {
     return capturesBehind();
   }
 
-  /** Some values and the captures behind them, as results of a function. */
+  /** The given values followed by the captures, as function results. */
   Object capturesBehind(Object... values) {
     Object[] results = Arrays.copyOf(values, values.length + captures);
     for (int i = 0; i < captures; i++) {
@@ -231,7 +230,7 @@ final class PatternMatcher {
     return captures++;
   }
 
-  /** Matches what stands behind an item; leaves the captures alone if that fails. */
+  /** Matches the rest of the pattern after an item; leaves the captures unchanged on failure. */
   private int rest(int at, int item) {
     spend(1);
     if (++depth > DEPTH_MAX) {

@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Cuts the text of a pattern into items. A zero byte ends the text. */
+/** Parses the text of a pattern into items. A zero byte ends the text. */
 final class PatternParser {
   private static final boolean[] NONE = {};
   private static final boolean[] ANY = new boolean[256];
@@ -134,7 +134,7 @@ final class PatternParser {
     return addBytes();
   }
 
-  /** Reads a byte, a class or a set, and how often it may stand there. */
+  /** Reads a byte, a class or a set, and its quantifier. */
   private boolean addBytes() {
     int literal = -1;
     boolean[] set = NONE;
@@ -180,7 +180,7 @@ final class PatternParser {
     return add(new Item(kind, literal, set, 0, ""));
   }
 
-  /** Reads a set in brackets; null where it does not end. */
+  /** Reads a set in brackets; null if it is unterminated. */
   private boolean @Nullable [] readSet() {
     at++;
     boolean negated = peek(0) == '^';

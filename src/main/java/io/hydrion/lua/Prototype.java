@@ -1,6 +1,6 @@
 package io.hydrion.lua;
 
-/** A function as it stands in a program, of which closures are made. States may share it. */
+/** A function definition, from which closures are created. States may share it. */
 public final class Prototype {
   private static final int HOT = 2000;
 
@@ -9,7 +9,7 @@ public final class Prototype {
   /** Threads may see an older value for a while: every value works. */
   Code code;
 
-  /** Calls and turns of loops so far. */
+  /** The number of calls and loop iterations so far. */
   private int heat;
 
   Prototype(Syntax.Function function) {
@@ -17,7 +17,7 @@ public final class Prototype {
     this.code = new InterpretedCode(function);
   }
 
-  /** Takes note of calls and turns of loops: a function that has many is compiled. */
+  /** Counts calls and loop iterations; a function that becomes hot is compiled. */
   void heat(int count) {
     int before = heat;
     heat = before + count;

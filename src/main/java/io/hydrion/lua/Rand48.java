@@ -3,11 +3,11 @@ package io.hydrion.lua;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The pseudo-random numbers of POSIX's {@code lrand48}, which are the same everywhere: a linear
- * congruence of 48 bits, of which the upper 31 are given out. May be shared between threads.
+ * The pseudo-random numbers of POSIX's {@code lrand48}, which are the same everywhere: a 48-bit
+ * linear congruential generator that returns the upper 31 bits. May be shared between threads.
  */
 public final class Rand48 {
-  /** What {@link #next} gives is at most this. */
+  /** The largest value that {@link #next} returns. */
   static final int MAX = Integer.MAX_VALUE;
 
   private static final long FACTOR = 0x5DEECE66DL;

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What the parser knows of the function that it is in: the visible variables and the upvalues. */
+/** The parser's state for the current function: its visible variables and upvalues. */
 final class Scope {
   private static final int VARIABLES_MAX = 200;
   private static final int UPVALUES_MAX = 60;
@@ -37,7 +37,7 @@ final class Scope {
     return variables.size();
   }
 
-  /** Ends the scope of the variables that were declared since there were {@code visible}. */
+  /** Ends the scope of all variables except the first {@code visible}. */
   void hide(int visible) {
     variables.subList(visible, variables.size()).clear();
   }
@@ -86,7 +86,7 @@ final class Scope {
     return upvalues.size() - 1;
   }
 
-  /** The variable that an upvalue is. */
+  /** The variable that an upvalue refers to. */
   Variable origin(int index) {
     Upvalue upvalue = upvalues.get(index);
     if (upvalue.local() != null) {

@@ -1,6 +1,6 @@
 package io.hydrion.lua;
 
-/** What a statement or a call hands up in place of what a function returns. */
+/** A control-flow signal that a statement or call returns instead of function results. */
 enum Signal {
   /** The statement ended as usual: the next one follows. */
   DONE,

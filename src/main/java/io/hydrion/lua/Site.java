@@ -3,15 +3,15 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A place in a program where an operation can fail or call a function: it knows the line and what
- * the operands are called there. Interpreted and compiled code do the common cases themselves and
- * come here with all others: strings as numbers, metamethods, errors.
+ * A place in a program where an operation can fail or call a function: it knows the line and the
+ * operands' names. Interpreted and compiled code handle the common cases themselves and delegate
+ * the rest to this class: string coercion, metamethods, errors.
  */
 @SuppressWarnings("ReferenceEquality") // whether a message is about the operand itself
 class Site {
   /** What an operand is: "local", "upvalue", "global", "field" or "method", and its name. */
   record Operand(String kind, String name) {
-    /** What a message calls an expression, null where it has no name. */
+    /** The name of an expression in messages, or null if it has none. */
     static @Nullable Operand of(Syntax.Expression e) {
       return switch (e) {
         case Syntax.Local l -> new Operand("local", l.variable().name.toString());
@@ -39,7 +39,7 @@ class Site {
     this.operands = operands;
   }
 
-  /** What a loop asks after each turn: an error that an interrupt raises arises here. */
+  /** Called after each loop iteration. An error raised by an interrupt is reported at this site. */
   final void checkInterrupt(LuaState state) {
     try {
       state.checkInterrupt();
@@ -51,7 +51,7 @@ class Site {
 
   // ---- errors
 
-  /** An error here; functions in Java have no place in a program. */
+  /** An error at this site. Java functions have no source position. */
   LuaError error(String message) {
     return line == 0 ? LuaError.of(LuaString.of(message), 0) : LuaError.at(chunk, line, message);
   }
@@ -70,7 +70,7 @@ class Site {
     return LuaFunction.first(callBack(state, null, method, a, b));
   }
 
-  /** Calls a function that the language calls, not the program: no coroutine can yield in it. */
+  /** Makes a call that the language performs implicitly. No coroutine can yield inside it. */
   private @Nullable Object callBack(
       LuaState state, @Nullable Operand name, @Nullable Object function, @Nullable Object... args) {
     try {
@@ -328,7 +328,7 @@ class Site {
     return Values.type(a).equals(Values.type(b)) ? commonMethod(state, event, a, b) : null;
   }
 
-  /** The method of both operands; none where they have different ones. */
+  /** The metamethod that both operands share, or null if theirs differ. */
   private static @Nullable Object commonMethod(
       LuaState state, Metamethod event, @Nullable Object a, @Nullable Object b) {
     Object method = state.metamethod(a, event);

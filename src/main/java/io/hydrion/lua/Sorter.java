@@ -6,24 +6,25 @@ import org.jspecify.annotations.Nullable;
 /** {@code table.sort}. */
 final class Sorter {
   /*
-   * Lua 5.1's quicksort step for step, since a program sees the steps: through the calls of its
-   * order function, through the order of elements that are equal, and through the result where the
-   * order function contradicts itself. It works on a copy, which is written back also after an
+   * Lua 5.1's quicksort step by step, since a program can observe the steps: through the calls of
+   * its order function, through the order of elements that are equal, and through the result where
+   * the order function contradicts itself. It works on a copy, which is written back even after an
    * error. The pivot is the median of the first, the middle and the last element; the smaller part
-   * is sorted in a recursion, so that this is never deeper than the logarithm of the length.
+   * is sorted recursively, so the depth never exceeds the logarithm of the length.
    *
-   * Of strings without an order function no step can be seen, since equal ones are the same: they
-   * go through Java's sort, most of them compared by their first eight bytes alone.
+   * For strings without an order function no step is observable, since equal strings are
+   * indistinguishable. They use Java's sort, and most are compared by their first eight bytes
+   * alone.
    */
 
-  /** So many elements are compared between two questions whether the script must end. */
+  /** The number of comparisons between interrupt checks. */
   private static final int STEPS = 1 << 14;
 
   private final LuaState state;
   private final LuaTable table;
   private final @Nullable LuaFunction order;
 
-  /** The elements in their places from 1, and what stands in front of them and behind. */
+  /** The elements at their 1-based indexes, plus the values just before and after them. */
   private final @Nullable Object[] elements;
 
   private int steps;
@@ -63,7 +64,7 @@ final class Sorter {
     return true;
   }
 
-  /** A string and its first eight bytes as an unsigned number, zeros behind a shorter one. */
+  /** A string and its first eight bytes as an unsigned number, zero-padded if it is shorter. */
   private record Prefixed(long prefix, LuaString text) {
     static Prefixed of(Object element) {
       LuaString text = (LuaString) element;
@@ -129,7 +130,7 @@ final class Sorter {
     }
   }
 
-  /** Brings what is less than the last element but one in front of it; returns its new place. */
+  /** Partitions around the second-to-last element, and returns its new index. */
   private int partition(int first, int last) {
     Object pivot = elements[last - 1];
     int i = first;

@@ -23,7 +23,7 @@ final class StatementNodes {
     }
   }
 
-  /** Declares a local variable that inner functions use: each time a new one. */
+  /** Declares a captured local variable. Each execution creates a new one. */
   static final class DeclareCaptured extends Action {
     private final int slot;
     private final Node value;
@@ -176,7 +176,7 @@ final class StatementNodes {
     }
   }
 
-  /** What is assigned to: a local variable, an upvalue, or a field of an object. */
+  /** An assignment target: a local variable, an upvalue, or a field of an object. */
   record Target(int slot, boolean isCaptured, int upvalue, @Nullable Field field) {
     record Field(Node object, Node key, Site site) {}
 

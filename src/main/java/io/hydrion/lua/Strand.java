@@ -6,9 +6,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A thread that runs a part of a program on a stack of its own, while the thread that resumed it
- * waits: one of the two runs at any time. Coroutines are strands, and calls that nest too deep for
- * the stack they are on go on in one. What must happen on the program's first thread is passed back
- * to the waiting thread, strand by strand.
+ * waits: one of the two runs at any time. Coroutines are strands, and calls that nest too deeply
+ * for their current stack continue in one. Work that must run on the program's first thread is
+ * passed back to the waiting thread, strand by strand.
  */
 final class Strand {
   /** Ends an abandoned strand: no program can catch it. */
@@ -55,7 +55,7 @@ final class Strand {
         last = new Message(task.get(), null, null);
       } catch (Abandoned e) {
         return;
-      } catch (Throwable e) { // it goes on in the thread that waits
+      } catch (Throwable e) { // rethrown in the waiting thread
         last = new Message(null, e, null);
       }
       body = null;
@@ -72,7 +72,7 @@ final class Strand {
   /**
    * Begins a body; the strand must be new or done.
    *
-   * @param from what {@link LuaState#depth} is at its start
+   * @param from the initial value of {@link LuaState#depth}
    */
   @Nullable Object start(Supplier<@Nullable Object> task, long from) {
     body = task;
@@ -131,7 +131,7 @@ final class Strand {
   private static Message answer(Supplier<Object> request) {
     try {
       return new Message(request.get(), null, null);
-    } catch (Throwable e) { // it goes on in the strand that asked
+    } catch (Throwable e) { // rethrown in the requesting strand
       return new Message(null, e, null);
     }
   }
@@ -143,7 +143,7 @@ final class Strand {
     return exchange(new Message(value, null, null));
   }
 
-  /** Has the thread that waits do something, and waits for it. */
+  /** Runs a request on the waiting thread, and waits for the result. */
   @Nullable Object ask(Supplier<@Nullable Object> request) {
     return exchange(new Message(null, null, request));
   }

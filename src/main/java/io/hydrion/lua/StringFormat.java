@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code string.format}. */
 final class StringFormat {
-  /** A string from this length on is copied whole, without any width. */
+  /** Strings of at least this length are copied whole, ignoring the width. */
   private static final int LONG_TEXT = 100;
 
   private static final byte[] RETURN = Bytes.of("\\r");

@@ -5,15 +5,15 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lua's {@code string}. Compiled functions have no form as text: {@code string.dump} gives no more
- * than the mark at their beginning, which nothing can be loaded from.
+ * Lua's {@code string}. Compiled functions cannot be serialized: {@code string.dump} returns only
+ * the header signature, which cannot be loaded.
  */
 public final class StringLibrary {
   private static final LuaString COMPILED = LuaString.of("\u001bLua");
 
   private StringLibrary() {}
 
-  /** Puts the library into the globals and makes it the methods of all strings. */
+  /** Puts the library into the globals and makes its functions methods of all strings. */
   public static void install(LuaState state) {
     LuaTable library = state.newTable(0, 16);
     set(library, "byte", new ByteAt());
@@ -41,7 +41,7 @@ public final class StringLibrary {
     library.put(LuaString.of(name), value);
   }
 
-  /** A position that may count from the end, as one from the start; 0 if it is in front of it. */
+  /** Converts a position that may count from the end to an absolute one; 0 if before the start. */
   static long position(long position, int length) {
     return Math.max(0, position < 0 ? position + length + 1 : position);
   }
@@ -134,7 +134,7 @@ public final class StringLibrary {
     throw new LuaError("unable to dump given function");
   }
 
-  /** The string with the ASCII letters from one to another in the other case. */
+  /** Switches the case of the ASCII letters from {@code first} to {@code last}. */
   private static Object mapped(LuaState state, @Nullable Object[] args, char first, char last) {
     LuaString s = Arguments.string(args, 0);
     state.reserve(s.length());

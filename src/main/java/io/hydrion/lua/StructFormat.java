@@ -1,6 +1,6 @@
 package io.hydrion.lua;
 
-/** Reads the options of a format of {@code struct}, one after the other. */
+/** Iterates over the options of a {@code struct} format. */
 final class StructFormat {
   private static final int INTEGER_SIZE_MAX = 32;
   private static final int ALIGNMENT_MAX = 8;
@@ -78,7 +78,7 @@ final class StructFormat {
     return bigEndian;
   }
 
-  /** How many bytes stand between an offset and the option. */
+  /** The number of padding bytes that the option needs at an offset. */
   int padding(long offset) {
     if (size == 0 || option == 'c') {
       return 0;
@@ -87,7 +87,7 @@ final class StructFormat {
     return unit - (int) (offset & unit - 1) & unit - 1;
   }
 
-  /** Does what an option says that stands for no value: byte order, alignment, or nothing. */
+  /** Applies an option that has no value: byte order, alignment, or a no-op. */
   void control() {
     switch (option) {
       case ' ' -> {}

@@ -64,7 +64,7 @@ public final class StructLibrary {
     }
   }
 
-  /** Adds the lowest bytes of a number; what lies above its 64 bits is zero. */
+  /** Adds the lowest bytes of a number; bytes beyond its 64 bits are zero. */
   private static void addInteger(ByteBuilder out, long value, int size, boolean bigEndian) {
     for (int i = 0; i < size; i++) {
       int place = bigEndian ? size - 1 - i : i;
@@ -118,14 +118,14 @@ public final class StructLibrary {
     return results.toArray();
   }
 
-  /** Refuses a range that is not all in the data, also where a number has wrapped around. */
+  /** Rejects a range that extends outside the data, including through overflow. */
   private static void check(byte[] data, long at, long size) {
     if (at < 0 || size < 0 || at > data.length - size) {
       throw LuaError.argument(2, "data string too short");
     }
   }
 
-  /** Takes the last result away: it is the length of a string. */
+  /** Removes the last result, which is the length of a string. */
   private static int takeLength(List<@Nullable Object> results) {
     Double length = results.isEmpty() ? null : Values.toNumber(results.getLast());
     if (length == null) {

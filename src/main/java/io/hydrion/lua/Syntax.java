@@ -8,11 +8,11 @@ import org.jspecify.annotations.Nullable;
  * The syntax tree of a chunk. Names are resolved: a variable is local to its function, one of an
  * enclosing function (an upvalue) or global. {@link InterpreterBuilder} and the compiler read it.
  *
- * <p>Expressions that can nest on their left without end, as {@code a.b.c} and {@code a + b + c}
- * do, count in {@code spine} how deep they do.
+ * <p>Expressions that can nest to the left without limit, as {@code a.b.c} and {@code a + b + c}
+ * do, record their depth in {@code spine}.
  */
 public final class Syntax {
-  /** Chains that nest deeper on their left are not walked down by recursion. */
+  /** Chains that nest deeper to the left are not traversed recursively. */
   static final int SPINE_MAX = 50;
 
   private Syntax() {}
@@ -21,7 +21,7 @@ public final class Syntax {
   public static final class Variable {
     public final LuaString name;
 
-    /** Its place among the variables that are visible where it is. */
+    /** Its index among the variables in scope at its declaration. */
     public final int slot;
 
     /** Whether an inner function uses it. */
@@ -54,7 +54,7 @@ public final class Syntax {
     /** How many slots its local variables take. */
     public final int slots;
 
-    /** Whether {@code ...} stands in its body. */
+    /** Whether {@code ...} appears in its body. */
     public final boolean usesDots;
 
     /** The variable {@code arg} of a vararg function; it holds a table unless {@link #usesDots}. */
@@ -130,14 +130,14 @@ public final class Syntax {
   /** An expression in parentheses that would otherwise have several values. */
   public record Single(Expression expression) implements Expression {}
 
-  /** A table: each item has a key, or null where it is the next element. */
+  /** A table constructor. Each item has a key, or null if it is positional. */
   public record Constructor(List<Item> items, int line) implements Expression {
     /** How many items have a key. */
     public int fields() {
       return (int) items.stream().filter(item -> item.key() != null).count();
     }
 
-    /** How many elements there are, without a last one that may be several. */
+    /** The number of positional elements, excluding a final one that may yield multiple values. */
     public int elements() {
       int count = items.size() - fields();
       Item last = items.isEmpty() ? null : items.getLast();
@@ -147,7 +147,7 @@ public final class Syntax {
 
   public record Item(@Nullable Expression key, Expression value) {}
 
-  /** Operators, in the order of their priorities. */
+  /** Operators, in order of precedence. */
   public enum Operator {
     EQ("==", 3, 3),
     NE("~=", 3, 3),
@@ -199,7 +199,7 @@ public final class Syntax {
     return e instanceof Local l && l.variable().captured;
   }
 
-  /** Long chains are taken to have a call in them. */
+  /** Long chains are assumed to contain a call. */
   private static boolean mayCall(Expression e) {
     return switch (e) {
       case Constant c -> false;
@@ -214,7 +214,7 @@ public final class Syntax {
     };
   }
 
-  /** The operands of {@code a .. b .. c}, which nests on its right but is done at once. */
+  /** The operands of {@code a .. b .. c}, which nests to the right but is evaluated in one step. */
   public static List<Expression> operands(Binary concat) {
     List<Expression> operands = new ArrayList<>(List.of(concat.left));
     Expression rest = concat.right;

@@ -3,8 +3,8 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fills the table of a constructor. Elements are stored in batches, as in Lua 5.1, so that of two
- * values for one key the same one wins.
+ * Fills the table of a constructor. Elements are stored in batches, as in Lua 5.1, so that the same
+ * value wins when a key is set twice.
  */
 final class TableBuilder {
   private static final int BATCH = 50;
@@ -24,13 +24,15 @@ final class TableBuilder {
     batch = new Object[Math.min(BATCH, elements + 1)];
   }
 
-  /** The size that Lua's instruction for new tables can say: 8 to 15, times a power of two. */
+  /**
+   * Rounds up to a size that Lua's new-table instruction can encode: 8 to 15 times a power of two.
+   */
   static int roundUp(int size) {
     int shift = Math.max(0, 28 - Integer.numberOfLeadingZeros(size));
     return ((size + (1 << shift) - 1) >> shift) << shift;
   }
 
-  /** Begins the next item: what waits is stored if the batch is full. */
+  /** Begins the next item, storing the pending elements if the batch is full. */
   void item() {
     if (waiting == BATCH) {
       store(batch, waiting);

@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Lua's {@code table}. */
 public final class TableLibrary {
-  /** So many elements are moved between two questions whether the script must end. */
+  /** The number of elements moved between interrupt checks. */
   private static final int STEPS = 1 << 16;
 
   private TableLibrary() {}

@@ -2,8 +2,8 @@ package io.hydrion.lua;
 
 import org.jspecify.annotations.Nullable;
 
-/** What can be said of a value without a state: its type, its truth, raw equality, conversions. */
-@SuppressWarnings("ReferenceEquality") // there are two Booleans, and most equal values are the same
+/** Operations on values that need no state: type, truthiness, raw equality and conversions. */
+@SuppressWarnings("ReferenceEquality") // only two Booleans; equal values are usually identical
 public final class Values {
   private Values() {}
 
@@ -40,7 +40,7 @@ public final class Values {
     return a instanceof LuaString x && x.equals(b);
   }
 
-  /** A number, or a string that spells one, as a number; null for all else. */
+  /** Converts a number or numeric string to a number; null for anything else. */
   public static @Nullable Double toNumber(@Nullable Object value) {
     if (value instanceof Double d) {
       return d;

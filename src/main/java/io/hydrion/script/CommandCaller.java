@@ -36,7 +36,7 @@ final class CommandCaller {
   private final ReplyReader replies;
   private final RespWriter out = new RespWriter();
 
-  /** The client as which the commands run: it has the script's database and protocol. */
+  /** The session that runs the commands. It uses the script's database and protocol. */
   private final Session session = new Session(0, new NoOutlet(), "", "", true, false, 0);
 
   private byte[] bytes = new byte[256];
@@ -84,7 +84,7 @@ final class CommandCaller {
     }
   }
 
-  /** The run that is under way; null: a library is being loaded. */
+  /** The current run, or null while a library is being loaded. */
   @Nullable ScriptRun run() {
     return run;
   }
@@ -93,13 +93,13 @@ final class CommandCaller {
     return session.isResp3();
   }
 
-  /** Chooses the protocol in which replies to the script's commands come. */
+  /** Sets the protocol for replies to the script's commands. */
   void setResp3(boolean value) {
     session.setResp3(value);
     out.setResp3(value);
   }
 
-  /** Chooses whether the append log and replicas get what commands change. */
+  /** Sets whether the effects of commands propagate to the append log and to replicas. */
   void setTargets(int targets) {
     Worker w = worker;
     assert w != null;
@@ -155,7 +155,7 @@ final class CommandCaller {
     return q.resolve(row);
   }
 
-  /** The error to give in place of running a command; null when it may run. */
+  /** Returns the error that rejects a command, or null if the command may run. */
   private @Nullable String refuse(
       ScriptRun current, Request q, @Nullable Command command, int argc) {
     if (command == null) {
@@ -191,9 +191,9 @@ final class CommandCaller {
   // ---- arguments
 
   /**
-   * Takes the arguments of a command.
+   * Reads the arguments of a command.
    *
-   * @return an error when they are none
+   * @return an error if they are missing or invalid
    */
   @Nullable LuaTable take(@Nullable Object[] args) {
     if (args.length == 0) {

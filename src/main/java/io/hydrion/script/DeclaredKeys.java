@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds out whether a call of {@code redis.call} touches declared keys only. */
 final class DeclaredKeys {
-  /** Of commands with keys that are not at fixed places, and of those no script may run. */
+  /** Flags of commands that have no fixed key positions or that scripts may not run. */
   private static final int UNFIT =
       Flags.MOVABLEKEYS | Flags.REACHES | Flags.ALL_SHARDS | Flags.NOSCRIPT;
 
@@ -25,7 +25,7 @@ final class DeclaredKeys {
    * Whether all keys of a command are elements of KEYS.
    *
    * @param arguments the command's name first
-   * @param isOpen whether the last argument may stand for any number of them
+   * @param isOpen whether the last argument may expand to any number of values
    */
   static boolean areAllOf(CommandTable commands, List<Value> arguments, boolean isOpen) {
     Command command = command(commands, arguments);

@@ -7,35 +7,36 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** How long a call of one function of a script may take, as far as it has been read. */
+/** The worst-case cost of calling one function of a script, based on the code analysed so far. */
 final class FunctionCost {
   /** A script that may take more steps is not brief. */
   static final long STEPS_MAX = 500_000;
 
-  /** So often may the innermost of nested loops turn. */
+  /** The maximum number of iterations of the innermost nested loop. */
   static final long TURNS_MAX = 10_000;
 
   /**
-   * What a loop over data counts for, and a function that reads all of its data: one of them in the
-   * other is too much.
+   * The cost of a loop over data, or of a function that reads all its data. Nesting one inside the
+   * other exceeds the limit.
    */
   static final long DATA_STEPS = 1000;
 
   /**
-   * What joining two strings counts for that the script may have made: done again and again it
-   * doubles their length.
+   * The cost of concatenating two strings that the script may have built. Each repetition can
+   * double their length.
    */
   static final long DOUBLING_STEPS = STEPS_MAX / 10;
 
   final @Nullable FunctionCost parent;
 
   /**
-   * The tables that the open loops go through: the {@link Variable} that alone was given it, {@link
-   * Value.Kind#NEW_TABLE} for one that no variable holds, {@link Value.Kind#ANY} if it may be any.
+   * The tables that the enclosing loops iterate over. Each entry is the only {@link Variable} that
+   * the table was assigned to, {@link Value.Kind#NEW_TABLE} if no variable holds it, or {@link
+   * Value.Kind#ANY} if it could be any table.
    */
   final List<Object> iterated = new ArrayList<>();
 
-  /** False while the function is being read: whoever calls it then is in a recursion. */
+  /** False while the function is being analysed; a call to it during that time is recursive. */
   boolean isComplete;
 
   /** Whether it may add to a table. */
@@ -50,7 +51,7 @@ final class FunctionCost {
     this.function = function;
   }
 
-  /** Adds what is done in every turn of the loops that are open. */
+  /** Adds steps that run in every iteration of the enclosing loops. */
   void add(long count) {
     steps = Math.min(steps + turns * Math.min(count, STEPS_MAX + 1), STEPS_MAX + 1);
   }
@@ -73,7 +74,7 @@ final class FunctionCost {
     turns = outer;
   }
 
-  /** The variable of an enclosing function that an upvalue is. */
+  /** Resolves an upvalue to the variable of an enclosing function. */
   Variable outer(int index) {
     FunctionCost at = this;
     while (true) {

@@ -6,9 +6,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A library of functions, as FUNCTION LOAD has brought it.
+ * A library of functions loaded by FUNCTION LOAD.
  *
- * @param code its text, with the first line that names it
+ * @param code its source, including the first line that names it
  * @param functions by name, in the order in which they were registered
  */
 public record FunctionLibrary(String name, byte[] code, Map<String, Function> functions) {

@@ -18,14 +18,14 @@ import java.util.Set;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
-/** Runs the text of a library, which registers its functions. One thread uses it at a time. */
+/** Runs the code of a library, which registers its functions. One thread uses it at a time. */
 final class FunctionLoader {
   /*
-   * Functions find their global variables through the metatable of an empty table. While a library is
-   * being loaded that leads to a few things only, register_function among them; afterwards to all that
-   * scripts have.
+   * Functions look up their globals through the metatable of an empty table. While a library is
+   * loading, the metatable exposes only a few names, including register_function. Afterwards it
+   * exposes everything available to scripts.
    */
-  /** Ten times as long as in Redis: a JVM that has just started needs more than a moment. */
+  /** Ten times as long as in Redis: a JVM that has just started is slow. */
   private static final long LOAD_MS_MAX = 5000;
 
   private static final LuaString INDEX = LuaString.of("__index");
@@ -36,7 +36,7 @@ final class FunctionLoader {
   private final LuaTable whileRunning;
   private final LuaTable whileLoading;
 
-  /** What the library that is being loaded has registered; null: none is. */
+  /** The functions registered by the library being loaded, or null if none is loading. */
   private @Nullable Map<String, Function> registered;
 
   FunctionLoader(LuaHost host, Timers timers) {
@@ -69,8 +69,8 @@ final class FunctionLoader {
   /**
    * The functions that a library registers.
    *
-   * @param code its text without the name in its first line
-   * @param isLimited whether it has to do so within some seconds
+   * @param code its source without the name in its first line
+   * @param isLimited whether loading must finish within a few seconds
    */
   Map<String, Function> load(byte[] code, boolean isLimited) throws InvalidScriptException {
     LuaFunction main;
@@ -108,7 +108,7 @@ final class FunctionLoader {
     lookup.setReadOnly(true);
   }
 
-  /** Ends the library that is being loaded, if it is still the one that has taken too long. */
+  /** Aborts the library being loaded, if it is still the one that timed out. */
   private void end(Map<String, Function> functions) {
     lua.interrupt(
         () -> {
@@ -143,7 +143,7 @@ final class FunctionLoader {
     return LuaFunction.NONE;
   }
 
-  /** Whether a text can be the name of a library or function. */
+  /** Whether a string is a valid library or function name. */
   static boolean isName(String text) {
     return !text.isEmpty()
         && text.chars().allMatch(c -> c < 128 && (Character.isLetterOrDigit(c) || c == '_'));

@@ -21,34 +21,34 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The libraries of functions that FCALL runs. Whoever changes them or runs a function has the right
- * to reach for shards, which one thread has at a time; others only read. Thread-safe.
+ * The function libraries that FCALL runs. A thread that changes them or runs a function holds the
+ * exclusive right to lock additional shards; other threads only read. Thread-safe.
  */
 public final class Functions {
   /*
-   * All functions share one Lua state, as in Redis: a library may keep things in local variables from
-   * one call to the next. The state is made when the first library comes, and with it everything goes
-   * when all libraries are replaced.
+   * All functions share one Lua state, as in Redis: a library may keep values in local variables
+   * from one call to the next. The state is created for the first library, and discarded with all
+   * its contents when all libraries are replaced.
    */
   static final String BAD_NAME =
       "Library names can only contain letters, numbers, or underscores(_) and must be at least one"
           + " character long";
 
-  /** What is to become of the libraries that there are when others are restored. */
+  /** What happens to existing libraries when others are restored. */
   public enum Policy {
     FLUSH,
     APPEND,
     REPLACE
   }
 
-  /** What the name of a function and what is known of it take on the heap. */
+  /** The heap size of a function's name and metadata. */
   private static final int ENTRY_BYTES = 150;
 
   private final Scripts scripts;
   private final Timers timers;
   private volatile State state = new State();
 
-  /** All that goes with FUNCTION FLUSH. */
+  /** The state that FUNCTION FLUSH discards. */
   private static final class State {
     final Map<String, FunctionLibrary> libraries = new ConcurrentSkipListMap<>();
 
@@ -67,7 +67,7 @@ public final class Functions {
       return functions.get(key(name));
     }
 
-    /** Adds libraries in the place of those that have the same names, or none of them. */
+    /** Adds all of the libraries or none, replacing existing ones with the same names. */
     void add(Collection<FunctionLibrary> added) throws InvalidScriptException {
       List<FunctionLibrary> replaced = new ArrayList<>();
       for (FunctionLibrary library : added) {
@@ -121,18 +121,18 @@ public final class Functions {
     return state.functions.size();
   }
 
-  /** What libraries take, compiled and as texts, in bytes. */
+  /** The size of the libraries' source and compiled code, in bytes. */
   public long codeBytes() {
     return state.codeBytes;
   }
 
-  /** What the table of functions takes, and what they keep from one call to the next, in bytes. */
+  /** The size of the function table and of the data that functions keep between calls, in bytes. */
   public long dataBytes() {
     LuaHost host = state.host;
     return host == null ? 0 : host.lua().heldBytes() + (long) ENTRY_BYTES * count();
   }
 
-  /** The text of each library, for files. */
+  /** The source of each library, for writing to files. */
   public List<byte[]> codes() {
     return state.libraries.values().stream().map(FunctionLibrary::code).toList();
   }
@@ -140,7 +140,7 @@ public final class Functions {
   /**
    * Adds a library.
    *
-   * @param replaces whether it may take the place of one with its name
+   * @param replaces whether it may replace a library with the same name
    * @param isLimited whether it has to be loaded within a few seconds
    * @return its name
    */
@@ -154,7 +154,7 @@ public final class Functions {
   }
 
   /**
-   * Has a library register its functions.
+   * Runs a library so that it registers its functions.
    *
    * @param taken names that it must not have
    */
@@ -186,7 +186,7 @@ public final class Functions {
     return state.remove(name) != null;
   }
 
-  /** Drops all libraries, and what they have kept. */
+  /** Drops all libraries and their state. */
   public void flush() {
     state = new State();
   }
@@ -213,11 +213,11 @@ public final class Functions {
   /**
    * The flags of a call of FCALL.
    *
-   * @param base those of the command
+   * @param base the flags of the command
    */
   public int flags(Arguments q, int base) {
     Function function = find(q);
-    // One that is not there may be by the time of the call.
+    // A missing function may have been loaded by the time the call runs.
     return Scripts.flags(base | Flags.LONG, function == null ? null : function.flags());
   }
 
@@ -226,9 +226,9 @@ public final class Functions {
   }
 
   /**
-   * Runs a function and replies its result.
+   * Runs a function and replies with its result.
    *
-   * @param isReadOnly whether it may not write
+   * @param isReadOnly whether writes are forbidden
    */
   public void call(Request q, RespWriter out, boolean isReadOnly) {
     scripts.show(q);
@@ -252,7 +252,7 @@ public final class Functions {
 
   // ---- what is running
 
-  /** Shows what FUNCTION STATS does: what is running, and how much there is. */
+  /** Writes the FUNCTION STATS reply: the running function and the totals. */
   public void describe(RespWriter out) {
     ScriptRun run = scripts.running().oldest();
     if (run != null && !run.isFunction) {
@@ -286,9 +286,9 @@ public final class Functions {
   }
 
   /**
-   * Ends the function that has been running for the longest time.
+   * Kills the longest-running function.
    *
-   * @return the error to reply; null when it will end soon
+   * @return the error reply, or null if the function will stop soon
    */
   public @Nullable String kill() {
     return scripts.running().kill(true);

@@ -1,6 +1,6 @@
 package io.hydrion.script;
 
-/** The text of a script or library cannot be taken; the message is that of the error reply. */
+/** Thrown when the source of a script or library is rejected. The message is the error reply. */
 public final class InvalidScriptException extends Exception {
   private static final long serialVersionUID = 1;
 

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What {@link ScriptAnalysis} needs to know of the functions that scripts find. */
+/** What {@link ScriptAnalysis} needs to know about the functions available to scripts. */
 final class LibraryFacts {
   private static final Set<String> LIBRARIES =
       Set.of(
@@ -37,7 +37,7 @@ final class LibraryFacts {
           "unpack",
           "xpcall");
 
-  /** Members of {@code redis} that touch no key, but for constants. */
+  /** Members of {@code redis} that touch no key, excluding constants. */
   private static final Set<String> REDIS_FUNCTIONS =
       Set.of(
           "error_reply",
@@ -55,12 +55,12 @@ final class LibraryFacts {
       Set.of(
           "cjson.encode", "cmsgpack.pack", "next", "table.concat", "table.getn", "type", "unpack");
 
-  /** Steps by function; one that is not here may take long, or calls what is not known. */
+  /** The cost of each function in steps. Unlisted functions may be slow or call unknown code. */
   private static final Map<String, Long> STEPS = new HashMap<>();
 
   private static final int PATTERN_MAX = 100;
 
-  /** What {@code string.rep} may give, in bytes. */
+  /** The maximum size of a result of {@code string.rep}, in bytes. */
   private static final int REPEATED_MAX = 10_000;
 
   static {
@@ -98,7 +98,7 @@ final class LibraryFacts {
     }
   }
 
-  /** The value of a global, or null where nothing is known of it. */
+  /** The value of a global, or null if it is unknown. */
   static @Nullable Value global(String name) {
     if (name.equals("KEYS")) {
       return Value.Kind.KEYS;
@@ -112,7 +112,7 @@ final class LibraryFacts {
     return GLOBAL_FUNCTIONS.contains(name) ? new Value.LibraryFunction(name) : null;
   }
 
-  /** The value of a library's member, or null where nothing is known of it. */
+  /** The value of a library's member, or null if it is unknown. */
   static @Nullable Value member(String library, String member) {
     String name = library + "." + member;
     if (library.equals("redis")) {
@@ -134,12 +134,12 @@ final class LibraryFacts {
     return READERS.contains(function);
   }
 
-  /** How many steps a function takes, at most about; more than are allowed if that is not known. */
+  /** An approximate upper bound on a function's steps; above the limit if unknown. */
   static long steps(String function) {
     return STEPS.getOrDefault(function, FunctionCost.STEPS_MAX + 1);
   }
 
-  /** Whether a function calls the one that it is given as an argument, counted from 0. */
+  /** Whether a function calls the argument at the given zero-based index. */
   static boolean calls(String function, int argument) {
     return switch (function) {
       case "pcall" -> argument == 0;
@@ -149,7 +149,7 @@ final class LibraryFacts {
     };
   }
 
-  /** Whether a function's arguments let it take no more than its {@link #steps}. */
+  /** Whether a function stays within its {@link #steps} for these arguments. */
   static boolean isBrief(String function, List<Value> arguments) {
     return switch (function) {
       case "pcall", "xpcall" ->
@@ -171,7 +171,7 @@ final class LibraryFacts {
           literal(arguments, 0) instanceof LuaString format
               && format.length() <= PATTERN_MAX
               && format.toString().indexOf('q') < 0;
-      case "table.insert" -> arguments.size() == 2; // at the end: all others move for one between
+      case "table.insert" -> arguments.size() == 2; // append only: an insert shifts elements
       case "table.remove" -> arguments.size() == 1;
       default -> true;
     };
@@ -183,7 +183,7 @@ final class LibraryFacts {
 
   /**
    * Whether the time to search for a pattern is proportional to the text's length: where an item
-   * repeats, nothing may follow that could fail and make the search try again.
+   * repeats, nothing may follow that could fail and make the search backtrack.
    *
    * @param isAnchored whether {@code ^} ties the pattern to the start of the text
    */
@@ -204,7 +204,7 @@ final class LibraryFacts {
       if (c == '%') {
         i++;
         if (i < length && (pattern.at(i) == 'b' || Character.isDigit(pattern.at(i)))) {
-          return false; // one reads on to the closing character, the other compares a capture
+          return false; // one scans to the closing character, the other compares a capture
         }
       } else if (c == '[') {
         i = classEnd(pattern, i + 1);
@@ -213,7 +213,7 @@ final class LibraryFacts {
     return true;
   }
 
-  /** Where the {@code ]} stands that closes a class; the length if none does. */
+  /** The index of the {@code ]} that closes a class, or the pattern's length if there is none. */
   private static int classEnd(LuaString pattern, int from) {
     int i = from < pattern.length() && pattern.at(from) == '^' ? from + 1 : from;
     for (int first = i; i < pattern.length(); i++) {

@@ -12,7 +12,7 @@ import io.hydrion.lua.Rand48;
 import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
-/** A Lua state that knows the server, and runs one program at a time. */
+/** A Lua state that is bound to the server and runs one program at a time. */
 final class LuaHost {
   private static final LuaString KEYS = LuaString.of("KEYS");
   private static final LuaString REDIS = LuaString.of("redis");
@@ -35,7 +35,7 @@ final class LuaHost {
     return lua;
   }
 
-  /** Ends the preparation of a state that runs scripts of EVAL. */
+  /** Finishes preparing a state for EVAL scripts. */
   void protectScripts() {
     if (lua.globals().get(REDIS) instanceof LuaTable redis) {
       RedisLibrary.addDebugging(redis);
@@ -44,7 +44,7 @@ final class LuaHost {
     preparedBytes = lua.heldBytes();
   }
 
-  /** What the state takes while it runs no script, in bytes: none can leave anything behind. */
+  /** The size of the idle state in bytes. Scripts cannot leave anything behind in it. */
   long preparedBytes() {
     return preparedBytes;
   }
@@ -108,12 +108,12 @@ final class LuaHost {
     }
   }
 
-  /** Ends the program that is running, as soon as it is between two of its steps. */
+  /** Kills the running program after its current step. */
   void kill(ScriptRun run, String error) {
     lua.interrupt(() -> end(run, error));
   }
 
-  /** Raises an error again and again, so that a program that catches it does not go on. */
+  /** Raises an error repeatedly, so that a program cannot continue by catching it. */
   private void end(ScriptRun run, String error) {
     if (caller.run() == run) {
       kill(run, error);

@@ -15,18 +15,18 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** The table {@code redis}: what scripts know of the server. */
+/** The {@code redis} table: the server's API for scripts. */
 final class RedisLibrary {
   private static final Logger LOG = LogManager.getLogger(RedisLibrary.class);
 
-  /** By number, from LOG_DEBUG on. */
+  /** Indexed by level number, starting at LOG_DEBUG. */
   private static final List<Level> LEVELS =
       List.of(Level.TRACE, Level.DEBUG, Level.INFO, Level.WARN);
 
   private static final List<String> LEVEL_NAMES =
       List.of("LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING");
 
-  /** Longer messages are cut, because thousands of them may wait to be written. */
+  /** Longer messages are truncated, because thousands of them may wait to be written. */
   private static final int LOGGED_MAX = 4096;
 
   static final int REPL_ALL = 3;
@@ -58,20 +58,20 @@ final class RedisLibrary {
     publish(table, lua.globals());
   }
 
-  /** Makes the table a global variable, whose name is {@code server} in programs for Valkey. */
+  /** Publishes the table as a global. Scripts written for Valkey call it {@code server}. */
   static void publish(LuaTable redis, LuaTable globals) {
     globals.put(LuaString.of("redis"), redis);
     globals.put(LuaString.of("server"), redis);
   }
 
-  /** Adds what only scripts of EVAL have, and functions do not. */
+  /** Adds the members that are available to EVAL scripts but not to functions. */
   static void addDebugging(LuaTable redis) {
     put(redis, "breakpoint", (s, args) -> false); // there is no debugger to stop in
     put(redis, "debug", (s, args) -> LuaFunction.NONE);
     put(redis, "replicate_commands", (s, args) -> true);
   }
 
-  /** Adds what libraries of functions know even while they are being loaded. */
+  /** Adds the members that function libraries can use even while loading. */
   static void addCommon(LuaState lua, LuaTable table) {
     put(table, "log", (s, args) -> log(s, args));
     for (int i = 0; i < LEVEL_NAMES.size(); i++) {

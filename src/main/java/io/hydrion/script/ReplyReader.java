@@ -7,7 +7,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.DoubleText;
 import org.jspecify.annotations.Nullable;
 
-/** Turns the reply to a command into a value of Lua. */
+/** Converts a command's reply to a Lua value. */
 final class ReplyReader {
   /*
    *   integer          number                  status   {ok=text}

@@ -10,33 +10,33 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
-/** Replies a value of Lua. */
+/** Writes a Lua value as a reply. */
 final class ReplyWriter {
   /*
-   * The opposite of ReplyReader. A number loses its fraction; a table is the first that fits of
-   * error, status, double, big number, verbatim string, map and set, or else an array up to its first
-   * nil.
+   * The inverse of ReplyReader. A number is truncated to an integer. A table becomes the first type
+   * that matches: error, status, double, big number, verbatim string, map or set. Otherwise it
+   * becomes an array that ends at the first nil.
    */
   private static final int DEPTH_MAX = 2000;
 
-  /** A table may occur many times in a value, so that a few tables make an endless reply. */
+  /** A table may occur many times in a value, so a few tables can produce an endless reply. */
   private static final long REPEATED_ELEMENTS_MAX = 1 << 22;
 
   private final RespWriter out;
   private final boolean isResp3;
   private long elementsLeft;
 
-  /** The tables that have begun; scripts may nest them deeper than the stack is. */
+  /** The tables being written. Scripts may nest them too deeply for the call stack. */
   private final Deque<Open> open = new ArrayDeque<>();
 
-  /** How a table is replied. */
+  /** The reply type of a table. */
   private enum Form {
     ARRAY,
     MAP,
     SET
   }
 
-  /** A table of which some elements may be missing yet. */
+  /** A table that may still have elements to write. */
   private static final class Open {
     final LuaTable table;
     final Form form;
@@ -70,8 +70,8 @@ final class ReplyWriter {
   }
 
   /**
-   * @param isResp3 whether the script has chosen RESP3, in which there are truth values
-   * @param heldBytes what the script holds, which bounds the number of distinct elements
+   * @param isResp3 whether the script has chosen RESP3, which has booleans
+   * @param heldBytes the memory that the script holds, which bounds the number of distinct elements
    */
   ReplyWriter(RespWriter out, boolean isResp3, long heldBytes) {
     elementsLeft = REPEATED_ELEMENTS_MAX + heldBytes;
@@ -110,7 +110,7 @@ final class ReplyWriter {
     }
   }
 
-  /** As C converts on most machines: what is out of range is the least number. */
+  /** Converts as C does on most machines: out-of-range values become the minimum long. */
   private static long whole(double number) {
     return Math.abs(number) < 0x1p63 ? (long) number : Long.MIN_VALUE;
   }

@@ -17,8 +17,8 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scripts and functions that are running. When one of them has been for longer than
- * busy-reply-threshold, other commands are refused until it ends or is killed. Thread-safe.
+ * The scripts and functions that are running. When one runs longer than busy-reply-threshold, other
+ * commands are refused until it ends or is killed. Thread-safe.
  */
 final class RunningScripts {
   static final String BUSY_SCRIPT =
@@ -32,7 +32,7 @@ final class RunningScripts {
   private static final Logger LOG = LogManager.getLogger(RunningScripts.class);
   private static final long LOOK_MS = 20;
 
-  /** How long a server that closes waits for scripts that have written. */
+  /** How long shutdown waits for scripts that have performed writes. */
   private static final long CLOSE_MS = 1000;
 
   private final Environment environment;
@@ -57,7 +57,7 @@ final class RunningScripts {
 
   void end(ScriptRun run) {
     if (isClosed && run.isKilled() && run.hasWritten) {
-      run.caller.worker().effects().abandon(); // the log gets no half of a script
+      run.caller.worker().effects().abandon(); // never log half a script
     }
     running.remove(run);
     if (run == slow) {
@@ -75,13 +75,16 @@ final class RunningScripts {
     isWatched.set(false); // first, so that a script that begins meanwhile is not missed
     findSlow();
     stopIfHeapIsExhausted();
-    // A slow script may have ended before it was known as such: the next look notices that.
+    // A slow script may have ended before it was marked as slow; the next check detects that.
     if (!running.isEmpty() || slow != null) {
       lookLater();
     }
   }
 
-  /** Covers what the scripts' own accounts miss: their stacks, and many scripts growing at once. */
+  /**
+   * Covers what the scripts' own memory accounting misses: their stacks, and many scripts growing
+   * at once.
+   */
   private void stopIfHeapIsExhausted() {
     List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MS).toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
@@ -89,7 +92,7 @@ final class RunningScripts {
     }
   }
 
-  /** Refuses other commands if a script has been running for long, or does so no more. */
+  /** Starts or stops refusing other commands, depending on whether a script has run too long. */
   private synchronized void findSlow() {
     long thresholdMs = environment.settings().busyReplyThreshold();
     ScriptRun oldest = oldest();
@@ -121,16 +124,16 @@ final class RunningScripts {
     return TimeUnit.NANOSECONDS.toMillis(environment.clock().nanos() - run.beganNanos);
   }
 
-  /** The script that has been running for the longest time; null: there is none. */
+  /** The longest-running script, or null if none is running. */
   @Nullable ScriptRun oldest() {
     return running.stream().min(Comparator.comparingLong(run -> run.beganNanos)).orElse(null);
   }
 
   /**
-   * Ends the script that has been running for the longest time, unless it has written.
+   * Kills the longest-running script, unless it has performed a write.
    *
-   * @param isFunction what it has to be
-   * @return the error to reply; null when it will end soon
+   * @param isFunction whether it must be a function rather than a script
+   * @return the error reply, or null if the script will stop soon
    */
   @Nullable String kill(boolean isFunction) {
     ScriptRun run = oldest();
@@ -148,7 +151,7 @@ final class RunningScripts {
     return null;
   }
 
-  /** Waits until the scripts that are running now have ended, or for about so many milliseconds. */
+  /** Waits for the currently running scripts to end, for at most about {@code millis} ms. */
   void awaitEnd(long millis) {
     List<ScriptRun> awaited = List.copyOf(running);
     for (long i = 0; i < millis && awaited.stream().anyMatch(running::contains); i++) {
@@ -156,7 +159,7 @@ final class RunningScripts {
     }
   }
 
-  /** Ends all scripts. Those that have written get a moment to finish first. */
+  /** Kills all scripts. Those that have performed writes get a short grace period first. */
   void close() {
     isClosed = true;
     running.stream().filter(run -> !run.hasWritten).forEach(run -> run.kill(KILLED));

@@ -61,7 +61,7 @@ final class Sandbox {
     return textOnly(args.length == 0 ? plain.call(state, true) : plain.call(state, args));
   }
 
-  /** Errors were plain texts before they were tables, and programs expect them from pcall. */
+  /** Errors used to be strings rather than tables, and programs still expect strings from pcall. */
   private static @Nullable Object textOnly(@Nullable Object outcome) {
     if (outcome instanceof Object[] results
         && results.length == 2
@@ -73,7 +73,7 @@ final class Sandbox {
     return outcome;
   }
 
-  /** Makes all that can be reached from the global variables read-only. */
+  /** Makes everything reachable from the globals read-only. */
   static void protect(LuaState lua) {
     protect(lua, lua.globals());
   }
@@ -88,7 +88,7 @@ final class Sandbox {
     }
   }
 
-  /** Has reading a field that is not there fail, as a global variable that does not exist. */
+  /** Makes reading a missing field fail with the error for an undefined global. */
   static void rejectUnknown(LuaState lua, LuaTable table) {
     LuaTable metatable = lua.newTable(0, 1);
     metatable.put(INDEX, LuaFunction.of(Sandbox::unknown));

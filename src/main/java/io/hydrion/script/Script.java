@@ -13,15 +13,15 @@ final class Script {
   final ByteKey body;
   final Chunk chunk;
 
-  /** Null when its text declares none: then its commands alone say what it may do. */
+  /** Null if the source declares no flags; then only its commands determine what it may do. */
   final @Nullable Set<ScriptFlag> flags;
 
   final ScriptTraits traits;
 
-  /** Whether it may be dropped when others need room. */
+  /** Whether the script may be evicted. */
   volatile boolean isTransient;
 
-  /** The larger, the later it was used; not exact when threads use it at once. */
+  /** Higher means more recently used. Approximate under concurrent use. */
   long lastUse;
 
   Script(

@@ -20,24 +20,24 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a script once, from its start to its end, for its {@link ScriptTraits}. */
+/** Determines a script's {@link ScriptTraits} in a single pass. */
 final class ScriptAnalysis {
   /*
-   * Each expression is given a Value. Only variables that nothing is assigned to after their
-   * declaration keep it. What could do harm in unknown hands, KEYS and the functions that run
-   * commands above all, may only be used in the ways that are known here: any other use ends the
-   * analysis. So whatever a script calls without our knowing it, it is neither of them.
+   * Each expression is given a Value. A variable keeps its Value only if it is never reassigned.
+   * Values that unknown code could misuse, especially KEYS and the functions that run commands, may
+   * only be used in recognised ways; any other use aborts the analysis. So an unknown callee is
+   * never one of these values.
    *
-   * For the time that a script takes, functions of its own and of the libraries may only be called
-   * by name, which also finds every recursion. Steps are counted with the turns of the loops around
-   * them; a loop or a function that goes through data counts as DATA_STEPS. A loop over a table must
-   * not add to it, or it might never end.
+   * To bound the running time, script and library functions may only be called by name, which also
+   * exposes all recursion. Steps are multiplied by the iteration counts of the enclosing loops; a
+   * loop or function that iterates over data counts as DATA_STEPS. A loop over a table must not add
+   * to it, or it might never end.
    */
 
-  /** Nested deeper, a script is not analysed; this bounds the recursion here. */
+  /** More deeply nested scripts are not analysed; this bounds the recursion here. */
   private static final int DEPTH_MAX = 300;
 
-  /** Numbers up to here can be counted one by one. */
+  /** Numbers up to this bound can be counted in steps of one. */
   private static final double BOUND_MAX = 1e9;
 
   private final CommandTable commands;
@@ -160,7 +160,7 @@ final class ScriptAnalysis {
     }
   }
 
-  /** Takes note that an element may be added to a table. */
+  /** Records that an element may be added to a table. */
   private void write(Expression table) {
     current.writes = true;
     if (!current.iterated.isEmpty()) {
@@ -225,7 +225,7 @@ final class ScriptAnalysis {
     }
   }
 
-  /** The call of {@code pairs} or {@code ipairs} that a loop goes over. */
+  /** The call of {@code pairs} or {@code ipairs} that a loop iterates over. */
   private @Nullable Call tableLoop(List<Expression> over) {
     return over.size() == 1
             && over.getFirst() instanceof Call call
@@ -249,7 +249,7 @@ final class ScriptAnalysis {
 
   // ---- expressions
 
-  /** Reads expressions whose values go where they are not followed. */
+  /** Analyses expressions whose values escape to places that are not tracked. */
   private void release(List<Expression> expressions) {
     expressions.forEach(this::release);
   }
@@ -344,7 +344,7 @@ final class ScriptAnalysis {
     return Kind.PLAIN;
   }
 
-  /** Counts the steps to join strings. One that the script has made may be long by now. */
+  /** Counts the cost of a concatenation. A string that the script built may be long by now. */
   private void join(List<Value> parts) {
     long made = 0;
     for (Value part : parts) {
@@ -367,13 +367,13 @@ final class ScriptAnalysis {
     return Kind.LENGTH;
   }
 
-  /** A table has a name of its own only where it was made: another variable's is an alias. */
+  /** Only the variable that a table was created for identifies it; any other is an alias. */
   private Value known(Variable variable) {
     Value value = values.getOrDefault(variable, Kind.ANY);
     return value == Kind.NEW_TABLE ? Kind.ANY : value;
   }
 
-  /** The variable that alone was given a new table, where an expression is such a variable. */
+  /** Returns the variable that an expression names, if a new table was assigned to it alone. */
   private @Nullable Variable ownTable(Expression e) {
     Variable variable = variable(e);
     return variable != null && values.get(variable) == Kind.NEW_TABLE ? variable : null;

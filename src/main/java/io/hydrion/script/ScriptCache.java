@@ -15,8 +15,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scripts that are known by their SHA-1. Those that only EVAL has brought make room for new
- * ones when there are many; what SCRIPT LOAD has brought stays until SCRIPT FLUSH. Thread-safe.
+ * Caches scripts by SHA-1. Scripts added only by EVAL are evicted when there are too many; those
+ * added by SCRIPT LOAD stay until SCRIPT FLUSH. Thread-safe.
  */
 final class ScriptCache {
   private static final int EVALUATED_MAX = 500;
@@ -48,9 +48,9 @@ final class ScriptCache {
   }
 
   /**
-   * The script of a text, which is added unless it is known.
+   * Returns the script with this source, adding it if it is not cached.
    *
-   * @param forGood whether it stays when others need room
+   * @param forGood whether it is exempt from eviction
    */
   Script get(byte[] body, boolean forGood) throws InvalidScriptException {
     ByteKey key = new ByteKey(body);
@@ -77,7 +77,7 @@ final class ScriptCache {
     return script;
   }
 
-  /** Drops the script that has not been used for the longest time. */
+  /** Evicts the least recently used script. */
   private void evictOne() {
     bySha.values().stream()
         .filter(script -> script.isTransient)
@@ -114,7 +114,7 @@ final class ScriptCache {
     return bySha.size();
   }
 
-  /** How many scripts have made room for others. */
+  /** The number of evicted scripts. */
   long evicted() {
     return evicted.get();
   }
@@ -123,7 +123,7 @@ final class ScriptCache {
     evicted.set(0);
   }
 
-  /** What the texts and the compiled code take, in bytes. */
+  /** The size of the source and compiled code, in bytes. */
   long codeBytes() {
     return codeBytes;
   }

@@ -7,16 +7,16 @@ import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.Operations;
 import io.hydrion.lua.Values;
 
-/** Errors as scripts see them: tables with the text in {@code err}, its code in front. */
+/** Errors as scripts see them: tables with the message in {@code err}, prefixed by its code. */
 final class ScriptErrors {
   static final LuaString ERR = LuaString.of("err");
 
-  /** Is true in errors that have been counted when they arose. */
+  /** This field is true in errors that were already counted when they occurred. */
   private static final LuaString COUNTED = LuaString.of("ignore_error_stats_update");
 
   private ScriptErrors() {}
 
-  /** An error that somebody gives in his own words; the code ERR is put in front. */
+  /** An error with a custom message, prefixed with the code ERR. */
   static LuaTable of(LuaState lua, String text) {
     LuaTable table = lua.newTable(0, 2);
     table.put(ERR, LuaString.of("ERR " + text));
@@ -24,7 +24,8 @@ final class ScriptErrors {
   }
 
   /**
-   * The error of a reply, {@code "CODE text"}; a single word is taken for a text without a code.
+   * The error of a reply, {@code "CODE text"}; a single word is treated as a message without a
+   * code.
    */
   static LuaTable ofReply(LuaState lua, String reply) {
     LuaTable table = lua.newTable(0, 2);
@@ -32,7 +33,7 @@ final class ScriptErrors {
     return table;
   }
 
-  /** The same for an error that statistics know of already. */
+  /** The same for an error that the statistics have already counted. */
   static LuaTable counted(LuaState lua, String reply) {
     LuaTable table = ofReply(lua, reply);
     table.put(COUNTED, true);
@@ -55,9 +56,9 @@ final class ScriptErrors {
   }
 
   /**
-   * What a caller is told of an error that has ended a script: its text, and where it arose.
+   * Describes an error that ended a script to the caller: its message and location.
    *
-   * @param script how the script is called
+   * @param script the name of the script
    */
   static String describe(LuaError e, String script) {
     Object value = e.value();

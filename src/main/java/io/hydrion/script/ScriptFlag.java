@@ -3,7 +3,7 @@ package io.hydrion.script;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** What a script or function says of itself. */
+/** A flag that a script or function declares. */
 public enum ScriptFlag {
   NO_WRITES,
   ALLOW_OOM,
@@ -11,7 +11,7 @@ public enum ScriptFlag {
   NO_CLUSTER,
   ALLOW_CROSS_SLOT_KEYS,
 
-  /** Upstash's: the script locks only its keys. Here that goes without saying. */
+  /** An Upstash flag: the script locks only its keys. That is the default here. */
   ALLOW_KEY_LOCKING;
 
   /** Its name in scripts: {@code no-writes}. */

@@ -6,11 +6,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of a script or function. Belongs to the thread that runs it; others read what it is
- * called, and whether it has written.
+ * One run of a script or function. Belongs to the thread that runs it; other threads read its name
+ * and whether it has performed a write.
  */
 final class ScriptRun {
-  /** What is run: for messages a script's SHA-1, or a function's name. */
+  /** The name used in messages: a script's SHA-1 or a function's name. */
   final String name;
 
   final boolean isFunction;
@@ -20,7 +20,7 @@ final class ScriptRun {
 
   final Session session;
 
-  /** The words of a function's call, for FUNCTION STATS; none of a script's. */
+  /** The arguments of a function call, for FUNCTION STATS; empty for a script. */
   final byte[][] words;
 
   final long beganNanos;
@@ -29,16 +29,16 @@ final class ScriptRun {
   /** Whether commands that need memory are refused, because there was none left at the start. */
   final boolean lacksMemory;
 
-  /** The slot that the script is bound to, as {@link Session#onlySlot} has it. */
+  /** The slot that the script is bound to, as in {@link Session#onlySlot}. */
   final int onlySlot;
 
-  /** A write has been called: the run cannot be ended any more without leaving half of its work. */
+  /** Whether a write command has been called; killing the run would then leave it half done. */
   volatile boolean hasWritten;
 
   /** The error that ends the script; null unless it has been killed. */
   private volatile @Nullable String killError;
 
-  /** What runs it, once that has been made. */
+  /** The host that runs the script, once it has been created. */
   private volatile @Nullable LuaHost host;
 
   ScriptRun(
@@ -71,7 +71,7 @@ final class ScriptRun {
     return slot[0];
   }
 
-  /** Is told what runs the script, which may have been killed before. */
+  /** Sets the host that runs the script. The script may already have been killed. */
   void setHost(LuaHost value) {
     host = value;
     String error = killError;
@@ -84,7 +84,7 @@ final class ScriptRun {
     return killError != null;
   }
 
-  /** Ends the script as soon as it is between two of its steps. */
+  /** Kills the script after its current step. */
   void kill(String error) {
     killError = error;
     LuaHost current = host;

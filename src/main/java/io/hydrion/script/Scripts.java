@@ -18,15 +18,16 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 
-/** The scripts of EVAL, and what runs them. Thread-safe. */
+/** Stores and runs EVAL scripts. Thread-safe. */
 public final class Scripts {
   /*
-   * A script runs under the locks of the keys that its call declares. Unless its text proves that it
-   * touches no others, it also has the right to reach for more (ShardLocks), which one thread has at
-   * a time: such scripts run one after the other, beside everything else. One that may run for long
-   * runs on a thread of its own (Flags.LONG). Both are flags of the call, found by the script's text.
+   * A script runs under the locks of the keys that its call declares. Unless its source proves that
+   * it touches no others, it also holds the exclusive right to lock additional shards (ShardLocks).
+   * Such scripts run one at a time, but concurrently with all other commands. A potentially slow
+   * script runs on its own thread (Flags.LONG). Both are flags of the call, derived from the
+   * script's source.
    *
-   * Each thread that runs a script takes a Lua state that is free, or makes one.
+   * Each thread that runs a script takes an idle Lua state or creates one.
    */
   static final String NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";
   private static final int SHA_LENGTH = 40;
@@ -59,7 +60,7 @@ public final class Scripts {
     return running;
   }
 
-  /** A new Lua state that knows the server. */
+  /** Creates a Lua state that is bound to the server. */
   LuaHost newHost() {
     return new LuaHost(environment, execution, random);
   }
@@ -77,17 +78,17 @@ public final class Scripts {
     try {
       script = find(q, isSha);
     } catch (InvalidScriptException e) {
-      return base & ~Flags.REACHES; // to be told when the command runs
+      return base & ~Flags.REACHES; // reported when the command runs
     }
     if (script == null) {
-      return base | Flags.LONG; // it may be known by then
+      return base | Flags.LONG; // it may be loaded by then
     }
     int flags = script.traits.keepsToKeys() ? base & ~Flags.REACHES : base;
     flags |= script.traits.isBrief() ? 0 : Flags.LONG;
     return flags(flags, script.flags);
   }
 
-  /** Flags of a call by what a script or function says of itself; null: nothing. */
+  /** Derives a call's flags from those that the script or function declares (null if none). */
   static int flags(int base, @Nullable Set<ScriptFlag> flags) {
     if (flags == null) {
       return base;
@@ -100,7 +101,7 @@ public final class Scripts {
         | (flags.contains(ScriptFlag.ALLOW_STALE) ? Flags.STALE : 0);
   }
 
-  /** The script that a call names by its text or its SHA-1; null when nobody knows the latter. */
+  /** The script that a call names by its text or its SHA-1; null if the SHA-1 is unknown. */
   private @Nullable Script find(Arguments q, boolean isSha) throws InvalidScriptException {
     if (!isSha) {
       return cache.get(Bytes.copy(q.bytes(), q.offset(1), q.length(1)), false);
@@ -111,10 +112,10 @@ public final class Scripts {
   }
 
   /**
-   * Runs a script and replies its result.
+   * Runs a script and replies with its result.
    *
    * @param isSha whether it is named by its SHA-1, not its text
-   * @param isReadOnly whether it may not write
+   * @param isReadOnly whether writes are forbidden
    */
   public void eval(Request q, RespWriter out, boolean isSha, boolean isReadOnly) {
     show(q);
@@ -133,7 +134,7 @@ public final class Scripts {
     if (keys >= 0 && mayRun(q, script.flags, isReadOnly, out)) {
       ScriptRun run = newRun(script.sha, false, q, script.flags, isReadOnly);
       if (script.traits.isBrief()) {
-        eval(run, script, keys, out); // nobody needs to know of it
+        eval(run, script, keys, out); // too brief to need tracking
       } else {
         running.begin(run);
         try {
@@ -156,7 +157,7 @@ public final class Scripts {
     }
   }
 
-  /** Shows a call to clients that monitor, before the commands of the script. */
+  /** Sends a call to MONITOR clients, ahead of the script's commands. */
   void show(Request q) {
     Monitors monitors = environment.observation().monitors();
     if (!monitors.isEmpty()) {
@@ -173,8 +174,8 @@ public final class Scripts {
   /**
    * How many keys a call of EVAL or FCALL declares.
    *
-   * @param notNumber the error when it says no number
-   * @return -1 when that is wrong, and an error has been replied
+   * @param notNumber the error if the count is not a number
+   * @return -1 if the count is invalid, after writing an error reply
    */
   static int keys(Request q, String notNumber, RespWriter out) {
     if (!q.isLong(2)) {
@@ -192,7 +193,7 @@ public final class Scripts {
     return (int) keys;
   }
 
-  /** Whether a script may run that has these flags; replies an error if not. */
+  /** Whether a script with these flags may run; writes an error reply if not. */
   boolean mayRun(Request q, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
     if (flags != null
         && flags.contains(ScriptFlag.NO_CLUSTER)
@@ -234,7 +235,7 @@ public final class Scripts {
 
   // ---- SCRIPT
 
-  /** Adds a script for good; returns its SHA-1. */
+  /** Adds a script that is never evicted, and returns its SHA-1. */
   public String load(byte[] body) throws InvalidScriptException {
     return cache.get(body, true).sha;
   }
@@ -243,7 +244,7 @@ public final class Scripts {
     return cache.find(sha) != null;
   }
 
-  /** The text of a script; null when nobody knows its SHA-1. */
+  /** The source of a script, or null if the SHA-1 is unknown. */
   public byte @Nullable [] text(String sha) {
     Script script = cache.find(sha);
     return script == null ? null : script.body.bytes();
@@ -256,9 +257,9 @@ public final class Scripts {
   }
 
   /**
-   * Ends the script that has been running for the longest time.
+   * Kills the longest-running script.
    *
-   * @return the error to reply; null when it will end soon
+   * @return the error reply, or null if the script will stop soon
    */
   public @Nullable String kill() {
     return running.kill(false);
@@ -274,7 +275,7 @@ public final class Scripts {
     running.awaitEnd(Long.MAX_VALUE);
   }
 
-  /** Ends all scripts: the server ends. */
+  /** Kills all scripts at server shutdown. */
   public void close() {
     running.close();
   }
@@ -285,7 +286,7 @@ public final class Scripts {
     return cache.size();
   }
 
-  /** How many scripts have made room for others. */
+  /** The number of evicted scripts. */
   public long evicted() {
     return cache.evicted();
   }
@@ -294,12 +295,12 @@ public final class Scripts {
     cache.resetCount();
   }
 
-  /** What scripts take, compiled and as texts, in bytes. */
+  /** The size of the scripts' source and compiled code, in bytes. */
   public long codeBytes() {
     return cache.codeBytes();
   }
 
-  /** What the Lua states take that wait for scripts, in bytes. */
+  /** The size of the idle Lua states, in bytes. */
   public long dataBytes() {
     return idle.stream().mapToLong(LuaHost::preparedBytes).sum();
   }

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
  * name=mylib}.
  *
  * @param length its length in bytes, without the line break
- * @param flags of a script; null when there is no such line: then anything is allowed that was
- *     before there were flags
- * @param name of a library, else empty
+ * @param flags the script's flags; null if there is no such line, in which case the script may do
+ *     anything that was allowed before flags existed
+ * @param name the name of a library, else empty
  * @param engine the language of a library, else empty
  */
 record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String engine) {
@@ -86,13 +86,15 @@ record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String 
     return text.length > 1 && text[0] == '#' && text[1] == '!';
   }
 
-  /** The words of the line, with the quotes of Redis's inline commands; none when one is open. */
+  /**
+   * Splits the line into words, quoted as in Redis inline commands; empty if a quote is unclosed.
+   */
   private static List<String> words(byte[] text, int end) {
     List<String> words = Words.split(Bytes.string(text, 0, end));
     return words == null ? List.of() : words;
   }
 
-  /** The text behind the line, whose line break stays so that lines keep their numbers. */
+  /** The source after the line. The line break is kept to preserve line numbers. */
   byte[] rest(byte[] text) {
     return length == 0 ? text : Arrays.copyOfRange(text, length, text.length);
   }

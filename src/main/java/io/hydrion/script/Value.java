@@ -2,13 +2,13 @@ package io.hydrion.script;
 
 import org.jspecify.annotations.Nullable;
 
-/** What {@link ScriptAnalysis} knows of the value of an expression. */
+/** What {@link ScriptAnalysis} knows about the value of an expression. */
 sealed interface Value {
   /** Values without a name or content of their own. */
   enum Kind implements Value {
     ANY,
 
-    /** A number, a boolean or an argument of the script: no string that the script made longer. */
+    /** A number, a boolean or an argument of the script: never a string that it has extended. */
     PLAIN,
     /** A table that nothing else refers to yet. */
     NEW_TABLE,
@@ -28,13 +28,13 @@ sealed interface Value {
     COMMAND_CALL
   }
 
-  /** Nil, a boolean, a number or a string that stands in the text. */
+  /** A nil, boolean, number or string literal. */
   record Literal(@Nullable Object value) implements Value {}
 
   /** A global table of functions. */
   record Library(String name) implements Value {}
 
-  /** A function of a library, as {@code string.sub}, or a global one, as {@code type}. */
+  /** A library function such as {@code string.sub}, or a global one such as {@code type}. */
   record LibraryFunction(String name) implements Value {}
 
   /** A function that the script defines. */

@@ -3,9 +3,9 @@
  * io.hydrion.script.Scripts} is the entry point.
  *
  * <p>A script runs in a {@code LuaHost}, a Lua state that one thread uses at a time, and under the
- * locks of the keys that its call declares. If it uses other keys, these are locked when it first
- * does. The commands that it calls go through the execution core, and all their effects become one
- * record in the journal.
+ * locks of the keys that its call declares. Any other keys are locked on first use. The commands
+ * that it calls go through the execution core, and all their effects become one record in the
+ * journal.
  */
 @NullMarked
 package io.hydrion.script;

@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A column of a schema.
  *
- * @param id stays the same when the column is renamed or retyped, and is never used again
+ * @param id stays the same when the column is renamed or retyped, and is never reused
  * @param added the first version of the schema that has it
- * @param initial what rows have that were written before, as {@code Vector.get} gives it
+ * @param initial the value for rows that predate the column, as returned by {@code Vector.get}
  * @param retyped the types it had before, the oldest first
  */
 public record Column(
@@ -21,7 +21,7 @@ public record Column(
     int added,
     @Nullable Object initial,
     List<Retyped> retyped) {
-  /** The type that a column had in the versions before one. */
+  /** The type that a column had before schema version {@code until}. */
   public record Retyped(int until, Type type) {}
 
   public Column {

@@ -8,14 +8,14 @@ import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds rows by the hash of a column's value. It may name rows that have another value or are gone:
- * who asks looks at the rows anyway. Guarded by its table's lock.
+ * Finds rows by the hash of a column's value. It may return rows that have a different value or
+ * were deleted, since callers check the rows anyway. Guarded by its table's lock.
  */
 final class HashIndex {
   /*
-   * Each of the parts is a table of chains, so that one grows for a short while only. A chain may be
-   * long without harm: it consists of the rows that are wanted. Rows that are gone are thrown out
-   * when a part is full.
+   * Each partition is a separate chained hash table, which keeps each resize short. Long chains are
+   * harmless, because they consist of the requested rows. Deleted rows are purged when a partition
+   * is full.
    */
   private static final int PARTS = 64;
 
@@ -29,7 +29,7 @@ final class HashIndex {
     private long[] rows = new long[FIRST];
     private int[] hashes = new int[FIRST];
 
-    /** The entry before in the same chain, plus one. */
+    /** The previous entry in the same chain, plus one. */
     private int[] next = new int[FIRST];
 
     private int[] heads = new int[FIRST];
@@ -109,7 +109,7 @@ final class HashIndex {
   private long hash(Vector values, int row) {
     return switch (values.type().storage()) {
       case LONG -> mix(values.longs()[row]);
-      // Adding 0.0 makes one zero of two, and the bits of all NaNs are taken as the same.
+      // Adding 0.0 turns -0.0 into 0.0, and all NaNs map to the same bits.
       case DOUBLE -> mix(Double.doubleToLongBits(values.doubles()[row] + 0.0));
       case BYTES -> values.pool().hash(values.entry(row), seed);
     };

@@ -14,14 +14,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Up to {@link #ROWS} rows, immutable: a row that is deleted is marked in a copy of the marks.
+ * An immutable group of up to {@link #ROWS} rows. Deleting a row copies the deletion bitmap.
  *
- * @param firstRow the number of its first row; numbers are never used again
+ * @param firstRow the number of its first row; numbers are never reused
  * @param version the version of the schema that the rows were written in
  * @param columns the ids of the columns of that version
  * @param segments their values
- * @param deleted a bit for each row, or nothing when none is deleted
- * @param live how many are not
+ * @param deleted a bit for each row, or empty if none is deleted
+ * @param live the number of rows that are not deleted
  */
 public record RowGroup(
     long firstRow,
@@ -32,8 +32,8 @@ public record RowGroup(
     long[] deleted,
     int live) {
   /**
-   * 30 batches. An array of so many longs is just below half a region of the heap of 1 MiB, from
-   * where on the collector gives it whole regions.
+   * 30 batches. An array of this many longs is just under half of a 1 MiB heap region, the size at
+   * which the collector starts to give it whole regions.
    */
   public static final int ROWS = 30 * Scratch.ROWS;
 
@@ -57,8 +57,8 @@ public record RowGroup(
   }
 
   /**
-   * Takes values through the column's changes of type. Live ones have been looked at when it was
-   * changed; of deleted ones anything may become NULL.
+   * Applies the column's type changes to values. Live values were validated when the type changed;
+   * deleted ones may become NULL.
    */
   private static Vector convert(Column column, int version, Vector values, Scratch scratch) {
     Vector now = values;
@@ -79,7 +79,7 @@ public record RowGroup(
     return -1;
   }
 
-  /** Whether a comparison with a value that is not NULL may hold for any of the rows. */
+  /** Whether any row may satisfy a comparison with a non-NULL value. */
   public boolean mayMatch(Column column, Comparison comparison, Object value) {
     int at = find(column);
     return at < 0 || isRetyped(column) || segments.get(at).mayMatch(comparison, value);
@@ -96,7 +96,7 @@ public record RowGroup(
   }
 
   /**
-   * Finds the rows of a batch that are not deleted: their places in it, from 0.
+   * Finds the zero-based positions of the live rows in a batch.
    *
    * @param from a multiple of {@link Scratch#ROWS}
    */
@@ -114,7 +114,7 @@ public record RowGroup(
     return found;
   }
 
-  /** The same group with all but some rows marked as deleted; none of these may be so. */
+  /** A copy of the group in which only the given rows remain. They must all be live. */
   RowGroup only(int[] rows, int n) {
     long[] marks = new long[(size + 63) / 64];
     Arrays.fill(marks, -1);
@@ -140,7 +140,7 @@ public record RowGroup(
     return new RowGroup(row, size, version, columns, segments, deleted, live);
   }
 
-  /** The same rows, encoded where they are not yet. */
+  /** The same rows, with any unencoded columns encoded. */
   RowGroup encoded() {
     List<Segment> encoded = new ArrayList<>();
     for (Segment segment : segments) {
@@ -161,7 +161,7 @@ public record RowGroup(
     return bytes;
   }
 
-  /** The value of one row as {@link Vector#get} gives it. */
+  /** The value of one row as returned by {@link Vector#get}. */
   public @Nullable Object get(Column column, int row, Scratch scratch) {
     int at = find(column);
     if (at >= 0 && !isRetyped(column)) {

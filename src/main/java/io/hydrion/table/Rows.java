@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Rows that are to be inserted, in columns of their own. For one thread. */
+/** Rows to insert, buffered by column. Not thread-safe. */
 public final class Rows {
   private final Schema schema;
   private final List<ColumnBuilder> columns = new ArrayList<>();
@@ -36,12 +36,12 @@ public final class Rows {
     return columns.getFirst().size();
   }
 
-  /** The column at a place of the schema; all must be equally long in the end. */
+  /** The column at a schema position. All columns must end up with the same length. */
   public ColumnBuilder column(int i) {
     return columns.get(i);
   }
 
-  /** Adds a row of values as {@link Vector#get} gives them. */
+  /** Adds a row of values in the form that {@link Vector#get} returns. */
   public Rows add(@Nullable Object... values) {
     if (values.length != columns.size()) {
       throw width(values.length);
@@ -52,7 +52,7 @@ public final class Rows {
     return this;
   }
 
-  /** Adds a row of texts, which are read as values of their columns; null stands for NULL. */
+  /** Adds a row of strings, parsing each as its column's type; null means NULL. */
   public Rows addTexts(byte[] @Nullable ... values) {
     if (values.length != columns.size()) {
       throw width(values.length);
@@ -77,7 +77,7 @@ public final class Rows {
     return TableException.invalid("a row has %d values, not %d", columns.size(), values);
   }
 
-  /** Fails when a value is none of its column's type, or a column is too short. */
+  /** Fails if a value is invalid for its column's type, or a column is too short. */
   public void check() {
     for (int i = 0; i < columns.size(); i++) {
       Column column = schema.columns().get(i);

@@ -10,18 +10,20 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The columns of a table in one version. Each change makes the next version; rows that were written
- * in an older one are read through the changes since.
+ * One version of a table's columns. Each change creates a new version; rows written under an older
+ * one are converted on read.
  *
  * @param nextId the id of the next column that is added
  */
 public record Schema(int version, int nextId, List<Column> columns) {
-  /** The most columns of a table. */
+  /** The maximum number of columns in a table. */
   public static final int COLUMNS_MAX = 1024;
 
   public static final int NAME_MAX = 128;
 
-  /** The most changes of one column's type: each is a step that old rows are read through. */
+  /**
+   * The maximum number of type changes per column. Each adds a conversion when old rows are read.
+   */
   public static final int RETYPED_MAX = 64;
 
   public Schema {
@@ -69,7 +71,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
     return new Builder();
   }
 
-  /** The place of a column, whose name is taken in any case; fails when there is none. */
+  /** The position of a column by case-insensitive name; fails if there is none. */
   public int indexOf(String name) {
     for (int i = 0; i < columns.size(); i++) {
       if (columns.get(i).name().equalsIgnoreCase(name)) {
@@ -83,9 +85,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
     return columns.get(indexOf(name));
   }
 
-  /**
-   * Adds a column; rows that are there get the initial value, which only a nullable one can lack.
-   */
+  /** Adds a column. Existing rows get the initial value, which only a nullable column may omit. */
   public Schema add(String name, Type type, boolean nullable, @Nullable Object initial) {
     if (!nullable && initial == null) {
       throw TableException.invalid("column '%s' needs a value for the rows that are there", name);
@@ -121,7 +121,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
         c, new Column(c.id(), c.name(), type, c.nullable(), c.added(), c.initial(), before));
   }
 
-  /** Fails when changes like those above can't have made this schema of another one. */
+  /** Fails if this schema cannot be derived from the earlier one by the changes above. */
   void checkFollows(Schema before) {
     boolean follows = version > before.version && nextId >= before.nextId;
     for (Column column : columns) {

@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** What a table held at one moment. Immutable; it stays whole when the table changes or goes. */
+/**
+ * An immutable point-in-time view of a table. It stays valid if the table is changed or dropped.
+ */
 public record Snapshot(Schema schema, List<RowGroup> groups) {
   public long rows() {
     long rows = 0;
@@ -15,7 +17,7 @@ public record Snapshot(Schema schema, List<RowGroup> groups) {
     return rows;
   }
 
-  /** The rows with some numbers; those that there are not or no more are left out. */
+  /** The rows with the given numbers, omitting any that do not exist or were deleted. */
   Snapshot only(LongArrayList numbers) {
     long[] sorted = numbers.toLongArray();
     Arrays.sort(sorted);

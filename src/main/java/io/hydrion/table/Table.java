@@ -29,11 +29,11 @@ import org.jspecify.annotations.Nullable;
 public final class Table {
   /*
    * Rows are appended to the open group; when that is full it is closed, and encoded later by
-   * maintain(). A row is deleted by a mark, and updated by a mark and a new row. Each group has the
-   * numbers of RowGroup.ROWS rows to itself, so the groups may be filled in any order.
+   * maintain(). A delete marks the row; an update marks it and appends a new one. Each group
+   * reserves RowGroup.ROWS row numbers, so the groups may be filled in any order.
    */
 
-  /** Groups with fewer live rows are dissolved: their rows are appended anew. */
+  /** Groups with fewer live rows are dissolved: their rows are appended again. */
   private static final int SPARSE = RowGroup.ROWS / 4;
 
   private final ReentrantLock lock = new ReentrantLock();
@@ -63,7 +63,7 @@ public final class Table {
   @GuardedBy("lock")
   private final Map<Integer, HashIndex> indexes = new HashMap<>();
 
-  /** The table as it is, or null when it has changed since somebody asked. */
+  /** The cached snapshot, or null if the table has changed since it was taken. */
   private volatile @Nullable Snapshot current;
 
   private final @Nullable TableVersion origin;
@@ -74,7 +74,7 @@ public final class Table {
     this.open = builders(schema);
   }
 
-  /** A table that begins as a version, whose indexes it uses until it is changed. */
+  /** Creates a table from a version. It shares that version's indexes until it is modified. */
   Table(TableVersion version) {
     schema = version.schema();
     open = List.of();
@@ -92,7 +92,7 @@ public final class Table {
     return table;
   }
 
-  /** Adds whole groups, whose rows must be of the current schema, as they are. */
+  /** Adds whole groups unchanged. Their rows must match the current schema. */
   public void adopt(List<RowGroup> groups) {
     lock.lock();
     try {
@@ -103,7 +103,7 @@ public final class Table {
       }
       closed = List.copyOf(renumbered);
       if (open.getFirst().size() == 0) {
-        open(schema); // behind them, so that rows stay in the order they came in
+        open(schema); // after them, to preserve insertion order
       }
       current = null;
     } finally {
@@ -128,7 +128,7 @@ public final class Table {
     return origin != null && origin.isPinned();
   }
 
-  /** What the table holds now. Waits for a writer only when the table has just changed. */
+  /** The table's current contents. Waits for a writer only when the table has just changed. */
   public Snapshot snapshot() {
     Snapshot known = current;
     if (known != null) {
@@ -171,12 +171,12 @@ public final class Table {
     return new RowGroup(openFirst, size, schema.version(), ids, segments, openDeleted, openLive);
   }
 
-  /** Appends rows, all or none; they must be of the current schema. */
+  /** Appends rows, all or none; they must match the current schema. */
   public void insert(Rows rows) {
     change((now, changes) -> changes.insert(rows));
   }
 
-  /** What a change does to the table: nothing before the change has returned. */
+  /** Collects the effects of a change. They are applied only after the change returns. */
   public static final class Changes {
     private record Deleted(RowGroup group, int[] rows) {}
 
@@ -193,15 +193,15 @@ public final class Table {
     }
   }
 
-  /** Decides on changes from what the table holds. */
+  /** Computes changes from the table's contents. */
   @FunctionalInterface
   public interface Change {
     void decide(Snapshot now, Changes changes);
   }
 
   /**
-   * Changes the table in one step: no other writer comes between the snapshot and the changes, and
-   * no reader sees a part of them. Readers go on while the change decides.
+   * Changes the table atomically: no other writer runs between the snapshot and the changes, and no
+   * reader sees a partial result. Readers continue while the change is computed.
    */
   public void change(Change change) {
     lock.lock();
@@ -252,7 +252,7 @@ public final class Table {
     closed = List.copyOf(groups);
   }
 
-  /** The place of the closed group that a row's number belongs to, or a negative number. */
+  /** The index of the closed group that covers a row number, or a negative number. */
   @GuardedBy("lock")
   private int find(long row) {
     int low = 0;
@@ -305,7 +305,7 @@ public final class Table {
     }
   }
 
-  /** Asked by indexes, which are only used under the lock. */
+  /** Called by indexes, which are only used under the lock. */
   @SuppressWarnings("GuardedBy")
   private boolean isLive(long row) {
     assert lock.isHeldByCurrentThread();
@@ -317,7 +317,7 @@ public final class Table {
     return group >= 0 && !closed.get(group).isDeleted((int) (row - closed.get(group).firstRow()));
   }
 
-  /** Puts the open group among the closed ones; another must be opened then. */
+  /** Closes the open group. The caller must then open a new one. */
   @GuardedBy("lock")
   private void close() {
     if (openLive > 0) {
@@ -415,7 +415,7 @@ public final class Table {
   /**
    * Adds a column.
    *
-   * @param initial the text of what rows have that are there, or null for NULL
+   * @param initial the value for existing rows, as text, or null for NULL
    */
   public void addColumn(String name, Type type, boolean nullable, byte @Nullable [] initial) {
     ColumnBuilder value = new ColumnBuilder(type, Memory.unlimited());
@@ -435,7 +435,7 @@ public final class Table {
     alter(old -> old.rename(name, to));
   }
 
-  /** Changes a column's type; fails when a value that is there can't be converted. */
+  /** Changes a column's type; fails when an existing value can't be converted. */
   public void retypeColumn(String name, Type type) {
     alter(old -> old.retype(name, type));
   }
@@ -473,7 +473,7 @@ public final class Table {
     }
   }
 
-  /** Makes a hash index of a column, which all later changes keep right. */
+  /** Creates a hash index on a column. All later changes keep it up to date. */
   public void createIndex(String column) {
     lock.lock();
     try {
@@ -519,11 +519,11 @@ public final class Table {
   }
 
   private interface BatchConsumer {
-    /** Takes values of rows that are not deleted and whose numbers follow one another. */
+    /** Receives the values of consecutive live rows. */
     void accept(Vector values, long firstRow);
   }
 
-  /** Reads a column of all rows; stretches without deleted ones at a time. */
+  /** Reads a whole column, one run of live rows at a time. */
   @GuardedBy("lock")
   private void forEachBatch(Column column, BatchConsumer consumer) {
     Scratch scratch = new Scratch();
@@ -550,8 +550,8 @@ public final class Table {
   }
 
   /**
-   * What the table holds now, but only rows that an index gives for some values; others may be
-   * among them. Null when the column has no index.
+   * A snapshot of only the rows that an index returns for the given values, possibly including
+   * false positives. Null if the column has no index.
    *
    * @param values of the column's type
    */
@@ -573,7 +573,7 @@ public final class Table {
     }
   }
 
-  /** What the arrays of columns and indexes take. */
+  /** The memory used by the column and index arrays. */
   public long memoryBytes() {
     lock.lock();
     try {

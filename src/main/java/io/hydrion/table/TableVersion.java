@@ -19,18 +19,18 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a table holds after one of a series of changes. Rows have numbers, which count them from 0
- * on in the order of their insertion, deleted ones included: whoever reads the same changes gives
- * them the same numbers. Immutable to those who read it.
+ * The contents of a table after one of a series of changes. Rows, including deleted ones, are
+ * numbered from 0 in insertion order, so replaying the same changes yields the same numbers.
+ * Immutable to readers.
  */
 public final class TableVersion {
   /*
-   * Versions share what only grows: the last rows, which are not encoded yet, and the indexes. The
-   * first Successor of a version adds to them in place, behind what the version sees. Any other one,
-   * and any after a failure, starts with copies.
+   * Versions share their append-only structures: the unencoded tail rows and the indexes. The first
+   * Successor of a version appends to them in place, beyond the part that the version sees. Any
+   * later Successor, including one after a failure, starts with copies.
    */
 
-  /** Smaller groups of rows are put together. */
+  /** Row groups smaller than this are merged. */
   private static final int SMALL = RowGroup.ROWS / 4;
 
   /** Insertions of fewer rows take much more room than their rows need. */
@@ -78,7 +78,7 @@ public final class TableVersion {
       }
     }
 
-    /** The same rows up to one, in arrays of their own. */
+    /** Copies the rows of a view into new arrays. */
     Tail(Schema schema, RowGroup view) {
       this(schema, view.firstRow());
       for (int i = 0; i < columns.size(); i++) {
@@ -138,20 +138,18 @@ public final class TableVersion {
         .toList();
   }
 
-  /**
-   * Whether the table is to lie on a GPU, and its queries are to run there, however small it is.
-   */
+  /** Whether the table should be kept and queried on a GPU regardless of its size. */
   public boolean isPinned() {
     return isPinned;
   }
 
-  /** A table for plans, which may also be changed without any effect on this version. */
+  /** A table for use in plans. Changing it does not affect this version. */
   public Table table() {
     return new Table(this);
   }
 
   /**
-   * Whether the table would be much smaller if it was written anew: most of its rows are deleted or
+   * Whether the table would be much smaller if it were rewritten: most of its rows are deleted or
    * were inserted a few at a time.
    */
   public boolean isLoose() {
@@ -171,7 +169,7 @@ public final class TableVersion {
     return snapshot.only(found);
   }
 
-  /** What the arrays of columns and indexes take. */
+  /** The memory used by the column and index arrays. */
   public long memoryBytes() {
     long bytes = 0;
     for (RowGroup group : snapshot.groups()) {
@@ -183,7 +181,7 @@ public final class TableVersion {
     return bytes;
   }
 
-  /** Fails when a value that is there can't be converted to a column's new type. */
+  /** Fails when an existing value can't be converted to a column's new type. */
   public void checkRetype(String name, Schema next, Runnable check) {
     Column old = schema.column(name);
     Column column =
@@ -213,7 +211,7 @@ public final class TableVersion {
     return new Successor(this);
   }
 
-  /** Makes a version from changes to the one before. For one thread. */
+  /** Builds a version by applying changes to the previous one. Not thread-safe. */
   public static final class Successor {
     private final Scratch scratch = new Scratch();
     private Schema schema;
@@ -254,7 +252,7 @@ public final class TableVersion {
       return schema;
     }
 
-    /** How many rows there have been, and the number of the next one. */
+    /** The count of rows ever inserted, which is also the next row number. */
     public long rows() {
       return tail.first + tail.size();
     }
@@ -262,7 +260,7 @@ public final class TableVersion {
     /**
      * Changes the columns, or which of them have an index.
      *
-     * @throws TableException when the schema is none that can follow the one before
+     * @throws TableException if the schema cannot be derived from the previous one
      */
     public void define(Schema next, Set<Integer> indexed) {
       if (!next.equals(schema)) {
@@ -318,7 +316,7 @@ public final class TableVersion {
     /**
      * Inserts rows.
      *
-     * @param segments a column each, in the order of the schema
+     * @param segments one per column, in schema order
      */
     public void insert(int size, List<Segment> segments) {
       loose += size < FEW ? size : 0;
@@ -351,7 +349,7 @@ public final class TableVersion {
       }
     }
 
-    /** Puts the last rows among the groups that are encoded. */
+    /** Moves the tail rows to the encoded groups. */
     private void close() {
       RowGroup last = tail.view(schema);
       if (last.live() > 0) {
@@ -361,9 +359,9 @@ public final class TableVersion {
     }
 
     /**
-     * Deletes rows by their numbers, which must rise.
+     * Deletes rows by their numbers, which must be ascending.
      *
-     * @throws TableException for rows that there are not
+     * @throws TableException for rows that do not exist
      */
     public void delete(long[] rows, int n) {
       int at = 0;

@@ -7,22 +7,22 @@ import io.hydrion.table.data.Vector;
 import io.hydrion.table.plan.AggregateCall;
 import org.jspecify.annotations.Nullable;
 
-/** One aggregate of each group. For one thread. */
+/** Computes one aggregate for each group. Not thread-safe. */
 abstract class Accumulator {
   /**
-   * Takes in values.
+   * Accumulates values.
    *
    * @param values one for each row, or null for COUNT of rows
-   * @param groups the group of each row; null when there is but one
+   * @param groups the group of each row; null when there is only one
    * @param known how many groups there are now
    */
   abstract void add(@Nullable Vector values, int @Nullable [] groups, int n, int known);
 
   /**
-   * Takes in what another of the same kind has of some of its groups. Several may read the other at
-   * once.
+   * Merges in some groups from another accumulator of the same kind. Several threads may read the
+   * other accumulator concurrently.
    *
-   * @param groups which group here each of the other's is, or -1 for those that are left out
+   * @param groups maps each of the other's groups to a group here, or to -1 to skip it
    */
   abstract void merge(Accumulator other, int[] groups, int known);
 

@@ -8,15 +8,15 @@ import io.hydrion.table.data.Vector;
 import java.util.Arrays;
 import java.util.List;
 
-/** The right side of a join in memory, found by its keys. Immutable once it is made. */
+/** The right side of a join, held in memory and indexed by key. Immutable once built. */
 final class BuildSide {
-  /** Fewer rows stay in the cache however they lie. */
+  /** Fewer rows than this fit in the cache regardless of their order. */
   private static final int LARGE = 1 << 16;
 
   private final Memory memory;
   private final Chunk rows;
 
-  /** Its columns, and behind them the keys. */
+  /** Its columns, followed by the keys. */
   final Vector[] columns;
 
   final int size;
@@ -25,8 +25,8 @@ final class BuildSide {
   final KeyTable keys;
 
   /**
-   * The last row of each key, and for each row the one before with the same key, or -1. Empty when
-   * no key has two rows: then a row has the number of its key.
+   * The last row of each key, and for each row the previous row with the same key, or -1. Empty
+   * when no key has two rows: then a row's number equals its key's number.
    */
   final int[] last;
 
@@ -88,11 +88,11 @@ final class BuildSide {
     }
   }
 
-  /** Puts the rows in the order of their keys, if that saves looking for their numbers. */
+  /** Orders the rows by key, if that avoids looking up their numbers. */
   private void arrange(int width) {
     for (int i = 0; i < width; i++) {
       if (columns[i].type().storage() == Type.Storage.BYTES) {
-        return; // to copy texts takes longer
+        return; // copying strings would take longer
       }
     }
     int[] order = keys.arrange();

@@ -42,7 +42,7 @@ final class Chunk {
     return columns.stream().map(ColumnBuilder::view).toArray(Vector[]::new);
   }
 
-  /** Puts the values of the first columns in another order, which names each row once. */
+  /** Reorders the values of the first columns by a permutation of the rows. */
   void arrange(int[] order, int n, Memory memory) {
     Scratch scratch = new Scratch();
     int[] places = scratch.ints();
@@ -67,7 +67,7 @@ final class Chunk {
     columns.forEach(ColumnBuilder::release);
   }
 
-  /** All rows in one chunk; the others are given back. */
+  /** Concatenates all rows into one chunk and releases the other chunks. */
   static Chunk concat(List<Chunk> chunks, List<Field> fields, Memory memory) {
     if (chunks.size() == 1) {
       return chunks.getFirst();

@@ -5,7 +5,7 @@ import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 
-/** Runs over rows in memory, in their order. */
+/** Scans in-memory rows in their stored order. */
 final class ChunkSource implements Source {
   private static final int MORSEL = 32 * Scratch.ROWS;
 

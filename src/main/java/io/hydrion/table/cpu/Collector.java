@@ -9,8 +9,8 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Collects rows in the order of their morsels. Morsels begin in order and end always, so once
- * enough rows are there, they are the first ones.
+ * Collects rows in morsel order. Morsels start in order and always run to completion, so once
+ * enough rows have arrived, they include the first ones.
  */
 final class Collector implements Stage.Factory {
   private final List<Field> fields;

@@ -13,7 +13,7 @@ final class CountAccumulator extends Accumulator {
     counts = new Counters(0, memory);
   }
 
-  /** The counts themselves, of so many groups at least. */
+  /** The backing array of counts, sized for at least {@code known} groups. */
   long[] counts(int known) {
     return counts.reserve(known);
   }

@@ -3,7 +3,7 @@ package io.hydrion.table.cpu;
 import io.hydrion.table.data.Memory;
 import java.util.Arrays;
 
-/** A long for each group, with the same value at first. */
+/** One long per group, all with the same initial value. */
 final class Counters {
   private static final int FIRST = 64;
 
@@ -16,7 +16,7 @@ final class Counters {
     this.memory = memory;
   }
 
-  /** Makes room for so many groups. */
+  /** Makes room for the given number of groups. */
   long[] reserve(int groups) {
     if (groups > values.length) {
       int old = values.length;

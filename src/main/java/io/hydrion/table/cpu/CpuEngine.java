@@ -33,10 +33,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Executes plans. */
 public final class CpuEngine {
-  /** So few groups are merged by one thread. */
+  /** Fewer groups than this are merged by a single thread. */
   private static final int MERGED_ALONE = 1 << 14;
 
-  /** So many rows are computed on the thread that asks, whoever waits for it. */
+  /** Up to this many rows are computed on the calling thread, even if others are waiting for it. */
   private static final int FEW = 256;
 
   private final Query query;
@@ -60,8 +60,8 @@ public final class CpuEngine {
   }
 
   /**
-   * Computes a plan's rows like {@link #execute}, but only if these come from so few of a table, as
-   * an index finds them, that it takes microseconds; otherwise returns null.
+   * Computes a plan's rows like {@link #execute}, but only if it reads so few table rows, as with
+   * an index lookup, that it takes microseconds; otherwise returns null.
    */
   public static @Nullable Result executeFew(Plan plan, Query query) {
     Plan optimized = Optimizer.optimize(plan);
@@ -86,7 +86,7 @@ public final class CpuEngine {
     return new Result(plan.fields(), pages);
   }
 
-  /** Computes a plan's rows and hands them to the stages of as many threads as take part. */
+  /** Computes a plan's rows and passes them to the stages of the participating threads. */
   private void run(Plan plan, Stage.Factory to, Workers.Demand demand) {
     Chunk rows = shared.get(plan);
     if (rows != null) {
@@ -209,7 +209,7 @@ public final class CpuEngine {
     }
   }
 
-  /** Puts the groups of all workers together: many of them in parts, which threads share. */
+  /** Merges the groups of all workers. Large sets are partitioned and merged in parallel. */
   private List<Groups> merge(Aggregate aggregate, Collection<Groups> all) {
     long total = 0;
     for (Groups groups : all) {
@@ -235,7 +235,7 @@ public final class CpuEngine {
     return List.of(merged);
   }
 
-  /** Rows in memory; behind their columns are the values that they were sorted by. */
+  /** In-memory rows, with the sort keys after their columns. */
   private record Sorted(Chunk rows, int[] order) {}
 
   /** Sorts the rows of a plan; null when there are none. */

@@ -12,7 +12,9 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Hands each value of a group on once. Values are kept with their groups, so as to merge them. */
+/**
+ * Forwards each distinct value of a group once. Values are stored with their groups for merging.
+ */
 final class DistinctAccumulator extends Accumulator {
   private final Accumulator inner;
   private final KeyTable seen;

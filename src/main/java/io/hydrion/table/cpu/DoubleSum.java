@@ -48,7 +48,7 @@ final class DoubleSum extends Accumulator {
     }
   }
 
-  /** Four sums at a time: one alone would wait for each addition before the next. */
+  /** Uses four sums, because with a single one each addition would wait for the previous one. */
   private static double sum(double[] from, int n) {
     double a = 0;
     double b = 0;

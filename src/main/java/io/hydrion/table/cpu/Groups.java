@@ -41,7 +41,7 @@ final class Groups implements Stage {
     keyValues = types.stream().map(type -> new ColumnBuilder(type, memory)).toList();
   }
 
-  /** How many groups there are; the one of all rows exists without rows too. */
+  /** The number of groups. The single group of a global aggregate exists even without rows. */
   int size() {
     return keys.length == 0 ? 1 : table.size();
   }
@@ -88,15 +88,15 @@ final class Groups implements Stage {
   }
 
   /**
-   * Takes in the groups of another worker whose keys belong to one of several parts. Several may
-   * read the other at once.
+   * Merges in those groups of another worker whose keys fall in the given partition. Several
+   * threads may read the other worker's groups concurrently.
    */
   void merge(Groups other, int part, int parts) {
     Scratch scratch = worker.scratch;
     Memory memory = worker.query.memory();
     int size = other.size();
     memory.take(4L * size);
-    // Which group here each of the other's is; without keys there is but one.
+    // Maps the other's groups to groups here; without keys there is only one.
     int[] groups = new int[size];
     List<OpenSegment> theirs =
         other.keyValues.stream().map(column -> new OpenSegment(column.view(), 0)).toList();

@@ -3,13 +3,13 @@ package io.hydrion.table.cpu;
 import io.hydrion.table.data.Doubles;
 import io.hydrion.table.data.Vector;
 
-/** Divides keys into parts, the same on every thread. */
+/** Partitions keys, consistently across threads. */
 final class KeyHash {
   private static final long FACTOR = 0x9e3779b97f4a7c15L;
 
   private KeyHash() {}
 
-  /** Finds the rows whose keys belong to a part, and tells how many there are. */
+  /** Selects the rows whose keys fall in a partition, and returns their count. */
   static int select(Vector[] keys, int n, int part, int parts, int[] to) {
     int found = 0;
     for (int i = 0; i < n; i++) {

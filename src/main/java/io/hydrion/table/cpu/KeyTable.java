@@ -12,14 +12,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A set of keys of one or more columns that numbers them in the order in which they came, from 0.
- * Each column's values are numbered, then the numbers are paired: so any key is found by longs. For
- * one thread; {@link #finder} serves others once no more keys are added.
+ * A set of single- or multi-column keys, numbered from 0 in insertion order. Each column's values
+ * are numbered and the numbers are then paired, so any key can be looked up using longs. Not
+ * thread-safe; other threads can use a {@link #finder} once all keys have been added.
  */
 final class KeyTable {
   private final Part[] parts;
 
-  /** Element {@code i} numbers pairs of what stands for columns 0 to i, and column i + 1. */
+  /** Element {@code i} numbers the pairs (number for columns 0 to i, number for column i + 1). */
   private final LongTable[] pairs;
 
   KeyTable(List<Type> types, Memory memory) {
@@ -55,12 +55,12 @@ final class KeyTable {
     return isPossible ? parts[0].longs.arrange() : null;
   }
 
-  /** Finds the numbers of keys, and adds those that are new. A NULL is a value like others. */
+  /** Finds the numbers of keys, and adds those that are new. NULL is an ordinary value. */
   void add(Vector[] keys, int n, Scratch scratch, int[] numbers) {
     number(keys, n, scratch, numbers, true);
   }
 
-  /** Finds the numbers of keys; -1 stands for those that are not there or have a NULL. */
+  /** Looks up the numbers of keys; -1 means that a key is absent or contains a NULL. */
   void find(Vector[] keys, int n, Scratch scratch, int[] numbers) {
     number(keys, n, scratch, numbers, false);
   }
@@ -71,7 +71,7 @@ final class KeyTable {
     long[] both = pairs.length == 0 ? new long[0] : scratch.longs();
     for (int part = 1; part < parts.length; part++) {
       parts[part].number(keys[part], n, scratch, next, add);
-      // A pair with a -1 in it is a negative number, which no pair that was added is.
+      // A pair that contains -1 is negative, so it matches no pair that was added.
       for (int i = 0; i < n; i++) {
         both[i] = (long) numbers[i] << 32 | next[i];
       }
@@ -95,14 +95,16 @@ final class KeyTable {
 
   /** The values of one column. */
   private static final class Part {
-    /** Larger pools are no dictionaries, and what was found out is not kept. */
+    /** Larger pools are not treated as dictionaries, so their results are not cached. */
     private static final int MEMO_MAX = 1 << 16;
 
     private final Type type;
     private final LongTable longs;
     private final StringTable strings;
 
-    /** The number of NULL, or -1. Others from there on are one higher than their table says. */
+    /**
+     * The number assigned to NULL, or -1. Later values are numbered one higher than in their table.
+     */
     private int nullNumber = -1;
 
     /** For each string of the pool seen last, its number plus one, or 0. */

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 /** SUM and AVG of integers and decimals. */
 final class LongSum extends Accumulator {
   /*
-   * Sums have 128 bits, so that only the outcome can be out of range, whatever the order of the
-   * rows. The upper half is what overflowed from the lower: it is hardly ever touched.
+   * Sums have 128 bits, so that only the final result can be out of range, whatever the order of
+   * the rows. The upper half is what overflowed from the lower: it is hardly ever touched.
    */
   private final Type type;
   private final boolean isAverage;
@@ -68,7 +68,7 @@ final class LongSum extends Accumulator {
     }
   }
 
-  /** A sum that has become negative was too large, and the other way round. */
+  /** A sum that has become negative was too large, and vice versa. */
   private void carry(int group, long sum, int known) {
     overflowed = true;
     high.reserve(known)[group] += sum < 0 ? 1 : -1;
@@ -82,7 +82,7 @@ final class LongSum extends Accumulator {
         magnitude |= from[i] ^ from[i] >> 63;
       }
     }
-    // So many rows add less than 12 bits.
+    // Summing this many rows adds fewer than 12 bits.
     if (nulls == null && magnitude >>> 51 == 0) {
       for (int i = 0; i < n; i++) {
         sum += from[i];

@@ -5,21 +5,21 @@ import io.hydrion.table.data.TableException;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
-/** A set of longs that numbers them in the order in which they came, from 0. */
+/** A set of longs, numbered from 0 in insertion order. */
 final class LongTable {
   /*
-   * While the keys lie close together, an array with a place for each possible key finds them
-   * without hashing: `direct`. Else slots of two longs, the key and its number plus one, so that a
-   * look-up meets one cache line; open addressing, at most half full.
+   * While the keys are dense, the array `direct` has an entry for each possible key, so no hashing
+   * is needed. Otherwise the table uses open addressing and is at most half full. Each slot holds
+   * two longs, the key and its number plus one, so that a lookup touches one cache line.
    *
-   * The array may have eight places for each key, which is what the slots take at least; a small one
-   * is always allowed.
+   * The array may have up to eight entries per key, which matches the minimum size of the slots. A
+   * small array is always allowed.
    */
   private static final int DIRECT_SMALL = 1 << 16;
 
   private static final int DIRECT_PER_KEY = 8;
 
-  /** The most places of the array. */
+  /** The maximum length of the direct array. */
   private static final int DIRECT_MAX = 1 << 28;
 
   /** The largest bitmap of keys: 2 MiB, so that it stays in the cache. */
@@ -40,7 +40,7 @@ final class LongTable {
   private int[] direct = {};
   private long base;
 
-  /** Whether a key's number is its distance from the smallest one. */
+  /** Whether a key's number is its offset from the smallest one. */
   private boolean isArranged;
 
   private long[] slots = {};
@@ -84,7 +84,7 @@ final class LongTable {
     }
   }
 
-  /** Finds the numbers of keys; -1 stands for those that are not there. */
+  /** Looks up the numbers of keys; -1 means that a key is absent. */
   void find(long[] keys, int n, int[] numbers) {
     if (isArranged) {
       findArranged(keys, n, numbers);
@@ -98,10 +98,10 @@ final class LongTable {
   }
 
   /**
-   * Numbers the keys anew, in their own order, if they are all of a range: then they are found
-   * without looking anywhere. No key may be added after that.
+   * Renumbers the keys in ascending order if they form a contiguous range, so that lookups need no
+   * table. No key may be added afterwards.
    *
-   * @return the old numbers in the order of the new ones, or null if some keys of the range lack
+   * @return the old numbers in the order of the new ones, or null if the range has gaps
    */
   int @Nullable [] arrange() {
     if (!isDirect || high - low + 1 != size) {
@@ -213,14 +213,14 @@ final class LongTable {
     return (int) (((key ^ key >>> 32) * factor) >>> shift);
   }
 
-  /** How many places the array would need, or a negative number when they are too many. */
+  /** The length that the array would need, or a negative number if that is too large. */
   private long range() {
     long range = high - low + 1;
     long allowed = Math.max(DIRECT_SMALL, (long) DIRECT_PER_KEY * size);
     return range > 0 && range <= Math.min(allowed, DIRECT_MAX) ? range : -1;
   }
 
-  /** Makes the array reach all keys, or changes to slots. */
+  /** Grows the array to cover all keys, or switches to slots. */
   private void widen() {
     long range = range();
     if (range < 0) {
@@ -233,7 +233,7 @@ final class LongTable {
     reach(range);
   }
 
-  /** Makes the array longer than it must be, so that keys that come in order seldom widen it. */
+  /** Over-allocates the array, so that sequential keys rarely force it to grow. */
   private void reach(long range) {
     long length = Math.min(2 * range, DIRECT_MAX);
     long first = low - (length - range) / 2;
@@ -279,7 +279,7 @@ final class LongTable {
     slots[2 * slot + 1] = number;
   }
 
-  /** Makes room for keys more; changes to the array when they turn out to lie close together. */
+  /** Makes room for more keys; switches to the array if the keys turn out to be dense. */
   private void reserve(int more) {
     if (2L * (size + more) <= slots.length / 2) {
       return;

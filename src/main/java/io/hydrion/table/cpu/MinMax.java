@@ -8,7 +8,7 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import org.jspecify.annotations.Nullable;
 
-/** MIN and MAX of numbers, dates and truth values, by their order as longs. */
+/** MIN and MAX of numbers, dates and booleans, by their order as longs. */
 final class MinMax extends Accumulator {
   private final Type type;
   private final boolean isMax;

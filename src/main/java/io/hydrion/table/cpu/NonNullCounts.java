@@ -6,14 +6,14 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts the values of each group that are not NULL; only where they must be known, or from the
- * first NULL on: until then each group that is there has one.
+ * Counts the non-NULL values of each group. Unless exact counts are needed, counting starts at the
+ * first NULL; until then, every existing group is known to have a value.
  */
 final class NonNullCounts {
   private final CountAccumulator counts;
   private boolean counting;
 
-  /** How many groups were there after the last values. */
+  /** The number of groups after the previous batch. */
   private int seen;
 
   NonNullCounts(boolean always, Memory memory) {
@@ -31,7 +31,7 @@ final class NonNullCounts {
     seen = Math.max(seen, known);
   }
 
-  /** Begins to count: all groups so far have a value at least. */
+  /** Starts counting. Every existing group has at least one value. */
   private void count() {
     if (!counting) {
       counting = true;

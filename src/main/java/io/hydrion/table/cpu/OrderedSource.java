@@ -4,7 +4,7 @@ import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 
-/** Runs over rows in memory in another order than theirs. */
+/** Scans in-memory rows in a given order. */
 final class OrderedSource implements Source {
   private static final int MORSEL = 32 * Scratch.ROWS;
 

@@ -71,7 +71,7 @@ final class Probe implements Stage {
     }
   }
 
-  /** Each row has one match at most, whose place is the number of its key. */
+  /** Each row has at most one match, whose position is the number of its key. */
   private void acceptUnique(Batch batch, int[] numbers) {
     if (kind == JoinKind.LEFT) {
       next.accept(pairs(batch, batch.size(), numbers, true));
@@ -102,10 +102,10 @@ final class Probe implements Stage {
     };
   }
 
-  /** Any number of matches a row: they are handed on as often as a batch is full. */
+  /** Handles any number of matches per row, emitting a batch whenever it is full. */
   private void acceptMany(Batch batch, int[] numbers) {
     Scratch scratch = batch.scratch();
-    // What is loaded now stays valid while the arrays of one output are released for the next.
+    // Columns loaded now stay valid when the arrays of each output batch are released.
     for (int i = 0; i < leftColumns; i++) {
       batch.column(i);
     }

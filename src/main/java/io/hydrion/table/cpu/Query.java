@@ -6,7 +6,7 @@ import io.hydrion.table.data.TableException;
 import io.hydrion.util.Clock;
 import java.util.concurrent.Executor;
 
-/** The limits of one execution, and the way to stop it. Thread-safe. */
+/** The limits and cancellation state of one query execution. Thread-safe. */
 public final class Query {
   private final Executor executor;
   private final int threads;
@@ -18,8 +18,8 @@ public final class Query {
   private int batchRows = Scratch.ROWS;
 
   /**
-   * @param executor runs all threads but the caller's; it may be busy, then fewer take part
-   * @param threads how many work at once, the caller's among them
+   * @param executor runs all threads but the caller's; if it is busy, fewer take part
+   * @param threads the number of concurrent threads, including the caller's
    */
   public Query(Executor executor, int threads, long memoryBytes, long timeoutNs, Clock clock) {
     this(executor, threads, new Memory(memoryBytes), timeoutNs, clock);
@@ -45,7 +45,7 @@ public final class Query {
     cancelled = true;
   }
 
-  /** Fails when the query is to stop. Asked at least once a batch. */
+  /** Throws if the query must stop. Called at least once per batch. */
   public void check() {
     if (cancelled) {
       throw new TableException(TableException.Reason.CANCELLED, "the query was cancelled");
@@ -62,7 +62,7 @@ public final class Query {
     return memory;
   }
 
-  /** Announces that no batch has more rows, so that less memory is needed; there are no joins. */
+  /** Declares a maximum batch size, to save memory. Only for plans without joins. */
   void limitBatches(int rows) {
     batchRows = rows;
   }

@@ -7,12 +7,12 @@ import io.hydrion.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The rows of a query, in pages, whose order is that of the plan. Immutable. */
+/** The rows of a query, split into pages, in the plan's order. Immutable. */
 public record Result(List<Field> fields, List<Page> pages) {
   /** Some rows: a vector for each field. */
   public record Page(int size, List<Vector> columns) {}
 
-  /** Some of the rows, in memory of their own; fewer where the result ends before. */
+  /** Copies a range of rows; returns fewer if the result ends first. */
   public Result slice(long from, long count) {
     List<ColumnBuilder> columns = new ArrayList<>();
     fields.forEach(field -> columns.add(new ColumnBuilder(field.type(), Memory.unlimited())));

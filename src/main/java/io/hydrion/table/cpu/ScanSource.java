@@ -22,10 +22,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Runs over the row groups of a table's moment, but for those that the filter rules out by their
- * smallest and largest values. Where the filter asks for values of an indexed column, only the rows
- * that the index gives are looked at. Behind the table's columns there is one more, with the place
- * of each row in its group.
+ * Scans the row groups of a table snapshot, skipping those whose minimum and maximum rule out the
+ * filter. If the filter asks for values of an indexed column, only the rows that the index returns
+ * are read. An extra column after the table's own holds each row's position in its group.
  */
 final class ScanSource implements Source {
   private final List<Column> columns;
@@ -95,7 +94,7 @@ final class ScanSource implements Source {
     return true;
   }
 
-  /** How many rows are looked at. */
+  /** The number of rows to scan. */
   long rows() {
     long rows = 0;
     for (RowGroup group : groups) {
@@ -144,7 +143,7 @@ final class ScanSource implements Source {
     }
   }
 
-  /** Reads each row by itself, instead of the batches that have them. */
+  /** Reads rows individually instead of reading the batches that contain them. */
   private void runFew(RowGroup group, Worker worker, Stage to) {
     int[] rows = new int[group.live()];
     int[] live = worker.scratch.ints();

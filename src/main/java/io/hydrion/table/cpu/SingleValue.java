@@ -12,7 +12,7 @@ final class SingleValue extends Accumulator {
   private final Accumulator values;
 
   /**
-   * @param values finds the value when there is but one
+   * @param values finds the value when there is only one
    */
   SingleValue(Accumulator values, Memory memory) {
     this.rows = new CountAccumulator(memory);

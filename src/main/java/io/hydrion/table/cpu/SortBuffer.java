@@ -12,11 +12,11 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Rows to be sorted, with the values that they are sorted by behind their columns. When only the
- * first ones are wanted, the others are thrown out now and then.
+ * Buffers rows for sorting, with the sort keys after their columns. If only the first rows are
+ * needed, the rest are discarded periodically.
  */
 final class SortBuffer implements Stage {
-  /** How many rows more than wanted are kept, at least. */
+  /** The minimum number of rows buffered beyond those needed. */
   private static final int SLACK = 32 * Scratch.ROWS;
 
   private final List<Field> fields;
@@ -70,7 +70,7 @@ final class SortBuffer implements Stage {
     rows = kept;
   }
 
-  /** The order of rows whose last columns are the values that they are sorted by. */
+  /** Returns the sort order of rows whose last columns are the sort keys. */
   static int[] order(Vector[] columns, int size, List<SortKey> by, Query query) {
     Vector[] values = Arrays.copyOfRange(columns, columns.length - by.size(), columns.length);
     return Sorter.sort(values, by, size, query);

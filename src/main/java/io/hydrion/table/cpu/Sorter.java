@@ -11,14 +11,14 @@ import it.unimi.dsi.fastutil.ints.IntArrays;
 import java.util.List;
 
 /**
- * Finds the order of rows by one or more columns: a stable radix sort by each of them, the last
- * first. Texts are numbered in their order before.
+ * Sorts rows by one or more columns, with a stable radix sort on each column from last to first.
+ * Strings are replaced by their ranks beforehand.
  */
 final class Sorter {
   private static final int DIGIT_BITS = 8;
   private static final int DIGITS = 1 << DIGIT_BITS;
 
-  /** How many comparisons of texts go by between two looks at the clock. */
+  /** The number of string comparisons between timeout checks. */
   private static final int CHECK_EVERY = 1 << 14;
 
   private final Query query;
@@ -38,7 +38,7 @@ final class Sorter {
     otherKeys = new long[size];
   }
 
-  /** The places of rows in their order. What it takes is given back but for these. */
+  /** Returns the row positions in sorted order. All other memory that it uses is released. */
   static int[] sort(Vector[] values, List<SortKey> by, int size, Query query) {
     Sorter sorter = new Sorter(size, query);
     for (int i = 0; i < size; i++) {
@@ -54,8 +54,8 @@ final class Sorter {
   private void sort(Vector values, SortKey by) {
     long[] order = values.type().storage() == Type.Storage.BYTES ? rank(values) : values.longs();
     boolean isFloat = values.type().isFloat();
-    // Flipping the sign bit makes the unsigned order that of the numbers; flipping all, its
-    // reverse.
+    // Flipping the sign bit makes unsigned order match signed order; flipping the others reverses
+    // it.
     long flip = by.descending() ? Long.MAX_VALUE : Long.MIN_VALUE;
     long any = 0;
     long all = -1;
@@ -122,7 +122,7 @@ final class Sorter {
     otherRows = old;
   }
 
-  /** The place of each row's text among all different ones. */
+  /** The rank of each row's string among the distinct strings. */
   private long[] rank(Vector values) {
     Memory memory = query.memory();
     StringTable distinct = new StringTable(memory);

@@ -1,6 +1,6 @@
 package io.hydrion.table.cpu;
 
-/** Where a pipeline begins: batches in morsels, which any number of threads run. */
+/** The start of a pipeline. Produces batches in morsels, which any number of threads can run. */
 interface Source {
   int morsels();
 

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** MIN and MAX of texts and byte strings. */
 final class StringMinMax extends Accumulator {
-  /** What an array costs besides its bytes, with the place that refers to it. */
+  /** The overhead of an array, including the reference to it. */
   private static final int ARRAY_BYTES = 24;
 
   private final boolean isMax;

@@ -19,20 +19,20 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Deletes and updates rows by a condition over the columns of the table's schema. Each runs on the
- * caller's thread in one step, which other writers of the table wait for.
+ * Deletes and updates rows by a condition over the columns of the table's schema. Each operation
+ * runs atomically on the caller's thread and blocks other writers of the table.
  */
 public final class TableUpdates {
   private TableUpdates() {}
 
-  /** Deletes the rows for which a condition is true, and tells how many. */
+  /** Deletes the rows for which a condition is true, and returns their count. */
   public static long delete(Table table, Expression condition, Query query) {
     return change(table, condition, null, query);
   }
 
   /**
-   * Computes new values for some columns of the rows for which a condition is true, all from the
-   * old ones, and tells how many rows there are.
+   * Updates columns of the rows that match a condition, and returns the row count. All new values
+   * are computed from the old ones.
    */
   public static long update(
       Table table, Expression condition, Map<String, Expression> values, Query query) {
@@ -40,16 +40,16 @@ public final class TableUpdates {
   }
 
   /**
-   * What a change of a table would be.
+   * A change that has been computed but not applied.
    *
-   * @param deleted the numbers of rows, which rise
+   * @param deleted the row numbers, in ascending order
    */
   public record Change(long[] deleted, Rows inserted) {}
 
   /**
    * Finds out what a deletion or an update would do to a table, without doing it.
    *
-   * @param values new values for some columns; null: the rows are deleted
+   * @param values new values for some columns, or null to delete the rows
    */
   public static Change preview(
       Table table, Expression condition, @Nullable Map<String, Expression> values, Query query) {
@@ -93,7 +93,7 @@ public final class TableUpdates {
     return count[0];
   }
 
-  /** Passes on the places of the rows in each group, and collects what is to stand for them. */
+  /** Reports the positions of the matching rows in each group, and collects their replacements. */
   private static void find(
       Table table,
       Schema schema,

@@ -17,11 +17,11 @@ import io.hydrion.table.plan.WindowCall.Running;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Computes window functions of rows that lie in memory partition by partition, in their order. */
+/** Computes window functions over in-memory rows sorted by partition and then by order keys. */
 final class WindowFunctions {
   /*
-   * Rows that a frame can't tell apart are one group. An aggregate is computed for each group, as for
-   * any other grouping; then each group takes in those before it in its partition.
+   * Rows that a frame can't tell apart are one group. An aggregate is computed for each group, as
+   * for any other grouping; then each group accumulates those before it in its partition.
    */
   private final Window window;
   private final Query query;
@@ -30,9 +30,7 @@ final class WindowFunctions {
   /** The columns of the input, the arguments of the calls, the partition keys, the order keys. */
   private final Vector[] columns;
 
-  /**
-   * For each row the number of its partition, and of the rows that are equal to it in the order.
-   */
+  /** For each row, the number of its partition and of its peer group. */
   private final int[] partitions;
 
   private final int[] peers;
@@ -48,7 +46,7 @@ final class WindowFunctions {
     peers = number(keys, columns.length, partitions);
   }
 
-  /** Numbers stretches of rows that are equal in some columns, and in another numbering. */
+  /** Numbers the runs of rows that are equal in the given columns and in {@code within}. */
   private int[] number(int firstColumn, int endColumn, int[] within) {
     int[] numbers = new int[size];
     for (int row = 1; row < size; row++) {
@@ -72,7 +70,7 @@ final class WindowFunctions {
     };
   }
 
-  /** The columns of the outcome. */
+  /** The result columns. */
   Vector[] compute() {
     int width = window.input().fields().size();
     int argument = width;
@@ -177,7 +175,7 @@ final class WindowFunctions {
     return to.view();
   }
 
-  /** For each group the smallest or largest value up to it in its partition. */
+  /** The running minimum or maximum for each group within its partition. */
   private Vector best(Vector values, int[] groups, boolean isMax) {
     ColumnBuilder to = column(values.type());
     int best = 0;
@@ -204,7 +202,7 @@ final class WindowFunctions {
     };
   }
 
-  /** For each group the sum of the values up to it in its partition; NULL before the first one. */
+  /** The running sum for each group within its partition; NULL before the first value. */
   private Vector sum(Vector values, int[] groups) {
     Type type = values.type();
     ColumnBuilder to = column(type);

@@ -2,7 +2,7 @@ package io.hydrion.table.cpu;
 
 import io.hydrion.table.data.Scratch;
 
-/** What one thread has to itself while it runs a pipeline. */
+/** The private state of a thread that runs a pipeline. */
 final class Worker {
   final Query query;
   final Scratch scratch;

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * others as the executor has free. Those that come late find nothing left to do.
  */
 final class Workers {
-  /** Whether another morsel is wanted; asked before each. */
+  /** Whether another morsel is needed; checked before each one. */
   interface Demand {
     boolean needsMore();
   }
@@ -46,7 +46,7 @@ final class Workers {
         query.executor().execute(workers::help);
       }
     } catch (RejectedExecutionException e) {
-      // The executor is full: fewer threads do it too.
+      // The executor is saturated; continue with fewer threads.
     }
     workers.work();
     workers.finish();

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
 /**
- * Reads what {@link ByteWriter} writes. Nothing is allocated for a length that is only claimed:
- * arrays come after their bytes, which the stream must have.
+ * Reads what {@link ByteWriter} writes. Declared lengths are not trusted: an array is allocated
+ * only after its bytes have been read.
  */
 public final class ByteReader {
   private final InputStream in;
@@ -16,7 +16,7 @@ public final class ByteReader {
     this.in = in;
   }
 
-  /** So many bytes; fails when there are fewer. */
+  /** Reads exactly {@code n} bytes; fails if fewer remain. */
   public byte[] bytes(long n) throws IOException {
     if (n < 0 || n > Integer.MAX_VALUE - 8) {
       throw TableException.format("invalid length %d", n);
@@ -40,7 +40,7 @@ public final class ByteReader {
     return buffer(8).getLong();
   }
 
-  /** A number between two others. */
+  /** Reads an int that must be within the given bounds. */
   public int readInt(int low, int high) throws IOException {
     int value = readInt();
     if (value < low || value > high) {

@@ -5,7 +5,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Writes numbers and arrays of them, the lowest byte first. */
+/** Writes numbers and arrays of numbers in little-endian order. */
 public final class ByteWriter {
   private static final int BUFFER = 1 << 16;
 
@@ -16,13 +16,13 @@ public final class ByteWriter {
     this(out, BUFFER);
   }
 
-  /** With a buffer of so many bytes, 8 at least, for who writes little. */
+  /** Uses a buffer of the given size (at least 8 bytes), for callers that write little. */
   public ByteWriter(OutputStream out, int buffered) {
     this.out = out;
     this.buffer = ByteBuffer.allocate(buffered).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** Hands on what is still in the buffer. */
+  /** Writes out any buffered bytes. */
   public void flush() throws IOException {
     out.write(buffer.array(), 0, buffer.position());
     buffer.clear();
@@ -43,7 +43,7 @@ public final class ByteWriter {
     room(8).putLong(value);
   }
 
-  /** The bytes alone; so are all arrays written without their length. */
+  /** Writes bytes without a length prefix, as for all arrays. */
   public void write(byte[] values, int from, int n) throws IOException {
     flush();
     out.write(values, from, n);

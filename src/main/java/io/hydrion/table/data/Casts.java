@@ -26,7 +26,7 @@ public final class Casts {
         && (from.storage() == Type.Storage.BYTES) == (to.storage() == Type.Storage.BYTES);
   }
 
-  /** Whether every value of one type has its like in the other. */
+  /** Whether every value of one type can be represented in the other. */
   public static boolean isLossless(Type from, Type to) {
     if (from.equals(to)) {
       return true;

@@ -8,11 +8,11 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A column that grows at its end. Views that were taken stay as they are: rows are only added
- * behind them, and arrays that are too small are replaced, not changed.
+ * An append-only column. Existing views never change: rows are only added after them, and arrays
+ * that are too small are replaced rather than modified.
  */
 public final class ColumnBuilder {
-  /** Arrays end a little below 2^31 elements. */
+  /** The maximum array length is slightly below 2^31. */
   private static final int MAX = Integer.MAX_VALUE - 64;
 
   private static final int FIRST = 16;
@@ -69,7 +69,7 @@ public final class ColumnBuilder {
     size++;
   }
 
-  /** Adds a value as {@link Vector#get} gives it. */
+  /** Adds a value in the form that {@link Vector#get} returns. */
   public void appendValue(@Nullable Object value) {
     if (value == null) {
       appendNull();
@@ -188,7 +188,7 @@ public final class ColumnBuilder {
     size = 0;
   }
 
-  /** What the arrays take. */
+  /** The memory used by the arrays. */
   public long memoryBytes() {
     return 8L * longs.length
         + 8L * doubles.length
@@ -197,7 +197,7 @@ public final class ColumnBuilder {
         + (nulls == null ? 0 : nulls.length);
   }
 
-  /** Gives back what was counted; the column must not be used any more. */
+  /** Releases the accounted memory; the column must not be used any more. */
   public void release() {
     memory.give(memoryBytes());
   }
@@ -221,7 +221,7 @@ public final class ColumnBuilder {
     };
   }
 
-  /** Makes room for rows more. */
+  /** Makes room for more rows. */
   private void reserve(int rows) {
     boolean strings = type.storage() == Type.Storage.BYTES;
     long needed = (long) size + rows + (strings ? 1 : 0);

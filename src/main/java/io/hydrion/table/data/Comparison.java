@@ -1,6 +1,6 @@
 package io.hydrion.table.data;
 
-/** The ways to compare two values. */
+/** The comparison operators. */
 public enum Comparison {
   EQUAL("="),
   NOT_EQUAL("<>"),
@@ -15,7 +15,7 @@ public enum Comparison {
     this.sign = sign;
   }
 
-  /** Whether it holds for what {@link Comparable#compareTo} gives. */
+  /** Whether the comparison holds for a result of {@link Comparable#compareTo}. */
   public boolean holds(int order) {
     return switch (this) {
       case EQUAL -> order == 0;
@@ -27,7 +27,9 @@ public enum Comparison {
     };
   }
 
-  /** Whether it can hold for any value between two, given how these compare with the other side. */
+  /**
+   * Whether it can hold for any value in a range, given how the bounds compare to the other side.
+   */
   boolean mayHold(int low, int high) {
     return switch (this) {
       case EQUAL -> low <= 0 && high >= 0;
@@ -37,7 +39,7 @@ public enum Comparison {
     };
   }
 
-  /** The same with its sides exchanged. */
+  /** The equivalent comparison with its operands swapped. */
   public Comparison mirrored() {
     return switch (this) {
       case EQUAL, NOT_EQUAL -> this;
@@ -48,7 +50,7 @@ public enum Comparison {
     };
   }
 
-  /** What holds for values that are not NULL when this does not. */
+  /** The negation of this comparison for non-NULL values. */
   public Comparison negated() {
     return switch (this) {
       case EQUAL -> NOT_EQUAL;

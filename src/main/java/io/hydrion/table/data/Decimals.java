@@ -30,9 +30,9 @@ public final class Decimals {
     return rest >= by - rest ? quotient + Long.signum(value) : quotient;
   }
 
-  /** The unscaled value of a number, rounded; fails when its digits are too many. */
+  /** The unscaled value of a number, rounded; fails if it has too many digits. */
   static long of(BigDecimal value, Type type) {
-    // Digits before the point. They are looked at first: 1e999999999 must not be written out.
+    // Check the number of integer digits first: 1e999999999 must not be expanded.
     long whole = (long) value.precision() - value.scale();
     if (value.signum() != 0 && whole > type.precision() - type.scale()) {
       throw tooLarge(value.round(new MathContext(20)).toString(), type);
@@ -84,7 +84,7 @@ public final class Decimals {
     }
   }
 
-  /** An unscaled value with its point. */
+  /** Formats an unscaled value with its decimal point. */
   public static String format(long unscaled, int scale) {
     return BigDecimal.valueOf(unscaled, scale).toPlainString();
   }

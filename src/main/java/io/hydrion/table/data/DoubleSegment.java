@@ -4,8 +4,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Floating-point numbers: as runs or a small table of their bits where that is much smaller, else
- * as an array of doubles or floats. The arrays that are not used are empty.
+ * Floating-point numbers. Their bits are run-length or dictionary encoded if that is much smaller;
+ * otherwise they are stored as an array of doubles or floats. Unused arrays are empty.
  */
 record DoubleSegment(
     Type type,
@@ -61,7 +61,7 @@ record DoubleSegment(
     return Arrays.stream(sample).distinct().count() > sample.length * 3 / 4;
   }
 
-  /** Encoded values, whose bounds are computed. */
+  /** Wraps encoded values and computes their bounds. */
   static DoubleSegment of(
       Type type, Longs bits, double[] doubles, float[] floats, long[] nulls, int size) {
     DoubleSegment values =

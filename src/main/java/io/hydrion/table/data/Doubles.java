@@ -1,8 +1,8 @@
 package io.hydrion.table.data;
 
 /**
- * The order of floating-point numbers as that of longs: both zeros are equal, and NaN equals itself
- * and is larger than all others.
+ * Maps floating-point numbers to longs with the same ordering: both zeros are equal, and NaN equals
+ * itself and is larger than all others.
  */
 public final class Doubles {
   private Doubles() {}
@@ -16,7 +16,7 @@ public final class Doubles {
     return Double.longBitsToDouble(order ^ ((order >> 63) >>> 1));
   }
 
-  /** The order of each row of a vector whose values are longs or doubles. */
+  /** An order-preserving long for each row of a vector whose values are longs or doubles. */
   public static long[] order(Vector values, Scratch scratch) {
     if (values.type().storage() == Type.Storage.LONG) {
       return values.longs();

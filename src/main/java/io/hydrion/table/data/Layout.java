@@ -3,17 +3,17 @@ package io.hydrion.table.data;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The arrays of an encoded column, for engines that read them where they have copied them to. None
- * of them may be changed.
+ * The arrays of an encoded column, for engines that copy them elsewhere and read them there. They
+ * must not be modified.
  *
- * @param bits of each distance, or how many runs there are; otherwise nothing
- * @param base what distances are added to
+ * @param bits the width of each offset, or the number of runs; otherwise unused
+ * @param base the value that offsets are added to
  * @param data an array of primitive values, as the encoding says
  * @param more the second array of an encoding that has one
- * @param nulls a bit for each row, or nothing when none is NULL
+ * @param nulls a bit for each row, or empty if none is NULL
  * @param low the smallest value that is not NULL, above {@code high} when there is none; for
  *     floating-point numbers in the {@link Doubles#order order} of longs, for texts a code
- * @param dictionary what codes stand for, or null when values are numbers
+ * @param dictionary the strings that the codes refer to, or null when values are numbers
  */
 public record Layout(
     Encoding encoding,
@@ -25,7 +25,7 @@ public record Layout(
     long low,
     long high,
     @Nullable Pool dictionary) {
-  /** How the arrays hold values; {@link Longs} explains them. Kernels know these by their place. */
+  /** How the arrays hold values; {@link Longs} explains them. Kernels identify these by ordinal. */
   public enum Encoding {
     /** Longs, or doubles. */
     PLAIN,
@@ -33,15 +33,17 @@ public record Layout(
     NARROW16,
     NARROW32,
     PACKED,
-    /** The values of runs, and more: the rows where they end. */
+    /** The value of each run; {@code more} holds the rows where the runs end. */
     RUNS,
-    /** Bytes that name entries of a table, which is in more. */
+    /** One-byte indexes into the table in {@code more}. */
     INDEXED,
     /** Doubles as floats. */
     FLOATS
   }
 
-  /** The layout of a segment, or null where texts have no codes: then hardly any two are equal. */
+  /**
+   * The layout of a segment, or null for strings without a dictionary, which are mostly distinct.
+   */
   public static @Nullable Layout of(Segment segment) {
     return switch (segment) {
       case OpenSegment open -> of(Segment.encode(open.values()));

@@ -3,8 +3,8 @@ package io.hydrion.table.data;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encoded integers, dates, decimals and truth values. A segment whose rows are all NULL has a low
- * bound above its high one.
+ * Encoded integers, dates, decimals and booleans. A segment whose rows are all NULL has a low bound
+ * above its high one.
  */
 record LongSegment(Type type, Longs values, long[] nulls, long low, long high) implements Segment {
   static LongSegment of(Vector from, long[] nulls) {
@@ -19,7 +19,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
       }
     }
     if (nulls.length > 0) {
-      // NULLs take a value of their neighbourhood, lest they widen the range or cut runs.
+      // NULLs take a neighbouring value, so that they do not widen the range or break runs.
       long[] filled = new long[n];
       long last = low > high ? 0 : low;
       for (int i = 0; i < n; i++) {
@@ -31,7 +31,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
     return new LongSegment(from.type(), Longs.encode(values, n), nulls, low, high);
   }
 
-  /** Encoded values from outside: their bounds are computed, and must be within the type. */
+  /** Wraps externally encoded values and computes their bounds, which must fit the type. */
   static LongSegment of(Type type, Longs values, long[] nulls) {
     long low = Long.MAX_VALUE;
     long high = Long.MIN_VALUE;
@@ -42,7 +42,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
       int n = Math.min(Scratch.ROWS, values.size() - from);
       values.read(from, n, batch);
       for (int i = 0; i < n; i++) {
-        // What a NULL hides is looked at too: conditions rely on 0 and 1.
+        // Values in NULL rows are checked too: conditions rely on booleans being 0 or 1.
         SegmentCodec.check(
             batch[i] >= min && batch[i] <= max, "a value is out of range for its type");
         if (!NullBits.get(nulls, from + i)) {

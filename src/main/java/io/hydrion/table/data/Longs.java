@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>{@link Plain}: as they are.
- *   <li>{@link Narrow8}, {@link Narrow16}, {@link Narrow32}: the distance from the smallest one, in
+ *   <li>{@link Narrow8}, {@link Narrow16}, {@link Narrow32}: the offset from the smallest one, in
  *       whole bytes.
- *   <li>{@link Packed}: the same distance in few more bits than the largest one needs.
- *   <li>{@link Runs}: each value once, with the place where its run ends.
+ *   <li>{@link Packed}: the same offset in slightly more bits than the largest one needs.
+ *   <li>{@link Runs}: each value once, with the row where its run ends.
  *   <li>{@link Indexed}: an entry of a small table of values.
  * </ul>
  */
@@ -23,16 +23,16 @@ public sealed interface Longs
         Packed,
         Longs.Runs,
         Longs.Indexed {
-  /** An encoding that takes more bytes but is faster to read wins up to this share of the bytes. */
+  /** Bit packing is slower to read, so it is used only below this fraction of the unpacked size. */
   double PACK_BELOW = 0.67;
 
-  /** Values that are looked up in a table, at most. */
+  /** The maximum number of values in a lookup table. */
   int TABLE_MAX = 256;
 
   int size();
 
   /**
-   * Decodes the values from a multiple of {@link Scratch#ROWS} on.
+   * Decodes values starting at a multiple of {@link Scratch#ROWS}.
    *
    * @param to has room for a whole batch, however few values are wanted
    */
@@ -42,7 +42,7 @@ public sealed interface Longs
 
   long memoryBytes();
 
-  /** The smallest encoding, but for one that is much faster and little larger. */
+  /** Chooses the smallest encoding, unless another is much faster and only slightly larger. */
   static Longs encode(long[] values, int n) {
     if (n == 0) {
       return new Plain(new long[0]);
@@ -112,7 +112,7 @@ public sealed interface Longs
     return new Runs(ends, of);
   }
 
-  /** A table of the values and their places in it, or null when there are too many. */
+  /** Dictionary-encodes the values, or returns null if too many are distinct. */
   private static @Nullable Longs indexed(long[] values, int n) {
     long[] table = new long[TABLE_MAX];
     int known = 0;
@@ -157,7 +157,7 @@ public sealed interface Longs
     }
   }
 
-  /** Distances from a base in a byte each. */
+  /** One-byte offsets from a base. */
   record Narrow8(long base, byte[] distances) implements Longs {
     @Override
     public int size() {
@@ -182,7 +182,7 @@ public sealed interface Longs
     }
   }
 
-  /** Distances from a base in two bytes each. */
+  /** Two-byte offsets from a base. */
   record Narrow16(long base, char[] distances) implements Longs {
     @Override
     public int size() {
@@ -207,7 +207,7 @@ public sealed interface Longs
     }
   }
 
-  /** Distances from a base in four bytes each. */
+  /** Four-byte offsets from a base. */
   record Narrow32(long base, int[] distances) implements Longs {
     @Override
     public int size() {

@@ -3,7 +3,7 @@ package io.hydrion.table.data;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** What a query has allocated, and its limit. Thread-safe. */
+/** Tracks and limits the memory that a query allocates. Thread-safe. */
 public final class Memory {
   private final long limit;
   private final @Nullable Memory shared;
@@ -18,7 +18,7 @@ public final class Memory {
     this.shared = shared;
   }
 
-  /** What one of several queries takes of the memory that they share. */
+  /** Tracks one query's use of a shared memory budget. */
   public static Memory of(Memory shared) {
     return new Memory(Long.MAX_VALUE, shared);
   }
@@ -27,7 +27,7 @@ public final class Memory {
     return new Memory(Long.MAX_VALUE);
   }
 
-  /** Counts bytes before they are allocated, or fails when they are too many. */
+  /** Accounts for bytes before they are allocated; fails if they exceed the limit. */
   public void take(long bytes) {
     long now = used.addAndGet(bytes);
     if (now > limit) {
@@ -56,7 +56,7 @@ public final class Memory {
     }
   }
 
-  /** Gives back all that is still in use, when nothing of it is needed any more. */
+  /** Releases all accounted memory, once none of it is needed. */
   public void giveAll() {
     give(used.get());
   }

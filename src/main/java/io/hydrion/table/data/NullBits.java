@@ -2,7 +2,7 @@ package io.hydrion.table.data;
 
 import org.jspecify.annotations.Nullable;
 
-/** Which rows are NULL, a bit each, the lowest first; no words at all where none is. */
+/** A bitmap of NULL rows, least significant bit first. It is empty if no row is NULL. */
 final class NullBits {
   static final long[] NONE = {};
 
@@ -36,7 +36,7 @@ final class NullBits {
     return count;
   }
 
-  /** The bits from a multiple of 64 on as flags, or null when none is set. */
+  /** Expands the bits, starting at a multiple of 64, to flags; returns null if none is set. */
   static boolean @Nullable [] read(long[] words, int from, int n, Scratch scratch) {
     if (words.length == 0) {
       return null;

@@ -2,7 +2,7 @@ package io.hydrion.table.data;
 
 import org.jspecify.annotations.Nullable;
 
-/** Values that are not encoded yet: a view of a column that may still grow behind them. */
+/** Values that are not encoded yet: a view of a column that may still be appended to. */
 public record OpenSegment(Vector values, long memoryBytes) implements Segment {
   @Override
   public Type type() {

@@ -1,11 +1,11 @@
 package io.hydrion.table.data;
 
 /**
- * Distances from a base, bit-packed in blocks of {@link Scratch#ROWS}. A block is a matrix of 16 by
- * 128 values; each of its 128 columns is packed into words of its own, and the words of one row lie
- * side by side. So one shift and one mask serve 128 neighbours, which is what vector units and
- * warps like (the idea of FastLanes, VLDB 2023). Each distance has a multiple of 4 bits, so that a
- * column fills whole words.
+ * Offsets from a base, bit-packed in blocks of {@link Scratch#ROWS}. A block is a matrix of 16 by
+ * 128 values; each of its 128 columns is packed into words of its own, and the words of one row are
+ * adjacent. So one shift and one mask decode 128 adjacent values, which suits vector units and
+ * warps (the idea of FastLanes, VLDB 2023). Each offset has a multiple of 4 bits, so that a column
+ * fills whole words.
  */
 record Packed(int size, long base, int bits, long[] words) implements Longs {
   static final int BITS_STEP = 4;
@@ -30,7 +30,7 @@ record Packed(int size, long base, int bits, long[] words) implements Longs {
     return new Packed(n, base, bits, words);
   }
 
-  /** How many words so many values take. */
+  /** The number of words needed for {@code n} values. */
   static int words(int n, int bits) {
     return (n + Scratch.ROWS - 1) / Scratch.ROWS * blockWords(bits);
   }

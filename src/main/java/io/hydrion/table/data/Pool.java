@@ -5,9 +5,9 @@ import io.hydrion.util.SeededHash;
 import java.util.Arrays;
 
 /**
- * Byte strings one behind the other: string {@code i} lies in {@code bytes} from {@code offsets[i]}
- * to {@code offsets[i + 1]}. What is below {@code size} never changes. Even an empty pool has an
- * empty string 0, which NULLs may point to.
+ * Byte strings stored contiguously: string {@code i} lies in {@code bytes} from {@code offsets[i]}
+ * to {@code offsets[i + 1]}. Strings below index {@code size} never change. Even an empty pool has
+ * an empty string 0, which NULLs may point to.
  */
 public record Pool(byte[] bytes, int[] offsets, int size) {
   public static final Pool EMPTY = new Pool(Bytes.EMPTY, new int[2], 0);
@@ -45,7 +45,7 @@ public record Pool(byte[] bytes, int[] offsets, int size) {
     return SeededHash.of(bytes, offsets[i], length(i), seed);
   }
 
-  /** The same strings in arrays that are just as long as they must be. */
+  /** The same strings in arrays without spare capacity. */
   public Pool trimmed() {
     return new Pool(
         Arrays.copyOf(bytes, offsets[size]), Arrays.copyOf(offsets, Math.max(size + 1, 2)), size);

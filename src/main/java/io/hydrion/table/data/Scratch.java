@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * Arrays of {@link #ROWS} that one thread uses again and again, so that a query's batches stay in
- * the cache. What was taken after a mark is free again when the mark is released.
+ * Arrays of {@link #ROWS} elements that one thread reuses, so that a query's batches stay in the
+ * cache. Releasing a mark frees every array taken after it.
  */
 public final class Scratch {
-  /** The most rows of a batch. */
+  /** The maximum number of rows in a batch. */
   public static final int ROWS = 2048;
 
   /** Arrays of one kind beyond this number count as memory until the query ends. */
@@ -33,7 +33,7 @@ public final class Scratch {
     this(memory, ROWS);
   }
 
-  /** Shorter arrays, for batches that have no more rows than these. */
+  /** Uses shorter arrays, for batches of at most {@code rows} rows. */
   public Scratch(Memory memory, int rows) {
     this.rows = rows;
     longs = new Stack<>(() -> new long[rows], 8L * rows, memory);
@@ -76,7 +76,7 @@ public final class Scratch {
   /** What was in use at one moment. */
   public record Mark(int longs, int doubles, int ints, int flags, long texts) {}
 
-  /** An array with anything in it; so are the others. */
+  /** Returns an array with arbitrary contents, as do the methods for the other types. */
   public long[] longs() {
     return longs.take();
   }
@@ -93,7 +93,7 @@ public final class Scratch {
     return flags.take();
   }
 
-  /** What texts that are made for a batch are counted in, until they are released. */
+  /** The memory account for strings computed for a batch, until they are released. */
   public Memory texts() {
     return texts;
   }

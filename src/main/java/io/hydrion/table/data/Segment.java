@@ -8,17 +8,17 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
 
   int size();
 
-  /** Decodes at most {@link Scratch#ROWS} values from a multiple of that on. */
+  /** Decodes at most {@link Scratch#ROWS} values, starting at a multiple of that number. */
   Vector read(int from, int n, Scratch scratch);
 
   boolean isNull(int row);
 
-  /** The value as {@link Vector#get} gives it. */
+  /** The value as returned by {@link Vector#get}. */
   @Nullable Object get(int row);
 
   /**
-   * Whether a comparison with a value that is not NULL may hold for any row, as far as the smallest
-   * and the largest value tell.
+   * Whether any row may satisfy a comparison with a non-NULL value, judging by the minimum and
+   * maximum.
    */
   boolean mayMatch(Comparison comparison, Object value);
 

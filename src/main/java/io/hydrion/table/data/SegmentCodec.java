@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /**
- * Writes encoded segments as they are, and reads them with all their arrays checked: whatever the
- * bytes, a segment that is read can be used. Bounds are computed anew.
+ * Writes encoded segments unchanged, and validates all their arrays on reading, so any segment that
+ * is read successfully is safe to use. Bounds are recomputed.
  */
 public final class SegmentCodec {
   private static final int PLAIN = 1;
@@ -16,12 +16,12 @@ public final class SegmentCodec {
   private static final int RUNS = 6;
   private static final int INDEXED = 7;
 
-  /** For doubles and strings: values that stand for themselves. */
+  /** For doubles and strings: values that are stored directly. */
   private static final int NONE = 0;
 
   private SegmentCodec() {}
 
-  /** Writes a segment; one that is not encoded yet is, first. */
+  /** Writes a segment, encoding it first if necessary. */
   public static void write(Segment segment, ByteWriter out) throws IOException {
     switch (segment) {
       case OpenSegment open -> write(Segment.encode(open.values()), out);
@@ -102,9 +102,9 @@ public final class SegmentCodec {
   }
 
   /**
-   * Reads a segment of so many rows.
+   * Reads a segment of {@code size} rows.
    *
-   * @throws TableException for bytes that are no such segment
+   * @throws TableException if the bytes are not a valid segment
    */
   public static Segment read(Type type, int size, ByteReader in) throws IOException {
     long[] nulls = in.readInt(0, 1) == 0 ? NullBits.NONE : in.longs((size + 63) / 64);

@@ -4,10 +4,10 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Texts and byte strings: each different one once and a code for each row where they repeat, else
- * all in a row without codes.
+ * Text and byte strings. They are dictionary-encoded if they repeat, and otherwise stored in row
+ * order without codes.
  *
- * @param codes which string of the pool a row is, or nothing when row {@code i} is string {@code i}
+ * @param codes each row's index in the pool, or empty if row {@code i} is string {@code i}
  * @param low the smallest and the largest string, or null when all rows are NULL
  */
 record StringSegment(
@@ -59,7 +59,7 @@ record StringSegment(
         highest < 0 ? null : pool.get(highest));
   }
 
-  /** The strings of all rows one behind the other. */
+  /** The strings of all rows, stored contiguously. */
   private static Pool exact(Vector from) {
     ColumnBuilder copy = new ColumnBuilder(from.type(), Memory.unlimited());
     copy.append(from);

@@ -3,7 +3,7 @@ package io.hydrion.table.data;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** A set of byte strings that numbers them in the order in which they came, from 0. */
+/** A set of byte strings, numbered from 0 in insertion order. */
 public final class StringTable {
   private static final int FIRST = 64;
 
@@ -88,7 +88,7 @@ public final class StringTable {
     slots = larger;
   }
 
-  /** Gives back what was counted; the table must not be used any more. */
+  /** Releases the accounted memory; the table must not be used any more. */
   public void release() {
     strings.release();
     memory.give(4L * slots.length + 4L * hashes.length);

@@ -3,19 +3,19 @@ package io.hydrion.table.data;
 import com.google.errorprone.annotations.FormatMethod;
 import java.util.Locale;
 
-/** A request that a table or a query can't fulfil; the message is meant for who asked. */
+/** Thrown when a table or query cannot fulfil a request. The message is meant for the client. */
 public final class TableException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   /** What kind of failure it is. */
   public enum Reason {
-    /** A name, a type or a plan that makes no sense. */
+    /** An invalid name, type or plan. */
     INVALID,
-    /** A value that its type can't hold, or a text that is no value of the type. */
+    /** A value that its type can't hold, or text that can't be parsed as the type. */
     VALUE,
     /** A schema that has changed since the query was planned. */
     SCHEMA_CHANGED,
-    /** Bytes that are no table, no Arrow stream or no CSV. */
+    /** Bytes that are not a valid table, Arrow stream or CSV. */
     FORMAT,
     /** More memory than a query or a table may use. */
     MEMORY,

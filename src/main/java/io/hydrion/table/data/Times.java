@@ -38,8 +38,8 @@ public final class Times {
   }
 
   /**
-   * Reads a date, and after a blank or a T a time of day {@code hh:mm[:ss[.ffffff]]} with an
-   * optional Z or offset from UTC.
+   * Reads a date, then a space or T and a time of day {@code hh:mm[:ss[.ffffff]]} with an optional
+   * Z or offset from UTC.
    */
   static long parseTimestamp(byte[] a, int off, int len) {
     int end = off + Math.min(len, 16);

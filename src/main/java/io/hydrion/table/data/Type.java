@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
  * The type of a column or an expression. Precision and scale are those of a DECIMAL, 0 for others.
  */
 public record Type(Kind kind, int precision, int scale) {
-  /** What a type is called; the id is what is written to disk. */
+  /** The kind of a type; the id is what is written to disk. */
   public enum Kind {
     BOOL(1, Storage.LONG),
     I32(2, Storage.LONG),
@@ -38,14 +38,14 @@ public record Type(Kind kind, int precision, int scale) {
     }
   }
 
-  /** The arrays that values of a type are computed in. */
+  /** The kind of array that holds a type's values during computation. */
   public enum Storage {
     LONG,
     DOUBLE,
     BYTES
   }
 
-  /** The most digits of a DECIMAL. */
+  /** The maximum precision of a DECIMAL. */
   public static final int MAX_PRECISION = 18;
 
   public static final Type BOOL = new Type(Kind.BOOL, 0, 0);
@@ -77,7 +77,7 @@ public record Type(Kind kind, int precision, int scale) {
     return new Type(Kind.DECIMAL, precision, scale);
   }
 
-  /** The type of a name in any case: {@code i32}, {@code DECIMAL(12,2)}. */
+  /** Parses a case-insensitive type name: {@code i32}, {@code DECIMAL(12,2)}. */
   public static Type parse(String text) {
     String name = text.strip().toUpperCase(Locale.ROOT);
     Matcher decimal = DECIMAL.matcher(name);
@@ -97,7 +97,7 @@ public record Type(Kind kind, int precision, int scale) {
         text);
   }
 
-  /** The type of ids that were written. */
+  /** Restores a type from its serialized form. */
   public static Type of(int id, int precision, int scale) {
     for (Kind kind : Kind.values()) {
       if (kind.id == id) {

@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
-/** UTF-8 as bytes: whether it is right, and where its characters are. */
+/** Validates UTF-8 bytes and locates their characters. */
 public final class Utf8 {
   private static final long HIGH_BITS = 0x8080808080808080L;
 
@@ -48,9 +48,7 @@ public final class Utf8 {
     return n;
   }
 
-  /**
-   * The place of the character that comes so many after the one at {@code at}, {@code end} at most.
-   */
+  /** Advances from {@code at} by a number of characters, stopping at {@code end}. */
   public static int skip(byte[] a, int at, int end, long characters) {
     int i = at;
     for (long left = characters; left > 0 && i < end; left--) {

@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
-/** Values as text: what clients send, what CSV holds, and what casts to and from TEXT do. */
+/** Converts values to and from text, for client input, CSV and TEXT casts. */
 public final class ValueText {
   private static final int SHOWN_MAX = 60;
 

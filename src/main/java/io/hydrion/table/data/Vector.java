@@ -3,9 +3,9 @@ package io.hydrion.table.data;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Values of one type for a run of rows. Which array holds them tells {@link Type#storage}: row
+ * Values of one type for a run of rows. {@link Type#storage} determines which array holds them: row
  * {@code i} is {@code longs[i]}, {@code doubles[i]}, or string {@link #entry entry(i)} of the pool.
- * What stands where a row is NULL means nothing. A vector of a batch is valid until its scratch
+ * The value stored for a NULL row is undefined. A vector of a batch is valid until its scratch
  * arrays are released.
  */
 public final class Vector {
@@ -75,12 +75,12 @@ public final class Vector {
     return entries;
   }
 
-  /** Which string of the pool a row is. */
+  /** The index of a row's string in the pool. */
   public int entry(int row) {
     return entries == null ? row : entries[row];
   }
 
-  /** Which rows are NULL, or null where none is. */
+  /** Flags for the NULL rows, or null if there are none. */
   public boolean @Nullable [] nulls() {
     return nulls;
   }

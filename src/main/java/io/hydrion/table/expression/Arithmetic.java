@@ -8,12 +8,12 @@ import io.hydrion.table.data.Vector;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** The operations with two numbers of one storage. */
+/** Binary arithmetic on operands with the same storage type. */
 final class Arithmetic extends Evaluator {
   /*
-   * Whether anything can overflow is decided for a whole batch, from the most bits that a value on
-   * either side has; then the loops need no checks, and are vectorised. Only when it can, each row
-   * is looked at, and those that are NULL are passed over.
+   * The bit width of the largest value on each side determines whether a batch can overflow. If it
+   * cannot, the loops need no checks and are vectorised. Otherwise each row is checked, skipping
+   * NULLs.
    */
   private final Function function;
   private final Evaluator left;

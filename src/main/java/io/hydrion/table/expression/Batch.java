@@ -19,7 +19,7 @@ public abstract class Batch {
     this.columns = new @Nullable Vector[columns];
   }
 
-  /** A batch of vectors that are there. */
+  /** A batch of already computed vectors. */
   public static Batch of(int size, Vector[] columns, Scratch scratch) {
     return new Batch(size, columns.length, scratch) {
       @Override
@@ -52,7 +52,7 @@ public abstract class Batch {
     return known;
   }
 
-  /** Some of the rows, which must be in order; all of them are the batch itself. */
+  /** Selects rows, which must be in order. Selecting all of them returns this batch. */
   public final Batch select(int[] rows, int n) {
     if (n == size) {
       return this;

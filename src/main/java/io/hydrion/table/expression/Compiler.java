@@ -22,7 +22,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Chooses the evaluator of each kind of expression, and has the simple ones. */
+/** Chooses the evaluator of each kind of expression, and implements the simple ones. */
 final class Compiler {
   private Compiler() {}
 
@@ -180,7 +180,7 @@ final class Compiler {
     }
   }
 
-  /** CASE: each branch sees only the rows that are its own. */
+  /** CASE: each branch sees only the rows that take it. */
   private static final class Choice extends Evaluator {
     private final Evaluator[] conditions;
     private final Evaluator[] values;
@@ -225,7 +225,7 @@ final class Compiler {
     }
   }
 
-  /** Takes the entries at some places out of a list; both are in order. */
+  /** Removes the entries at the given positions from a list. Both arrays are sorted. */
   static int remove(int[] from, int size, int[] places, int n) {
     int left = 0;
     int next = 0;
@@ -239,7 +239,7 @@ final class Compiler {
     return left;
   }
 
-  /** Puts values of some rows together to those of all. */
+  /** Combines the values for subsets of the rows into one vector. */
   private static final class Merge {
     private final Type type;
     private final int size;

@@ -20,8 +20,8 @@ final class Conjunction extends Evaluator {
   }
 
   /**
-   * Combines truth values until one decides: false for AND, true for OR. What never meets it is
-   * NULL when any term was, else the opposite.
+   * Combines booleans until one decides: false for AND, true for OR. An undecided row is NULL if
+   * any term was NULL, and otherwise the opposite of the deciding value.
    */
   static Vector decide(List<Evaluator> terms, long decisive, Batch batch) {
     Scratch scratch = batch.scratch();

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Computes an expression a batch at a time. The loops run over all rows of a batch without looking
- * at NULLs, so that the compiler vectorises them; what they compute for a NULL means nothing.
+ * at NULLs, so that the compiler vectorises them; their result for a NULL row is undefined.
  */
 public abstract class Evaluator {
   private final Type type;
@@ -16,7 +16,7 @@ public abstract class Evaluator {
     this.type = type;
   }
 
-  /** An evaluator of an expression, with memory of its own: for one thread. */
+  /** Creates an evaluator for an expression. It has its own buffers and is not thread-safe. */
   public static Evaluator of(Expression expression) {
     return Compiler.compile(expression);
   }
@@ -31,7 +31,7 @@ public abstract class Evaluator {
   /**
    * Finds the rows for which a condition is true.
    *
-   * @return how many there are; their places stand in {@code to}, in order
+   * @return the row count; the positions are written to {@code to}, in order
    */
   public int select(Batch batch, int[] to) {
     Vector truth = evaluate(batch);

@@ -9,16 +9,17 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A scalar expression over the columns of a relation. Truth values follow SQL: a comparison with
- * NULL is NULL. {@link Expressions} makes well-typed ones: engines may rely on what is said here.
+ * A scalar expression over the columns of a relation. Boolean logic follows SQL: a comparison with
+ * NULL is NULL. {@link Expressions} builds well-typed expressions, so engines may rely on the
+ * invariants documented here.
  */
 public sealed interface Expression {
   Type type();
 
-  /** A column of the input, by its place. */
+  /** A column of the input, by position. */
   record Input(int column, Type type) implements Expression {}
 
-  /** A constant as {@link Vector#get} gives it. */
+  /** A constant in the form that {@link Vector#get} returns. */
   record Literal(Type type, @Nullable Object value) implements Expression {
     @Override
     public boolean equals(@Nullable Object other) {
@@ -42,8 +43,8 @@ public sealed interface Expression {
   }
 
   /**
-   * The second term is only computed for rows whose first is not false, and so on: it may fail for
-   * others.
+   * Short-circuits: a term is evaluated only for rows where no earlier term is false, because it
+   * may fail for other rows.
    */
   record And(List<Expression> terms) implements Expression {
     @Override
@@ -52,7 +53,7 @@ public sealed interface Expression {
     }
   }
 
-  /** The second term is only computed for rows whose first is not true, and so on. */
+  /** Short-circuits: a term is evaluated only for rows where no earlier term is true. */
   record Or(List<Expression> terms) implements Expression {
     @Override
     public Type type() {
@@ -96,6 +97,6 @@ public sealed interface Expression {
 
   record Cast(Expression value, Type type) implements Expression {}
 
-  /** A function, whose row says what its arguments are. */
+  /** A function call. Each function's enum constant describes its arguments. */
   record Call(Function function, List<Expression> arguments, Type type) implements Expression {}
 }

@@ -15,15 +15,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads scalar expressions as SQL writes them: {@code price * (1 - discount) > 10 AND name LIKE
- * 'a%'}. There are arithmetic, comparisons, AND, OR, NOT, BETWEEN, IN, LIKE, IS NULL, CASE, CAST,
- * and the functions of {@link Function} and COALESCE by their names.
+ * Parses scalar expressions in SQL syntax: {@code price * (1 - discount) > 10 AND name LIKE 'a%'}.
+ * Supports arithmetic, comparisons, AND, OR, NOT, BETWEEN, IN, LIKE, IS NULL, CASE, CAST, and the
+ * functions of {@link Function} and COALESCE by their names.
  */
 public final class ExpressionParser {
-  /** Brackets, CASEs and signs within one another. */
+  /** The maximum nesting depth of parentheses, CASEs and signs. */
   private static final int DEPTH_MAX = 100;
 
-  /** Operators and functions: rules and engines go down into expressions by recursion. */
+  /** Limits operators and functions, because rules and engines traverse expressions recursively. */
   private static final int OPERATIONS_MAX = 1000;
 
   private static final int TOKENS_MAX = 1 << 20;
@@ -44,7 +44,7 @@ public final class ExpressionParser {
           ">", Comparison.GREATER,
           ">=", Comparison.GREATER_OR_EQUAL);
 
-  /** What names stand for; fails for unknown ones. */
+  /** Resolves column names; fails for unknown ones. */
   public interface Columns {
     Expression get(String name);
   }
@@ -80,7 +80,7 @@ public final class ExpressionParser {
     }
   }
 
-  /** The place behind the closing quote of a text, or -1; a doubled quote is part of it. */
+  /** The index after a string's closing quote, or -1. A doubled quote is part of the string. */
   private static int endOfText(String text, int open) {
     int at = text.indexOf('\'', open + 1);
     while (at >= 0 && at + 1 < text.length() && text.charAt(at + 1) == '\'') {
@@ -92,7 +92,7 @@ public final class ExpressionParser {
   /**
    * Reads an expression.
    *
-   * @throws TableException for texts and types that make no sense
+   * @throws TableException for syntax and type errors
    */
   public static Expression parse(String text, Columns columns) {
     ExpressionParser parser = new ExpressionParser(text, columns);

@@ -28,12 +28,12 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Makes expressions: finds their types, adds the casts that they need, and refuses the others. */
+/** Builds expressions: infers their types, adds implicit casts, and rejects ill-typed ones. */
 public final class Expressions {
   public static final Literal TRUE = new Literal(Type.BOOL, 1L);
   public static final Literal FALSE = new Literal(Type.BOOL, 0L);
 
-  /** Decimals are computed with all digits that there are. */
+  /** Decimals are computed at maximum precision. */
   private static final int DIGITS = Type.MAX_PRECISION;
 
   /** The largest expression that may be used twice in another. */
@@ -139,7 +139,7 @@ public final class Expressions {
     return new IsNull(value);
   }
 
-  /** A condition itself; anything else is refused. */
+  /** Returns the term if it is a condition, and rejects anything else. */
   public static Expression condition(Expression term) {
     if (term.type().kind() != Kind.BOOL) {
       throw TableException.invalid("a condition must be BOOL, not %s", term.type());
@@ -154,7 +154,7 @@ public final class Expressions {
     }
     Expression first = values.getFirst();
     for (Expression value : values) {
-      // A value of another kind decides about text constants, wherever it stands.
+      // A value of another kind, in any position, determines the type of text constants.
       first = isNullLiteral(first) || first instanceof Literal ? value : first;
     }
     Type type = first.type();
@@ -419,7 +419,7 @@ public final class Expressions {
     return a;
   }
 
-  /** Ten to the scale of a type: what its unscaled 1 is. */
+  /** Ten to the power of a type's scale, which is the unscaled value of 1. */
   static long one(Type type) {
     return Decimals.power(type.scale());
   }

@@ -2,17 +2,17 @@ package io.hydrion.table.expression;
 
 /**
  * The scalar functions. All but {@link #CONCAT} are NULL when an argument is. Integers are computed
- * as I64, floating-point numbers as F64, decimals with 18 digits; what does not fit is an error, a
+ * as I64, floating-point numbers as F64, decimals with 18 digits; overflow is an error, and
  * division by zero is NULL.
  */
 public enum Function {
   ADD,
   SUBTRACT,
-  /** The scale of decimals is the sum of both. */
+  /** For decimals, the result's scale is the sum of the operands' scales. */
   MULTIPLY,
   /** Always F64. */
   DIVIDE,
-  /** Of integers, towards zero. */
+  /** Integer division, truncating towards zero. */
   QUOTIENT,
   MODULO,
   NEGATE,
@@ -28,32 +28,32 @@ public enum Function {
   LOWER,
   UPPER,
   TRIM,
-  /** In characters; of BYTES in bytes. */
+  /** In characters, or in bytes for BYTES. */
   LENGTH,
-  /** Text, first character from 1, number of characters. */
+  /** Takes a string, a 1-based start position and a number of characters. */
   SUBSTRING,
   /** A NULL counts as an empty text. */
   CONCAT,
-  /** Text, what to look for, what to put there. */
+  /** Takes a string, a search string and its replacement. */
   REPLACE,
-  /** Text and a constant; so are the next ones. */
+  /** Takes a string and a constant, as do the following functions. */
   CONTAINS,
   STARTS_WITH,
   ENDS_WITH,
-  /** With {@code %} for any text, {@code _} for any character, and a backslash before either. */
+  /** {@code %} matches any string and {@code _} any character; a backslash escapes either. */
   LIKE,
   YEAR,
   QUARTER,
   MONTH,
   DAY,
-  /** From 1, Monday. */
+  /** Monday is 1. */
   DAY_OF_WEEK,
   HOUR,
   MINUTE,
   /** Whole seconds. */
   SECOND,
-  /** Date or timestamp, and a number of days; so is the next. */
+  /** Takes a date or timestamp and a number of days; the next function is analogous. */
   ADD_DAYS,
-  /** Stays in the month: a month after January 31 is the last of February. */
+  /** Clamps the day: a month after January 31 is the last day of February. */
   ADD_MONTHS
 }

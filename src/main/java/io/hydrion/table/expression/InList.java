@@ -42,7 +42,7 @@ final class InList extends Evaluator {
     if (known.size() == in.list().size()) {
       return test;
     }
-    // What is not found may still be the NULL in the list.
+    // A value that is not found might still equal the NULL in the list.
     List<Evaluator> terms = new ArrayList<>();
     terms.add(test);
     terms.add(new Compiler.Constant(new Literal(Type.BOOL, null)));

@@ -61,7 +61,7 @@ final class MathCall extends Evaluator {
         : BigDecimal.valueOf(value).setScale(digits, RoundingMode.HALF_UP).doubleValue();
   }
 
-  /** Integers and decimals; {@code unit} is what the last digit that stays is worth. */
+  /** Integers and decimals; {@code unit} is the place value of the last digit kept. */
   private long compute(long value, long unit) {
     return switch (function) {
       case NEGATE, ABS -> {

@@ -6,12 +6,12 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Expression.Compare;
 
-/** Compares numbers, dates and truth values. */
+/** Compares numbers, dates and booleans. */
 final class NumberComparison extends Evaluator {
   /*
-   * Four loops do for six comparisons, since a > b is b < a. The loops add the outcome of a
-   * comparison to an index instead of branching on it: a branch that is taken at random costs more
-   * than all the rest.
+   * Four loops cover six comparisons, since a > b is b < a. The loops add the result of a
+   * comparison to an index instead of branching on it: an unpredictable branch costs more than all
+   * the rest.
    */
   private final Comparison comparison;
   private final Evaluator left;
@@ -38,7 +38,7 @@ final class NumberComparison extends Evaluator {
     return Vector.ofLongs(Type.BOOL, n, to, eitherNull(a, b, batch.scratch()));
   }
 
-  /** Writes 1 for each row that holds, else 0. */
+  /** Writes 1 for each matching row, else 0. */
   static void compare(Comparison comparison, long[] a, long[] b, int n, long[] to) {
     switch (comparison) {
       case EQUAL -> {

@@ -25,14 +25,14 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** What rules do with expressions. */
+/** Expression transformations used by rewrite rules. */
 public final class Rewriter {
   /** The longest constant text that is computed before the query runs, in bytes. */
   private static final int FOLDED_MAX = 1 << 20;
 
   private Rewriter() {}
 
-  /** Replaces each part by what a function makes of it, the innermost first. */
+  /** Applies a function to each subexpression, innermost first. */
   public static Expression rewrite(Expression e, UnaryOperator<Expression> by) {
     return by.apply(
         switch (e) {
@@ -65,14 +65,14 @@ public final class Rewriter {
     return rewrite(e, part -> part instanceof Input input ? inputs.get(input.column()) : part);
   }
 
-  /** Moves the input columns by a distance. */
+  /** Shifts the input column positions by an offset. */
   public static Expression shift(Expression e, int by) {
     return rewrite(
         e,
         part -> part instanceof Input input ? new Input(input.column() + by, input.type()) : part);
   }
 
-  /** The input columns, which may be named more than once. */
+  /** The referenced input columns, possibly with duplicates. */
   public static IntList inputs(Expression e) {
     IntList columns = new IntArrayList();
     rewrite(
@@ -104,8 +104,9 @@ public final class Rewriter {
   }
 
   /**
-   * Computes what is constant, and compares columns with constants of their own type, which an
-   * index or the bounds of a row group can answer. What fails stays: it may never be asked for.
+   * Folds constants, and compares columns with constants of their own type, which an index or the
+   * bounds of a row group can answer. An expression that fails is left unfolded, since it may never
+   * be evaluated.
    */
   public static Expression fold(Expression e) {
     return rewrite(
@@ -131,7 +132,7 @@ public final class Rewriter {
         });
   }
 
-  /** Puts a constant on the right, and takes a cast from the other side by casting it back. */
+  /** Moves a constant to the right, and removes a cast on the left by casting the constant back. */
   private static Expression bare(Expression e) {
     if (e instanceof Compare c && c.left() instanceof Literal && !(c.right() instanceof Literal)) {
       return bare(new Compare(c.comparison().mirrored(), c.right(), c.left()));
@@ -156,7 +157,7 @@ public final class Rewriter {
     return e;
   }
 
-  /** The constant that a cast turns into another, or null when it may not be the only one. */
+  /** The constant that the cast maps to the given one, or null if it may not be unique. */
   private static @Nullable Literal castBack(Literal constant, Cast cast) {
     Type type = cast.value().type();
     if (!keepsOrder(type, cast.type())) {

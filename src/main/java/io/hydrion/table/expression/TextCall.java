@@ -11,7 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 
-/** The functions that make texts of texts. */
+/** Functions from strings to strings. */
 final class TextCall extends Evaluator {
   /** The longest text that a function may make. */
   private static final int LENGTH_MAX = 64 << 20;
@@ -86,7 +86,7 @@ final class TextCall extends Evaluator {
     if (count < 0) {
       throw TableException.value("SUBSTRING can't take %d characters", count);
     }
-    // Places before the first character count, as in the SQL standard.
+    // Positions before the first character count, as in the SQL standard.
     long before = Math.max(first, 1) - 1;
     long length = first < 1 ? Math.max(0, count + Math.max(first, -Integer.MAX_VALUE) - 1) : count;
     int start = Utf8.skip(a, off, off + len, before);

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Looks for a constant in a text, or matches it with a pattern of LIKE. */
+/** Searches a string for a constant, or matches it against a LIKE pattern. */
 interface TextSearch {
   boolean matches(byte[] text, int off, int len);
 
@@ -24,7 +24,7 @@ interface TextSearch {
         len >= wanted.length && isAt(text, off + len - wanted.length, off + len, wanted);
   }
 
-  /** Patterns without _ and \\ are plain texts in a row, and need no matcher. */
+  /** Patterns without _ and \\ are sequences of literals, and need no matcher. */
   static TextSearch like(byte[] pattern) {
     List<byte[]> parts = new ArrayList<>();
     int start = 0;
@@ -112,7 +112,7 @@ interface TextSearch {
     return true;
   }
 
-  /** The first place from {@code off} on, or -1. */
+  /** The index of the first match at or after {@code off}, or -1. */
   static int indexOf(byte[] text, int off, int end, byte[] wanted) {
     if (wanted.length == 0) {
       return off;

@@ -11,11 +11,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A number that depends on nothing but one string: each string of a dictionary is looked at once,
- * however many rows have it.
+ * Computes a number that depends on a single string. Each dictionary entry is evaluated once,
+ * however many rows refer to it.
  */
 final class TextTest extends Evaluator {
-  /** Larger pools are no dictionaries, and what was found out is not kept. */
+  /** Larger pools are not treated as dictionaries, so their results are not cached. */
   private static final int MEMO_MAX = 1 << 16;
 
   /** Computes a number that is not negative. */
@@ -26,7 +26,7 @@ final class TextTest extends Evaluator {
   private final Evaluator text;
   private final Test test;
 
-  /** For each string of the pool seen last, the outcome plus one, or 0. */
+  /** For each string of the pool seen last, the result plus one, or 0. */
   private int[] memo = {};
 
   private @Nullable Pool pool;

@@ -14,7 +14,7 @@ final class TimeCall extends Evaluator {
   private static final long MINUTE_US = 60_000_000L;
   private static final long SECOND_US = 1_000_000L;
 
-  /** More months or days lead out of any range. */
+  /** A shift by more months or days is always out of range. */
   private static final long SHIFT_MAX = 10_000_000;
 
   private final Function function;

@@ -38,7 +38,7 @@ final class ArrowBatch {
     return size;
   }
 
-  /** The next buffer, which must have so many bytes for each row. */
+  /** The next buffer, which must have the given number of bytes per row. */
   private ByteBuffer next(long bytes) {
     var of = batch.buffers(buffer++);
     if (of.length() < bytes || of.offset() < 0 || of.offset() + of.length() > body.capacity()) {
@@ -47,7 +47,7 @@ final class ArrowBatch {
     return body.slice((int) of.offset(), (int) of.length()).order(body.order());
   }
 
-  /** The bits of the values that are not NULL; empty when all are there. */
+  /** The validity bitmap; empty if no value is NULL. */
   private ByteBuffer validity() {
     var of = batch.nodes(node++);
     if (of.length() != size) {

@@ -13,11 +13,11 @@ import org.apache.arrow.flatbuf.Precision;
 import org.apache.arrow.flatbuf.TimeUnit;
 import org.apache.arrow.flatbuf.Timestamp;
 
-/** A column of an Arrow stream: how its values lie there, and which type of ours takes them. */
+/** A column of an Arrow stream: its physical layout and the table type that it maps to. */
 final class ArrowColumn {
   static final long NO_DICTIONARY = -1;
 
-  /** How values lie in their buffers. */
+  /** How values are laid out in their buffers. */
   enum Layout {
     NOTHING,
     BITS,
@@ -27,7 +27,7 @@ final class ArrowColumn {
     STRINGS,
     /** Strings between 64-bit offsets. */
     LARGE_STRINGS,
-    /** Short strings in place, others in buffers of their own. */
+    /** Short strings are inline; longer ones are in separate buffers. */
     VIEWS,
     FIXED_STRINGS
   }
@@ -38,13 +38,13 @@ final class ArrowColumn {
   private Type type = Type.I64;
   private Layout layout = Layout.INTEGERS;
 
-  /** Of one value, or of one code of a dictionary. */
+  /** The size of one value or dictionary code. */
   private int bytes = Long.BYTES;
 
   private final int codeBytes;
   private boolean signed = true;
 
-  /** What a stored number is multiplied with, then divided by. */
+  /** The multiplier and divisor applied to a stored number. */
   private long factor = 1;
 
   private long divisor = 1;
@@ -146,7 +146,7 @@ final class ArrowColumn {
     return signed;
   }
 
-  /** Whether stored numbers have another unit than our type. */
+  /** Whether stored numbers use a different unit from our type. */
   boolean isScaled() {
     return factor != 1 || divisor != 1;
   }

@@ -44,7 +44,7 @@ public final class ArrowReader {
     this.memory = memory;
   }
 
-  /** The columns of a stream, as a table may have them. */
+  /** Returns the columns of a stream as a table schema. */
   public static Schema readSchema(byte[] stream) {
     ArrowReader reader = new ArrowReader(stream, Memory.unlimited());
     reader.open();
@@ -60,8 +60,7 @@ public final class ArrowReader {
    * that the stream lacks are NULL.
    *
    * @param to receives one row group at a time, which is valid only during the call
-   * @throws TableException for bytes that are no such stream, unknown columns, and values that
-   *     don't fit
+   * @throws TableException for an invalid stream, unknown columns, and values that don't fit
    */
   public static void read(byte[] stream, Schema schema, Memory memory, Consumer<Rows> to) {
     ArrowReader reader = new ArrowReader(stream, memory);
@@ -119,7 +118,7 @@ public final class ArrowReader {
         });
   }
 
-  /** Metadata are only looked at where they are used; wrong ones point outside of the message. */
+  /** Metadata is read only on use; corrupt metadata points outside the message. */
   private static boolean guarded(BooleanSupplier step) {
     try {
       return step.getAsBoolean();

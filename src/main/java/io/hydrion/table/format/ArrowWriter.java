@@ -33,8 +33,8 @@ import org.apache.arrow.flatbuf.Timestamp;
 import org.apache.arrow.flatbuf.Utf8;
 
 /**
- * Writes results as a stream of Apache Arrow's IPC format, which pandas, Polars and DuckDB read as
- * it is (https://arrow.apache.org/docs/format/Columnar.html#ipc-streaming-format).
+ * Writes results as a stream of Apache Arrow's IPC format, which pandas, Polars and DuckDB read
+ * directly (https://arrow.apache.org/docs/format/Columnar.html#ipc-streaming-format).
  */
 public final class ArrowWriter {
   private static final int CONTINUATION = -1;
@@ -144,7 +144,7 @@ public final class ArrowWriter {
       offsets[i] = body;
       body += aligned(buffers.get(i).capacity());
     }
-    // Vectors of structures are written from their end.
+    // Vectors of structs are written back to front.
     RecordBatch.startBuffersVector(builder, offsets.length);
     for (int i = offsets.length - 1; i >= 0; i--) {
       Buffer.createBuffer(builder, offsets[i], buffers.get(i).capacity());
@@ -175,7 +175,7 @@ public final class ArrowWriter {
     return ByteBuffer.allocate((int) bytes).order(ByteOrder.LITTLE_ENDIAN);
   }
 
-  /** Adds a bit for each value that is not NULL, or nothing when all are there. */
+  /** Adds the validity bitmap, which is empty if no value is NULL. */
   private static int addValidity(Vector column, int from, int n, List<ByteBuffer> buffers) {
     int nulls = 0;
     for (int i = 0; i < n; i++) {

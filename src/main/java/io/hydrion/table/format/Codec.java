@@ -25,8 +25,8 @@ import java.nio.ByteOrder;
 import net.jpountz.lz4.LZ4FrameOutputStream;
 
 /**
- * Ways to make data shorter: three compressors in their own file formats, and the encodings of
- * tables for 64-bit integers, whose lowest byte comes first.
+ * Compression codecs: three compressors in their native file formats, and the table encodings for
+ * little-endian 64-bit integers.
  */
 public enum Codec {
   LZ4 {
@@ -89,7 +89,7 @@ public enum Codec {
       readLongs(from, to, false);
     }
   },
-  /** The same for the distance of each number from the one before. */
+  /** The same, applied to the differences between consecutive numbers. */
   DELTA {
     @Override
     void encode(byte[] from, OutputStream to) throws IOException {
@@ -106,7 +106,7 @@ public enum Codec {
     }
   };
 
-  /** Higher ones take ten times as long and more. */
+  /** Higher levels are at least ten times slower. */
   private static final int BROTLI_QUALITY = 5;
 
   private static final int BUFFER = 64 * 1024;
@@ -134,7 +134,7 @@ public enum Codec {
         throw new TableException(
             TableException.Reason.MEMORY, "the data are longer than the %d bytes of a string", max);
       }
-      memory.take(2L * n); // as the array grows, there are two
+      memory.take(2L * n); // two copies exist while the array grows
       bytes.write(from, start, n);
     }
 
@@ -148,7 +148,7 @@ public enum Codec {
     }
   }
 
-  /** Makes data shorter, or fails when they are none for the codec. */
+  /** Compresses data; fails if the data is not valid input for this codec. */
   public byte[] encode(byte[] data) {
     ByteArrayOutputStream to = new ByteArrayOutputStream();
     try {
@@ -162,11 +162,11 @@ public enum Codec {
   }
 
   /**
-   * Gives back what was encoded.
+   * Decompresses data.
    *
-   * @param max the most bytes that may become of it
-   * @param check called now and then; may throw to end it
-   * @throws TableException for data that the codec has not made
+   * @param max the maximum decoded size in bytes
+   * @param check called periodically; may throw to abort
+   * @throws TableException for data that the codec did not produce
    */
   public byte[] decode(byte[] data, long max, Memory memory, Runnable check) {
     Output to = new Output(max, memory, check);

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Reads CSV (RFC 4180, lines ended by LF too) whose first line names the columns. A field that is
- * empty and has no quotes is NULL.
+ * Reads CSV (RFC 4180, also with LF line endings) whose first line names the columns. A field that
+ * is empty and has no quotes is NULL.
  */
 public final class CsvReader {
   private static final byte[] BYTE_ORDER_MARK = {(byte) 0xef, (byte) 0xbb, (byte) 0xbf};
@@ -44,7 +44,8 @@ public final class CsvReader {
    * Reads all rows for a table; columns that the text lacks are NULL.
    *
    * @param to receives one row group at a time, which is valid only during the call
-   * @throws TableException for unknown columns, values that don't fit, and lines of other lengths
+   * @throws TableException for unknown columns, values that don't fit, and lines with the wrong
+   *     number of fields
    */
   public static void read(byte[] text, Schema schema, Memory memory, Consumer<Rows> to) {
     CsvReader in = new CsvReader(text);

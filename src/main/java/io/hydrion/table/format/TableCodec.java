@@ -27,8 +27,8 @@ import java.util.zip.CheckedInputStream;
 import java.util.zip.CheckedOutputStream;
 
 /**
- * Whole tables as bytes: the schema, the encoded columns of each row group, the indexed columns,
- * and a CRC-32C of it all. All numbers have their lowest byte first.
+ * Serializes whole tables: the schema, the encoded columns of each row group, the indexed columns,
+ * and a CRC-32C of it all. All numbers are little-endian.
  */
 public final class TableCodec {
   /** "HYT" and the version of the format. */
@@ -38,7 +38,7 @@ public final class TableCodec {
 
   private TableCodec() {}
 
-  /** Writes what a table holds at this moment; it may change meanwhile. */
+  /** Writes the table's current contents. The table may be modified concurrently. */
   public static void write(Table table, OutputStream to) throws IOException {
     CheckedOutputStream sum = new CheckedOutputStream(to, new CRC32C());
     ByteWriter out = new ByteWriter(sum);
@@ -112,7 +112,7 @@ public final class TableCodec {
   /**
    * Reads a table.
    *
-   * @throws TableException for bytes that are no table, or a damaged one
+   * @throws TableException if the bytes are not a table or are corrupt
    */
   public static Table read(InputStream from) throws IOException {
     CheckedInputStream sum = new CheckedInputStream(from, new CRC32C());
@@ -195,7 +195,7 @@ public final class TableCodec {
     long[] deleted = in.readInt(0, 1) == 0 ? new long[0] : in.longs((size + 63) / 64);
     int live = size;
     for (int i = 0; i < deleted.length; i++) {
-      // Bits behind the last row mean nothing.
+      // Bits after the last row are ignored.
       long rows = size - 64L * i < 64 ? (1L << size) - 1 : -1;
       live -= Long.bitCount(deleted[i] & rows);
     }

@@ -31,12 +31,12 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * A table as bytes that only grow at their end: a part that defines its columns, then one for each
- * change. All numbers have their lowest byte first.
+ * A table serialized as an append-only log: one part that defines its columns, then one part for
+ * each change. All numbers are little-endian.
  *
- * <p>Each part ends with a seal: a digest of the part and of the seal before it. So where two logs
- * have the same seal, they are equal up to there, and who has read one needs only the rest of the
- * other.
+ * <p>Each part ends with a seal: a digest of the part and of the seal before it. So if two logs
+ * have the same seal, they are equal up to that point, and a reader that has read one needs only
+ * the rest of the other.
  */
 public final class TableLog {
   /*
@@ -64,7 +64,7 @@ public final class TableLog {
   private TableLog() {}
 
   /**
-   * The columns of a table, and how they are to be kept.
+   * The columns of a table, and their storage options.
    *
    * @param indexed the ids of those that have an index
    * @param isPinned as {@link TableVersion#isPinned}
@@ -94,12 +94,12 @@ public final class TableLog {
 
   // ---- writing
 
-  /** What writes the body of a part. */
+  /** Writes the body of a part. */
   private interface Body {
     void write(ByteWriter out) throws IOException;
   }
 
-  /** A part without its seal, for which there is room. */
+  /** Builds a part, leaving room for its seal. */
   private static byte[] part(Body body) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     ByteWriter out = new ByteWriter(bytes, BUFFER);
@@ -128,11 +128,11 @@ public final class TableLog {
       sha.update(a, off, len);
       return Arrays.copyOf(sha.digest(), DIGEST);
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // each Java has it
+      throw new IllegalStateException(e); // every JVM has it
     }
   }
 
-  /** The seal of a part behind another seal. */
+  /** Computes the seal of a part from the previous seal. */
   private static byte[] seal(byte[] before, byte[] body, int definition) {
     byte[] all = Arrays.copyOf(before, SEAL + DIGEST + 4);
     System.arraycopy(body, 0, all, SEAL, DIGEST);
@@ -150,7 +150,7 @@ public final class TableLog {
     return part;
   }
 
-  /** The part that defines the columns anew, to be completed by {@link #follow}. */
+  /** The part that redefines the columns, to be completed by {@link #follow}. */
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
@@ -176,7 +176,7 @@ public final class TableLog {
   /**
    * The part that deletes rows and inserts others in one step, to be completed by {@link #follow}.
    *
-   * @param deleted the numbers of rows, which must rise
+   * @param deleted the row numbers, in ascending order
    * @throws TableException for rows that don't fit their schema
    */
   public static byte[] change(long[] deleted, Rows rows) {
@@ -280,7 +280,7 @@ public final class TableLog {
     }
   }
 
-  /** Completes a part that is to stand behind a table. */
+  /** Completes a part so that it can be appended to a table. */
   public static void follow(byte[] part, byte[] table, int off, int len) {
     int at = part.length - SEAL;
     byte[] body = Arrays.copyOfRange(part, at + 4, part.length);
@@ -290,10 +290,10 @@ public final class TableLog {
   }
 
   /**
-   * The same table in as few bytes as it can have: without rows that are deleted, and with the
-   * others in large groups.
+   * Rewrites a table as compactly as possible, dropping deleted rows and merging the rest into
+   * large groups.
    *
-   * @param check called now and then; may throw to end it
+   * @param check called periodically; may throw to abort
    */
   public static byte[] compact(TableVersion table, Memory memory, Runnable check) {
     Schema schema = table.schema();
@@ -328,7 +328,7 @@ public final class TableLog {
 
   private static byte[] append(ByteArrayOutputStream log, byte[] last, Rows rows, Memory memory) {
     byte[] part = insertion(rows);
-    memory.take(2L * part.length); // once more when the array is copied in the end
+    memory.take(2L * part.length); // doubled for the final copy of the array
     follow(part, last, 0, last.length);
     log.writeBytes(part);
     return part;
@@ -336,12 +336,12 @@ public final class TableLog {
 
   // ---- reading
 
-  /** The seal that ends at a place. */
+  /** The seal that ends at an offset. */
   public static byte[] sealBefore(byte[] a, int end) {
     return Arrays.copyOfRange(a, end - SEAL, end);
   }
 
-  /** The length of the part that begins at a place; fails when it is longer than what there is. */
+  /** The length of the part at an offset; fails if it extends past the end of the data. */
   private static int partLength(byte[] a, int at, int end) {
     long body = end - at < FRAME ? -1 : Bytes.getInt(a, at);
     if (body < 4 || body > end - at - FRAME) {
@@ -364,7 +364,7 @@ public final class TableLog {
     }
   }
 
-  /** The body of a part, but for its first number. */
+  /** The body of a part, excluding its first number. */
   private static ByteReader body(byte[] a, int at, int length) {
     return new ByteReader(new ByteArrayInputStream(a, at + 8, length - FRAME - 4));
   }
@@ -382,7 +382,7 @@ public final class TableLog {
     return new Definition(schema, indexed, in.readInt(0, 1) == 1);
   }
 
-  /** Whether all parts from a place on only insert rows. */
+  /** Whether all parts from an offset onwards only insert rows. */
   public static boolean onlyInserts(byte[] a, int from, int end) {
     for (int at = from; at < end; at += partLength(a, at, end)) {
       int length = partLength(a, at, end);
@@ -393,7 +393,7 @@ public final class TableLog {
     return true;
   }
 
-  /** Completes all parts from a place on anew, for they are to stand behind another table. */
+  /** Reseals all parts from an offset onwards, so that they can be appended to another table. */
   public static byte[] moved(byte[] a, int from, int end, byte[] table) {
     byte[] parts = Arrays.copyOfRange(a, from, end);
     byte[] last = sealBefore(table, table.length);
@@ -418,9 +418,9 @@ public final class TableLog {
   /**
    * Reads more parts of a table.
    *
-   * @param seal the last one before them
-   * @param before what the table was there
-   * @param check called now and then; may throw to end it
+   * @param seal the seal that precedes them
+   * @param before the table version at that seal
+   * @param check called periodically; may throw to abort
    */
   public static TableVersion read(
       byte[] a, int from, byte[] seal, TableVersion before, Runnable check) {

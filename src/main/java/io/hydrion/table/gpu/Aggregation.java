@@ -28,19 +28,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class Aggregation {
   /**
-   * So many keys are slots themselves, without hashing; more of them are when most are likely to
-   * have a row.
+   * Up to this many keys index slots directly, without hashing. Larger key ranges do so too if most
+   * keys are likely to occur.
    */
   private static final long DIRECT_MAX = 1 << 12;
 
-  /** A table for hashed keys begins with so many slots at most, and grows when it is full. */
+  /** A table for hashed keys begins with at most this many slots, and grows when it is full. */
   static final long FIRST_SLOTS = 1 << 18;
 
   private static final int GROWTH = 8;
 
   private static final int SLOTS_OF_A_COPY = 1 << 14;
 
-  /** Writes the outcome of an aggregate for the group whose cells begin at a place. */
+  /** Writes the result of an aggregate for the group whose cells begin at an offset. */
   private interface Finish {
     void write(long[] cells, int at, ColumnBuilder to) throws UnsupportedException;
   }
@@ -76,10 +76,10 @@ final class Aggregation {
 
   // ---- cells
 
-  /** What a cell is made by; aggregates that need the same share it. */
+  /** The definition of a cell. Aggregates that need the same cell share it. */
   private record Cell(Operation operation, Expression of, @Nullable Operation before) {}
 
-  /** Computes an expression, unless that is what has been computed last. */
+  /** Computes an expression, unless it was the last one computed. */
   private Value load(Expression e) throws UnsupportedException {
     Value value = values.get(e);
     if (value == null || !e.equals(loaded)) {
@@ -96,7 +96,7 @@ final class Aggregation {
     return known == null ? load(e) : known;
   }
 
-  /** Adds what has been computed last to a new cell. */
+  /** Accumulates the last computed value in a new cell. */
   private int add(Operation operation) throws UnsupportedException {
     if (cells.size() == Pass.CELLS_MAX) {
       throw new UnsupportedException("more than %d results", Pass.CELLS_MAX);
@@ -107,9 +107,9 @@ final class Aggregation {
   }
 
   /**
-   * The cell that an operation makes of an expression.
+   * The cell that accumulates an expression with an operation.
    *
-   * @param before what is done with the value first, or null
+   * @param before an operation to apply to the value first, or null
    */
   private int cell(Operation operation, Expression e, @Nullable Operation before)
       throws UnsupportedException {
@@ -229,7 +229,7 @@ final class Aggregation {
       } else if (total.bitLength() < Long.SIZE && resultOf(type).holds(total.longValue())) {
         to.append(total.longValue());
       } else {
-        throw new UnsupportedException("a sum that is out of range"); // the other engine says so
+        throw new UnsupportedException("a sum that is out of range"); // the CPU reports it
       }
     };
   }
@@ -277,7 +277,7 @@ final class Aggregation {
         device.download(groups.keys() + 8 * from, keys);
       }
       for (int i = 0; i < n; i++) {
-        // Without keys there is a group of no rows, too.
+        // Without keys there is one group even if there are no rows.
         if (all[i * width] > 0 || digits.isEmpty()) {
           writeKey(keys.length > 0 ? keys[i] : from + i, to);
           for (int j = 0; j < results.size(); j++) {

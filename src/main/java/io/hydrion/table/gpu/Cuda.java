@@ -1,7 +1,8 @@
 package io.hydrion.table.gpu;
 
 /**
- * Opens a GPU by its driver's library, which takes the foreign functions of newer versions of Java.
+ * Opens a GPU through its driver library. This requires the foreign function API of newer Java
+ * versions.
  */
 final class Cuda {
   /** The library that NVIDIA's driver installs. */

@@ -3,16 +3,16 @@ package io.hydrion.table.gpu;
 import java.nio.ByteBuffer;
 
 /**
- * The memory and the kernels of a GPU. Addresses are those of the device; each call has finished
- * when it returns. For one thread at a time, whichever it is.
+ * The memory and the kernels of a GPU. Addresses are those of the device; all calls are
+ * synchronous. Any thread may use it, but only one at a time.
  */
 interface Device extends AutoCloseable {
-  /** The threads of a block; all kernels are made for so many. */
+  /** The number of threads per block, which all kernels assume. */
   int BLOCK = 256;
 
   String name();
 
-  /** How many blocks run at once at least. */
+  /** The minimum number of blocks that run concurrently. */
   int processors();
 
   /** The memory that is free now. */
@@ -34,7 +34,7 @@ interface Device extends AutoCloseable {
   /**
    * Runs a kernel and waits for it.
    *
-   * @param sharedBytes of each block
+   * @param sharedBytes the shared memory per block
    * @param arguments the structure that the kernel takes
    */
   void launch(String kernel, int blocks, int sharedBytes, ByteBuffer arguments)

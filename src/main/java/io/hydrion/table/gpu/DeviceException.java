@@ -1,6 +1,6 @@
 package io.hydrion.table.gpu;
 
-/** What the driver of a device refuses, or why there is no device. */
+/** Thrown when the driver rejects a call or no device is available. */
 final class DeviceException extends Exception {
   private static final long serialVersionUID = 1;
 
@@ -11,7 +11,7 @@ final class DeviceException extends Exception {
     this.isMemory = isMemory;
   }
 
-  /** Whether only memory was missing: then the device is as good as before. */
+  /** Whether the device only ran out of memory, in which case it is still usable. */
   boolean isMemory() {
     return isMemory;
   }

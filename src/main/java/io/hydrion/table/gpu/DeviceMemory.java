@@ -7,16 +7,16 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What lies on a device: the arrays of columns, which stay for later queries until others need the
- * room or the table is gone, and what one query allocates for itself.
+ * Manages device memory: per-query allocations, and column arrays, which are cached for later
+ * queries until they are evicted or their table is dropped.
  */
 final class DeviceMemory {
   /*
-   * Arrays of encoded columns never change, so an array is its own key, and nobody has to tell this
-   * class that a table has changed. What the cache drops is freed when the query ends: it may be
-   * one that the query reads.
+   * Arrays of encoded columns never change, so each array is its own cache key and table changes
+   * need no invalidation. An evicted array is freed only when the query ends, because the query may
+   * still read it.
    *
-   * Columns of pinned tables weigh nothing there, so no other columns take their place.
+   * Columns of pinned tables have zero weight in the cache, so other columns never evict them.
    */
 
   /** The share of the device for columns; the rest is for what queries allocate. */
@@ -61,7 +61,7 @@ final class DeviceMemory {
   /**
    * The address of an array that never changes.
    *
-   * @param isWanted whether it is to stay when others need the room, for which there is a limit
+   * @param isWanted whether to exempt it from eviction, up to a limit
    */
   long addressOf(Object array, boolean isWanted) throws DeviceException {
     Buffer known = columns.getIfPresent(array);
@@ -91,7 +91,7 @@ final class DeviceMemory {
     };
   }
 
-  /** Memory until the query ends. */
+  /** Allocates memory that is freed when the query ends. */
   long allocate(long bytes) throws DeviceException {
     long address = device.allocate(Math.max(1, bytes));
     ofQuery.add(address);

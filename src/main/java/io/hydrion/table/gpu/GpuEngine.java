@@ -27,17 +27,16 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes plans with the help of a GPU where there is one. It computes groups of large tables, and
- * the rows that come first in an order; what it finds takes the place of that part of the plan, and
- * the CPU engine does the rest. The device is looked for when a query could first use it.
- * Thread-safe.
+ * Executes plans with a GPU if one is available. The GPU computes aggregations and top-N sorts of
+ * large tables. Its result replaces that part of the plan, and the CPU engine does the rest. The
+ * device is detected when a query could first use it. Thread-safe.
  */
 public final class GpuEngine implements AutoCloseable {
-  /** Where a query is to run. */
+  /** Where a query should run. */
   public enum Choice {
     /** On the device when a table is large or pinned, and the device is free. */
     AUTO,
-    /** What can't run on the device is an error. */
+    /** Fails if the query can't run on the device. */
     GPU,
     CPU
   }
@@ -73,8 +72,8 @@ public final class GpuEngine implements AutoCloseable {
   /**
    * Computes a plan's rows.
    *
-   * @throws TableException as {@link CpuEngine#execute} does, and when {@link Choice#GPU} is asked
-   *     for but can't be had
+   * @throws TableException as {@link CpuEngine#execute} does, and when {@link Choice#GPU} is
+   *     requested but not possible
    */
   public Result execute(Plan plan, Query query, Choice choice) {
     if (!isWanted(plan, choice)) {
@@ -88,7 +87,7 @@ public final class GpuEngine implements AutoCloseable {
     return new Result(plan.fields(), CpuEngine.execute(rest, query).pages());
   }
 
-  /** Tells where a plan would run, and why. */
+  /** Explains where a plan would run, and why. */
   public String explain(Plan plan, Query query, Choice choice) {
     if (choice == Choice.CPU) {
       return "CPU, as wanted";
@@ -133,7 +132,7 @@ public final class GpuEngine implements AutoCloseable {
         if (!e.isMemory()) {
           throw e;
         }
-        // Columns that other queries have left may be all that is in the way.
+        // Evicting the columns cached by other queries may free enough memory.
         memory().clear();
         return task.run(device(), memory());
       } finally {
@@ -199,7 +198,7 @@ public final class GpuEngine implements AutoCloseable {
     return why;
   }
 
-  /** Gives the device back. Queries must have ended. */
+  /** Releases the device. Queries must have ended. */
   @Override
   public void close() {
     lock.lock();
@@ -217,7 +216,7 @@ public final class GpuEngine implements AutoCloseable {
     }
   }
 
-  /** A plan whose parts are tried on the device, and what has become of them. */
+  /** An attempt to run parts of a plan on the device, and its result. */
   private final class Attempt {
     private final Query query;
     private final Choice choice;
@@ -239,7 +238,7 @@ public final class GpuEngine implements AutoCloseable {
       return refused.isEmpty() ? "nothing is grouped, or sorted with a limit" : refused.getFirst();
     }
 
-    /** The same plan with the outcome of what the device has computed. */
+    /** Replaces the parts of a plan that the device computes with their results. */
     Plan replace(Plan plan) {
       return switch (plan) {
         case Filter filter -> new Filter(replace(filter.input()), filter.condition());
@@ -291,7 +290,7 @@ public final class GpuEngine implements AutoCloseable {
     private @Nullable Plan group(Aggregate plan) {
       try {
         if (!isRehearsal && Pipeline.hasJoin(plan.input())) {
-          // What is not supported shows before the build sides are computed.
+          // Detect unsupported plans before computing the build sides.
           Aggregation unused = new Aggregation(plan, pipeline(plan.input(), true));
         }
         Aggregation groups = new Aggregation(plan, pipeline(plan.input(), isRehearsal));

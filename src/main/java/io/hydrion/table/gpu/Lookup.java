@@ -19,16 +19,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An expression over one column with few different values, computed for each of them by the CPU
- * engine's evaluators. Kernels look the outcome up, so they need none of the functions of texts and
- * dates.
+ * An expression over one low-cardinality column, precomputed for each value by the CPU engine's
+ * evaluators. Kernels look up the result, so they need no string or date functions.
  *
- * @param tables for each layout of the column, the outcome for value {@code low + i}; one table for
+ * @param tables for each layout of the column, the result for value {@code low + i}; one table for
  *     all of them when the column has numbers
- * @param ofNull the outcome for NULL
- * @param isNullable whether an outcome may be NULL
- * @param texts what outcomes stand for when the expression is a text, else null
- * @param least the smallest outcome that is not NULL, with floating-point numbers in their {@link
+ * @param ofNull the result for NULL
+ * @param isNullable whether a result may be NULL
+ * @param texts the dictionary of results if the expression is a string, else null
+ * @param least the smallest result that is not NULL, with floating-point numbers in their {@link
  *     Doubles#order order}; above {@code most} when there is none
  */
 record Lookup(
@@ -39,19 +38,19 @@ record Lookup(
     @Nullable StringTable texts,
     long least,
     long most) {
-  /** What stands for a NULL in a table; kernels know it. */
+  /** The value that represents NULL in a lookup table; kernels recognise it. */
   static final long NOTHING = 0x7ff4000000c0ffeeL;
 
-  /** A column of numbers may have values in a range of so many. */
+  /** The maximum size of a numeric column's value range. */
   static final int RANGE_MAX = 1 << 16;
 
-  /** Dictionaries may have so many strings together, or one for so many rows. */
+  /** Limits on the total number of dictionary strings: absolute, or relative to the row count. */
   static final int TEXTS_MAX = 1 << 16;
 
   private static final int ROWS_OF_A_TEXT = 16;
 
   /**
-   * @param rows how many there are of the column
+   * @param rows the number of rows in the column
    */
   static Lookup of(Expression e, Source source, long rows) throws UnsupportedException {
     long range = source.high() - source.low();
@@ -105,7 +104,7 @@ record Lookup(
         isNullable |= source.isNullable() && ofNull[0] == NOTHING;
         return new Lookup(low, tables, ofNull[0], isNullable, texts, least, most);
       } catch (TableException e) {
-        // Perhaps no row has the value that it fails for.
+        // The failing value may not occur in any row.
         throw new UnsupportedException(
             "an expression that may fail: %s", String.valueOf(e.getMessage()));
       }

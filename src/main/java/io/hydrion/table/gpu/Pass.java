@@ -16,13 +16,13 @@ import org.jspecify.annotations.Nullable;
  * are those of {@code gpu/query.h} and {@code gpu/column.h}: all fields have 8 bytes.
  */
 final class Pass {
-  /** The most results of a group. */
+  /** The maximum number of cells per group. */
   static final int CELLS_MAX = 64;
 
-  /** What one block may have in shared memory on any device. */
+  /** The shared memory available to one block on any device. */
   private static final int SHARED_MAX = 32 << 10;
 
-  /** With so few groups, the rows of a warp are put together before they are added. */
+  /** With this few groups, the rows of a warp are combined before they are accumulated. */
   private static final int FEW = 32;
 
   private static final int BLOCKS_OF_A_PROCESSOR = 4;
@@ -30,7 +30,7 @@ final class Pass {
   private static final int COLUMN_LONGS = 9;
   private static final int FULL = 1;
 
-  /** What each pass of a sort looks at. */
+  /** The number of key bits that each sort pass processes. */
   private static final int DIGIT_BITS = 8;
 
   private final Device device;
@@ -97,7 +97,7 @@ final class Pass {
     return memory.upload(to);
   }
 
-  /** Copies the tables of a lookup one behind the other. */
+  /** Copies the tables of a lookup contiguously. */
   private long[] addresses(Lookup lookup) throws DeviceException {
     long[] known = lookups.get(lookup);
     if (known == null) {
@@ -150,7 +150,7 @@ final class Pass {
     return memory.upload(to);
   }
 
-  /** A power of two, so many slots at least. */
+  /** Returns a slot count that is a power of two and at least {@code wanted}. */
   static long slots(long wanted) {
     return Math.max(64, Long.highestOneBit(Math.max(1, wanted - 1)) * 2);
   }
@@ -167,13 +167,13 @@ final class Pass {
     return (int) Math.clamp(all, 1, (long) BLOCKS_OF_A_PROCESSOR * device.processors());
   }
 
-  /** The groups of rows where the kernel has left them. */
+  /** The location of the groups that the kernel has computed. */
   record Groups(long slots, long keys, long cells) {}
 
   /**
    * Runs a program that ends with groups.
    *
-   * @param cells what makes each cell of a group
+   * @param cells the operation for each cell of a group
    * @param slots how many keys there can be; they are hashed when {@code isHashed}
    * @return null when there is no room for all groups
    */
@@ -225,7 +225,7 @@ final class Pass {
     return failure() == 0;
   }
 
-  /** Numbers of rows and the keys they are to be sorted by, on the device. */
+  /** Row numbers and their sort keys, on the device. */
   record Emitted(long keys, long rows, long size) {}
 
   /** Runs a program that ends with EMIT. */

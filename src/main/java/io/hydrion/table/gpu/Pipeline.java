@@ -31,12 +31,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A table, and what happens to each of its rows: conditions, and joins that find one row at most.
- * This is what one pass of a kernel computes. Expressions name sources: first the columns of the
- * table, then those of the build sides.
+ * A table, and the steps applied to each of its rows: conditions, and joins that find one row at
+ * most. This is what one pass of a kernel computes. Expressions refer to sources: first the columns
+ * of the table, then those of the build sides.
  */
 final class Pipeline implements Program.Sources {
-  /** The most joins; kernels keep the row that each has found. */
+  /** The maximum number of joins; kernels keep the matched row of each. */
   private static final int JOINS_MAX = 4;
 
   /** Computes the rows of a build side. */
@@ -44,7 +44,7 @@ final class Pipeline implements Program.Sources {
     Result execute(Plan plan);
   }
 
-  /** What is done with a row. */
+  /** A step applied to each row. */
   private sealed interface Step {}
 
   private record Condition(Expression expression) implements Step {}
@@ -84,7 +84,7 @@ final class Pipeline implements Program.Sources {
     return new Pipeline(plan, executor, memory);
   }
 
-  /** The table whose rows a plan goes through, or an exception when it is no pipeline. */
+  /** Returns the table scan that feeds a plan; throws if the plan is not a pipeline. */
   static Scan scan(Plan plan) throws UnsupportedException {
     return switch (plan) {
       case Scan scan -> scan;
@@ -130,7 +130,7 @@ final class Pipeline implements Program.Sources {
     return builds;
   }
 
-  /** An expression over the plan's columns as one over sources. */
+  /** Rewrites an expression over the plan's columns in terms of sources. */
   Expression resolve(Expression e) {
     return Rewriter.fold(Rewriter.substitute(e, columns));
   }
@@ -184,7 +184,7 @@ final class Pipeline implements Program.Sources {
     return both;
   }
 
-  /** The rows of a build side that have keys, with the keys behind the other columns. */
+  /** The rows of a build side that have keys, with the keys after the other columns. */
   private List<Vector> rows(Plan right, List<Expression> keys) {
     List<Expression> all = new ArrayList<>(right.columns());
     all.addAll(keys);
@@ -231,7 +231,7 @@ final class Pipeline implements Program.Sources {
     return new Build(kind, digits, numbers);
   }
 
-  /** Writes what happens to each row. */
+  /** Emits the instructions that process each row. */
   void compile(Program to) throws UnsupportedException {
     for (Step step : steps) {
       switch (step) {

@@ -33,13 +33,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Translates expressions into the program of a query's kernel. The inputs of expressions are
- * sources, by their places.
+ * sources, identified by position.
  *
- * <p>Kernels can't fail for a value: an expression is only accepted when the bounds of its columns
+ * <p>Kernels can't fail on a value: an expression is only accepted when the bounds of its columns
  * show that each step stays in the range of its type.
  */
 final class Program {
-  /** What a kernel can do, in the order in which {@code gpu/query.h} numbers it. */
+  /** The kernel's operations, in the order in which {@code gpu/query.h} numbers them. */
   enum Operation {
     LOAD,
     FETCH,
@@ -77,7 +77,7 @@ final class Program {
     EMIT
   }
 
-  /** The most instructions, 16 bytes each, and values that wait for their other side. */
+  /** The maximum numbers of instructions (16 bytes each) and of pending operands. */
   static final int CODE_MAX = 192;
 
   private static final int STACK_MAX = 8;
@@ -89,12 +89,12 @@ final class Program {
   record Column(Source source, @Nullable Lookup lookup) {}
 
   /**
-   * What is known of a value.
+   * What is known about a value.
    *
-   * @param low the smallest it can be if it is not NULL, of floating-point numbers the {@link
+   * @param low the lower bound of non-NULL values; for floating-point numbers, its {@link
    *     Doubles#order order}
    * @param isNullable whether it may be NULL
-   * @param texts what the codes of texts stand for
+   * @param texts the dictionary for string codes
    */
   record Value(long low, long high, boolean isNullable, @Nullable StringTable texts) {
     static final Value TRUTH = new Value(0, 1, true, null);
@@ -115,7 +115,7 @@ final class Program {
     Source get(int column) throws UnsupportedException;
   }
 
-  /** A part of a key: a number from 0 for each value it can have. The last one is NULL. */
+  /** One component of a key. Its possible values are numbered from 0, with NULL last. */
   record Digit(Type type, long low, long size, @Nullable StringTable texts) {}
 
   private final Sources sources;
@@ -127,7 +127,7 @@ final class Program {
   private int depth;
 
   /**
-   * @param rows of the table that is gone through
+   * @param rows the number of rows in the scanned table
    */
   Program(Sources sources, long rows) {
     this.sources = sources;
@@ -202,7 +202,7 @@ final class Program {
   }
 
   /**
-   * Computes a number that is the smaller the earlier a row comes.
+   * Computes a number that is smaller for rows that sort earlier.
    *
    * @return how many such numbers there can be
    */
@@ -242,7 +242,7 @@ final class Program {
     }
   }
 
-  /** A digit for the values of a type between two. */
+  /** A digit for the values of a type within the given bounds. */
   static Digit digit(Type type, Value value) throws UnsupportedException {
     if (value.isEmpty()) {
       return new Digit(type, 0, 1, value.texts);
@@ -260,7 +260,7 @@ final class Program {
     }
   }
 
-  /** Adds a digit to those that have been pushed, and tells how many keys there are now. */
+  /** Adds a digit to those that have been pushed, and returns how many keys there are now. */
   private long addDigit(long size, long more) throws UnsupportedException {
     if (size > 1) {
       emit(Operation.MULTIPLY, 1, size);
@@ -317,7 +317,7 @@ final class Program {
     };
   }
 
-  /** Whether an expression is a text or made from one in this step. */
+  /** Whether an expression is a string or is computed directly from one. */
   private static boolean readsTexts(Expression e) {
     return isText(e)
         || switch (e) {
@@ -339,7 +339,7 @@ final class Program {
     return e.type().storage() == Type.Storage.BYTES;
   }
 
-  /** An expression over a single column, computed for each of its values before. */
+  /** An expression over a single column, precomputed for each of its values. */
   private Value lookUp(Expression e) throws UnsupportedException {
     int[] inputs = Rewriter.inputs(e).intStream().distinct().toArray();
     if (inputs.length != 1) {
@@ -395,7 +395,7 @@ final class Program {
 
   private Value compare(Compare c) throws UnsupportedException {
     Comparison comparison = c.comparison();
-    // What holds when a simpler comparison does not.
+    // Some comparisons are the negation of a simpler one.
     boolean isNegated =
         comparison == Comparison.NOT_EQUAL
             || comparison == Comparison.GREATER
@@ -530,7 +530,7 @@ final class Program {
     return range(operation, left, right, call.type());
   }
 
-  /** The bounds of an operation's outcome, all of which must be in the range of its type. */
+  /** The bounds of an operation's result, all of which must be in the range of its type. */
   private static Value range(Operation operation, Value left, Value right, Type type)
       throws UnsupportedException {
     if (left.isEmpty() || right.isEmpty()) {

@@ -7,10 +7,10 @@ import java.util.List;
 /**
  * A column that kernels read.
  *
- * @param join the join that finds its rows, or -1 for a column of the table that is gone through
+ * @param join the join that finds its rows, or -1 for a column of the scanned table
  * @param layouts one for each row group of the table, or a single one for a build side
- * @param low the smallest value of all, as {@link Layout} has it; above {@code high} when all are
- *     NULL. Texts have none.
+ * @param low the smallest value of all, as in {@link Layout}; above {@code high} when all are NULL.
+ *     Strings have none.
  */
 record Source(Type type, int join, List<Layout> layouts, boolean isNullable, long low, long high) {
   /**

@@ -3,7 +3,7 @@ package io.hydrion.table.gpu;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** Memory for structures of C. */
+/** Memory for C structs. */
 final class Structure {
   private Structure() {}
 

@@ -12,7 +12,7 @@ import io.hydrion.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Makes a table of computed rows, for what is left of a plan. Its columns are called by number. */
+/** Builds a table of computed rows as input for the rest of a plan. Columns are named by number. */
 final class TableBuilder {
   private final List<Field> fields;
   private final Memory memory;
@@ -41,7 +41,7 @@ final class TableBuilder {
     return columns.get(i);
   }
 
-  /** Ends a row, of which each column has been written. */
+  /** Ends a row once all its columns have been written. */
   void endRow() {
     if (++size == RowGroup.ROWS) {
       endGroup();

@@ -14,12 +14,9 @@ import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.SortKey;
 import java.util.List;
 
-/**
- * Finds the rows of a table that come first in an order. What a plan makes of the table is then
- * made of these few.
- */
+/** Finds the top N rows of a table in a sort order. The plan then runs on just those rows. */
 final class TopRows {
-  /** The most rows that are wanted: all of them are copied one by one. */
+  /** The maximum number of rows requested, since they are copied one by one. */
   static final long LIMIT_MAX = 1 << 14;
 
   private final Limit plan;

@@ -3,7 +3,7 @@ package io.hydrion.table.gpu;
 import com.google.errorprone.annotations.FormatMethod;
 import java.util.Locale;
 
-/** Why a part of a plan is left to the CPU engine. */
+/** Thrown when part of a plan must be left to the CPU engine; the message gives the reason. */
 final class UnsupportedException extends Exception {
   private static final long serialVersionUID = 1;
 

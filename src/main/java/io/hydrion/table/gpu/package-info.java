@@ -1,8 +1,8 @@
 /**
- * Executes parts of plans on an NVIDIA GPU: {@link io.hydrion.table.gpu.GpuEngine} replaces what it
- * can compute there by its outcome, and leaves the rest to the CPU engine. The kernels are in
- * {@code gpu/} at the root of the repository. A device serves one query at a time, whose thread
- * holds the engine's lock.
+ * Executes parts of plans on an NVIDIA GPU: {@link io.hydrion.table.gpu.GpuEngine} replaces the
+ * parts that it can compute there with their results, and leaves the rest to the CPU engine. The
+ * kernels are in {@code gpu/} at the root of the repository. A device serves one query at a time,
+ * whose thread holds the engine's lock.
  */
 @NullMarked
 package io.hydrion.table.gpu;

@@ -8,8 +8,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One value for a group of rows. NULLs don't count; of no values COUNT is 0 and all others are
- * NULL.
+ * Computes one value for a group of rows. NULLs are ignored; with no values, COUNT is 0 and all
+ * other functions are NULL.
  *
  * @param argument null for COUNT of rows
  * @param distinct whether equal values count once
@@ -24,7 +24,7 @@ public record AggregateCall(Kind kind, @Nullable Expression argument, boolean di
     MAX,
     /** Always F64. */
     AVG,
-    /** The value of the only row, be it NULL; more than one row is an error. */
+    /** The value of the only row, even if it is NULL; more than one row is an error. */
     SINGLE
   }
 

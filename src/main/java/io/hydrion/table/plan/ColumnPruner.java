@@ -20,16 +20,16 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * Leaves out the columns that nobody asks for, where they would be computed or held in memory. A
- * scan keeps all of its own: it reads only those that are asked for.
+ * Removes unused columns wherever they would be computed or held in memory. A scan keeps all its
+ * columns, because it reads them only on demand.
  */
 final class ColumnPruner {
   private ColumnPruner() {}
 
   /**
-   * A plan that has the wanted columns of another at least.
+   * A plan with at least the required columns of the original.
    *
-   * @param places where each column of the other is now, or -1
+   * @param places the new position of each original column, or -1
    */
   private record Pruned(Plan plan, int[] places) {
     Expression moved(Expression e) {

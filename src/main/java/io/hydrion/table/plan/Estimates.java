@@ -138,7 +138,7 @@ public final class Estimates {
 
   /**
    * A column has no more values than its range holds, or than it has changes from row to row. If
-   * values come back within the sample, the sample has seen most of them.
+   * values recur within the sample, the sample has seen most of them.
    */
   private static double sampleDomain(Scan scan, int column) {
     LongList values = new LongArrayList();

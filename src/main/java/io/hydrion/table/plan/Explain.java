@@ -32,7 +32,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Plans as text: a line for each operation, its inputs below it and further right. */
+/** Formats a plan as text: one line per operation, with its inputs indented below it. */
 public final class Explain {
   private Explain() {}
 

@@ -21,12 +21,11 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Makes an equal plan that costs less: constants are computed, conditions move to where their rows
- * come from, equalities become join keys, inner joins are ordered by size, and columns that nobody
- * asks for are left out.
+ * Rewrites a plan into a cheaper equivalent: it folds constants, pushes conditions down, turns
+ * equalities into join keys, orders inner joins by size, and prunes unused columns.
  */
 public final class Optimizer {
-  /** The most operations that conditions may grow by when they move below a projection. */
+  /** The maximum growth of conditions, in operations, when they are pushed below a projection. */
   private static final int PUSHED_MAX = 1000;
 
   private final Estimates estimates = new Estimates();
@@ -37,7 +36,7 @@ public final class Optimizer {
     return ColumnPruner.prune(new Optimizer().push(plan, List.of()));
   }
 
-  /** A plan with conditions on its rows, as far down as they can go. */
+  /** Applies conditions to a plan, pushing them as far down as possible. */
   private Plan push(Plan plan, List<Expression> conditions) {
     return switch (plan) {
       case Scan scan -> {
@@ -195,7 +194,7 @@ public final class Optimizer {
     return Rewriter.inputs(e).intStream().allMatch(column -> column >= width);
   }
 
-  /** Makes keys of an equality between the sides. */
+  /** Turns an equality between the two sides into join keys. */
   static boolean addKeys(
       Expression term, int width, List<Expression> leftKeys, List<Expression> rightKeys) {
     if (!(term instanceof Compare c)

@@ -10,9 +10,9 @@ import io.hydrion.table.expression.Expressions;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A relation, computed from others. Expressions name the columns of their input by place. */
+/** A relation, computed from others. Expressions refer to input columns by position. */
 public sealed interface Plan {
-  /** The most columns of a relation. */
+  /** The maximum number of columns in a relation. */
   int COLUMNS_MAX = 4096;
 
   List<Field> fields();
@@ -33,7 +33,7 @@ public sealed interface Plan {
     };
   }
 
-  /** A column by its name, in any case; fails when there is none, or more than one. */
+  /** Finds a column by case-insensitive name; fails when there is none, or more than one. */
   default Input column(String name) {
     int found = -1;
     for (int i = 0; i < fields().size(); i++) {
@@ -66,8 +66,8 @@ public sealed interface Plan {
   /**
    * The rows of a table.
    *
-   * @param schema the table's when the plan was made: another one by then is an error
-   * @param filter what rows must fulfil
+   * @param schema the table's schema at planning time; execution fails if it has changed
+   * @param filter the condition that rows must satisfy
    */
   record Scan(String name, Table table, Schema schema, Expression filter) implements Plan {
     public Scan(String name, Table table) {
@@ -126,7 +126,7 @@ public sealed interface Plan {
 
   /**
    * Pairs of rows whose keys are equal and for which a condition over the columns of both is true.
-   * Without keys each row is paired with each. A NULL equals nothing.
+   * Without keys this is a cross join. A NULL equals nothing.
    */
   record Join(
       Plan left,
@@ -152,7 +152,7 @@ public sealed interface Plan {
       }
     }
 
-    /** Joins by columns that are called the same or otherwise; casts them where they differ. */
+    /** Joins on columns whose names may differ, adding casts where their types differ. */
     public static Join on(
         Plan left, Plan right, JoinKind kind, List<String> leftNames, List<String> rightNames) {
       List<Expression> leftKeys = new ArrayList<>();
@@ -211,8 +211,8 @@ public sealed interface Plan {
   }
 
   /**
-   * The same rows, in any order, with more columns behind their own: what window functions make of
-   * the rows with equal partition keys, in an order. Names are those of the new columns.
+   * The input rows, in any order, with appended columns that window functions compute over each
+   * ordered partition. The names are those of the new columns.
    */
   record Window(
       Plan input,
@@ -241,7 +241,7 @@ public sealed interface Plan {
     }
   }
 
-  /** The rows in order; equal ones in any. */
+  /** The sorted rows. The order of ties is unspecified. */
   record Sort(Plan input, List<SortKey> keys) implements Plan {
     public Sort {
       keys = List.copyOf(keys);
@@ -267,7 +267,7 @@ public sealed interface Plan {
     }
   }
 
-  /** The rows of all inputs, which have columns of the same types; the first ones name them. */
+  /** The rows of all inputs, which have columns of the same types; the first input names them. */
   record Union(List<Plan> inputs) implements Plan {
     public Union {
       inputs = List.copyOf(inputs);
@@ -289,7 +289,7 @@ public sealed interface Plan {
     }
   }
 
-  /** Each different row once. */
+  /** The rows without duplicates. */
   record Distinct(Plan input) implements Plan {
     @Override
     public List<Field> fields() {

@@ -3,7 +3,7 @@ package io.hydrion.table.plan;
 import io.hydrion.table.expression.Expression;
 import java.util.function.UnaryOperator;
 
-/** What rows are sorted by, and where NULLs go. */
+/** A sort expression, and where NULLs go. */
 public record SortKey(Expression value, boolean descending, boolean nullsFirst) {
   /** NULLs last. */
   public static SortKey ascending(Expression value) {
@@ -15,7 +15,7 @@ public record SortKey(Expression value, boolean descending, boolean nullsFirst) 
     return new SortKey(value, true, true);
   }
 
-  /** The same by another value. */
+  /** The same key with another expression. */
   SortKey map(UnaryOperator<Expression> by) {
     return new SortKey(by.apply(value), descending, nullsFirst);
   }

@@ -10,16 +10,16 @@ import java.util.function.UnaryOperator;
 public sealed interface WindowCall {
   Type type();
 
-  /** What is computed of each row by itself. */
+  /** The expressions that are evaluated for each row independently. */
   List<Expression> arguments();
 
   /** The same with other arguments. */
   WindowCall map(UnaryOperator<Expression> by);
 
-  /** The place of a row, from 1. */
+  /** The 1-based position of a row. */
   enum Rank implements WindowCall {
     ROW_NUMBER,
-    /** That of the first row that is equal in the order. */
+    /** The position of the row's first peer in the sort order. */
     RANK,
     /** The same, as if equal rows were one. */
     DENSE_RANK;
@@ -43,7 +43,7 @@ public sealed interface WindowCall {
   /**
    * A value of another row.
    *
-   * @param distance how many rows further on it stands; negative: before
+   * @param distance the offset of that row; negative for a preceding row
    * @param otherwise the value where there is no such row, of the same type
    */
   record Neighbour(Expression value, long distance, Expression otherwise) implements WindowCall {
@@ -69,10 +69,10 @@ public sealed interface WindowCall {
     }
   }
 
-  /** The last of the rows that an aggregate takes in; the first is that of the partition. */
+  /** The last row of an aggregate's frame. A frame always starts at the start of the partition. */
   enum Frame {
     ROW,
-    /** The last one that is equal to the row in the order. */
+    /** The row's last peer in the sort order. */
     PEERS,
     PARTITION
   }

@@ -1,8 +1,8 @@
 /**
  * The relational algebra: a {@link io.hydrion.table.plan.Plan} says what a query computes, whatever
- * language it came in and whichever engine runs it. {@link io.hydrion.table.plan.Optimizer} makes
- * an equal plan that costs less, {@link io.hydrion.table.plan.Explain} writes one out. All is
- * immutable.
+ * language it came in and whichever engine runs it. {@link io.hydrion.table.plan.Optimizer}
+ * rewrites it into a cheaper equivalent, and {@link io.hydrion.table.plan.Explain} prints it.
+ * Everything is immutable.
  */
 @NullMarked
 package io.hydrion.table.plan;

@@ -124,10 +124,10 @@ final class Planner {
 
   private static final long CHECK_MILLIS = 50;
 
-  /** The most brackets in one another, which the parser goes through by recursion. */
+  /** The maximum nesting depth of brackets, which the parser handles recursively. */
   private static final int BRACKETS_MAX = 1000;
 
-  /** The most operations in one another; a chain such as {@code a OR b OR c} is as deep as long. */
+  /** The maximum nesting depth of operations. Each link of {@code a OR b OR c} adds a level. */
   private static final int DEPTH_MAX = 4000;
 
   private static final int NODES_MAX = 100_000;
@@ -169,7 +169,7 @@ final class Planner {
     }
   }
 
-  /** Counts the ways in which a statement groups its rows: each is a query of its own. */
+  /** Counts a statement's grouping sets, each of which runs as a separate query. */
   private static final class Groupings extends SqlBasicVisitor<@Nullable Void> {
     private static final int MAX = 256;
 
@@ -191,9 +191,7 @@ final class Planner {
     }
   }
 
-  /**
-   * Refuses a text that would lead the parser too deep. Its own lexer skips quotes and comments.
-   */
+  /** Rejects text nested too deeply for the parser. Its own lexer skips quotes and comments. */
   private static void checkBrackets(String text) {
     SqlBabelParserImpl lexer = new SqlBabelParserImpl(new StringReader(text + " "));
     lexer.switchTo(SqlAbstractParserImpl.LexicalState.DQID);
@@ -291,7 +289,7 @@ final class Planner {
     }
   }
 
-  /** What a client is told of a failure. */
+  /** Converts a failure into an error for the client. */
   private static TableException refusal(Throwable failure) {
     for (Throwable e = failure; e != null; e = e.getCause()) {
       if (e instanceof TableException refused) {
@@ -320,7 +318,7 @@ final class Planner {
     if (failure instanceof VirtualMachineError error) {
       throw error;
     }
-    // Some statements lead Calcite to where it gives up, by all kinds of exceptions.
+    // Calcite gives up on some statements, throwing a variety of exceptions.
     String reason = String.valueOf(failure.getMessage());
     return TableException.invalid(
         "the statement can't be planned: %s", reason.lines().findFirst().orElse(""));
@@ -332,7 +330,7 @@ final class Planner {
     try {
       return SqlParser.create(query, PARSER).parseQuery();
     } catch (SqlParseException e) {
-      if (e.getCause() instanceof IndexOutOfBoundsException) { // there is no word in the text
+      if (e.getCause() instanceof IndexOutOfBoundsException) { // the text has no tokens
         throw TableException.invalid("there is no query");
       }
       throw e;
@@ -394,13 +392,13 @@ final class Planner {
   }
 
   /**
-   * A statement as Calcite leaves it.
+   * A statement as planned by Calcite.
    *
    * @param wanted how many parameters it has
    */
   private record Planned(RelNode plan, int wanted, RexBuilder builder, boolean isShort)
       implements Sql.Statement {
-    /** So many operations of a short text take some microseconds to translate. */
+    /** A short statement with this many operations takes a few microseconds to translate. */
     private static final int SHORT = 8;
 
     static Planned of(RelNode plan, int wanted, RexBuilder builder) {

@@ -44,10 +44,10 @@ import org.apache.calcite.util.ImmutableBitSet;
 
 /** Turns Calcite's relational operators into ours. */
 final class Relations {
-  /** Plans are gone through by recursion. */
+  /** Plans are traversed recursively. */
   private static final int DEPTH_MAX = 250;
 
-  /** The most operations of an input that is computed more than once, times that number. */
+  /** The limit on a repeated input's operation count times its number of repetitions. */
   private static final int REPEATED_MAX = 5000;
 
   private final Map<String, Plan> tables;
@@ -97,7 +97,9 @@ final class Relations {
     return new Plan.Project(input, columns, project.getRowType().getFieldNames());
   }
 
-  /** Unites plans that share their inputs: nesting would multiply the size at each level. */
+  /**
+   * Builds a union of plans that share their inputs: nesting would multiply the size at each level.
+   */
   private static Plan repeating(List<Plan> parts) {
     if (parts.size() * size(parts.getFirst()) > REPEATED_MAX) {
       throw TableException.invalid("the statement is too complex");
@@ -253,7 +255,7 @@ final class Relations {
   /** Each group of calls has partition keys, an order and a frame of its own. */
   private Plan window(Window window) {
     Plan plan = translate(window.getInput());
-    // Calls name columns of the input, and behind these the constants.
+    // Calls refer to the input's columns, followed by the constants.
     List<Expression> inputs = new ArrayList<>(plan.columns());
     for (RexLiteral constant : window.constants) {
       inputs.add(scalars.translate(constant, List.of()));
@@ -306,7 +308,7 @@ final class Relations {
     };
   }
 
-  /** LAG and LEAD: a value, how many rows away it stands, and what comes in its place. */
+  /** LAG and LEAD, which take a value, a row offset and a default. */
   private static WindowCall neighbour(
       Window.RexWinAggCall call, List<Expression> a, int direction) {
     Expression value = a.getFirst();

@@ -36,13 +36,13 @@ import org.apache.calcite.util.TimestampString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns Calcite's scalar expressions into ours. Types are found anew from those of the columns, so
- * only casts that were written, or that Calcite needs, are in the outcome.
+ * Turns Calcite's scalar expressions into ours. Types are inferred again from the columns, so the
+ * result contains only explicit casts and those that Calcite needs.
  */
 final class Scalars {
   private static final long DAY_MILLIS = 86_400_000;
 
-  /** Expressions are gone through by recursion. */
+  /** Expressions are traversed recursively. */
   private static final int DEPTH_MAX = 250;
 
   private final RexBuilder builder;
@@ -50,14 +50,14 @@ final class Scalars {
   private int depth;
 
   /**
-   * @param parameters the values of the question marks, as texts
+   * @param parameters the values of the placeholders, as strings
    */
   Scalars(RexBuilder builder, List<String> parameters) {
     this.builder = builder;
     this.parameters = parameters;
   }
 
-  /** An expression over columns that are given. */
+  /** Translates an expression over the given columns. */
   Expression translate(RexNode node, List<Expression> columns) {
     if (++depth > DEPTH_MAX) {
       throw TableException.invalid("an expression can't be deeper than %d", DEPTH_MAX);
@@ -114,7 +114,7 @@ final class Scalars {
     return Objects.requireNonNull(literal.getValueAs(type));
   }
 
-  /** A value for a question mark. Numbers keep the digits that they have. */
+  /** The value of a placeholder. Numbers keep all their digits. */
   private Literal parameter(RexDynamicParam parameter) {
     int i = parameter.getIndex();
     if (i >= parameters.size()) {
@@ -273,8 +273,8 @@ final class Scalars {
   }
 
   /**
-   * Equality for which NULL equals NULL. What can be NULL is compared in two parts, as equalities:
-   * a join can use these as keys.
+   * Equality for which NULL equals NULL. Nullable operands are compared in two parts, as
+   * equalities: a join can use these as keys.
    */
   private static Expression same(RexCall call, List<Expression> a) {
     Expression.Compare equal = (Expression.Compare) Expressions.equal(a.get(0), a.get(1));
@@ -298,7 +298,7 @@ final class Scalars {
     return Expressions.coalesce(List.of(value, new Literal(type, some)));
   }
 
-  /** Conditions and values in turn, and the value for all other rows. */
+  /** Builds a CASE from alternating conditions and values, followed by the ELSE value. */
   private static Expression choose(List<Expression> a) {
     List<Branch> branches = new ArrayList<>();
     for (int i = 0; i + 1 < a.size(); i += 2) {
@@ -369,7 +369,7 @@ final class Scalars {
     return bytes == null ? "" : new String((byte[]) bytes, StandardCharsets.UTF_8);
   }
 
-  /** Whether a value is in ranges; Calcite makes this of comparisons with constants. */
+  /** Whether a value is in ranges; Calcite derives this from comparisons with constants. */
   private Expression search(RexCall call, List<Expression> columns) {
     RexLiteral ranges = (RexLiteral) call.getOperands().get(1);
     Sarg<?> sarg = value(ranges, Sarg.class);
@@ -435,7 +435,7 @@ final class Scalars {
     return Expressions.cast(first, time.type());
   }
 
-  /** How many months or days come before, in its year or month. */
+  /** The zero-based month of the year or day of the month. */
   private static Expression field(Function function, Expression day) {
     return Expressions.call(
         Function.SUBTRACT, Expressions.call(function, day), Expressions.literal(1));
@@ -467,7 +467,7 @@ final class Scalars {
         Expressions.call(Function.QUOTIENT, by, Expressions.literal(DAY_MILLIS)));
   }
 
-  /** The time between two, in months or milliseconds. */
+  /** The interval between two times, in months or milliseconds. */
   private static Expression difference(RexCall call, List<Expression> a) {
     if (SqlTypeName.YEAR_INTERVAL_TYPES.contains(call.getType().getSqlTypeName())) {
       throw unsupported(call.toString());

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Makes plans of SQL queries. Thread-safe; its first use loads Apache Calcite. */
+/** Plans SQL queries. Thread-safe; its first use loads Apache Calcite. */
 public final class Sql {
   /** The longest statement, in characters. */
   public static final int LENGTH_MAX = 1 << 16;
@@ -32,7 +32,7 @@ public final class Sql {
     boolean isShort();
   }
 
-  /** The statements that were used last. */
+  /** The most recently used statements. */
   @GuardedBy("STATEMENTS")
   private static final Map<Key, Statement> STATEMENTS =
       new LinkedHashMap<>(16, 0.75f, true) {
@@ -47,11 +47,11 @@ public final class Sql {
   /**
    * Plans a query.
    *
-   * @param tables all that it may name, each by the name of its scan
-   * @param parameters the values of its question marks, as texts
-   * @param check called again and again; stops the planning by an exception
-   * @throws TableException when the statement is wrong, too complex, or no query, and when Calcite
-   *     is not there
+   * @param tables the tables that it may refer to, each by the name of its scan
+   * @param parameters the values of its placeholders, as strings
+   * @param check called periodically; may throw to abort planning
+   * @throws TableException when the statement is invalid, too complex or not a query, or when
+   *     Calcite is missing
    */
   public static Plan plan(String text, List<Scan> tables, List<String> parameters, Runnable check) {
     if (text.length() > LENGTH_MAX) {

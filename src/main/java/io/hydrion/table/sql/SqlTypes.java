@@ -13,14 +13,14 @@ import org.apache.calcite.sql.type.SqlTypeFactoryImpl;
 import org.apache.calcite.sql.type.SqlTypeName;
 
 /**
- * The types of our columns for Calcite, and back. One for each statement: all steps of planning ask
- * it for the columns of relations, so here is where a statement that grows without end is stopped.
+ * Maps our column types to Calcite's and back. Each statement has its own instance. Every planning
+ * step asks it for the columns of relations, so it also stops statements that grow without bound.
  */
 final class SqlTypes extends SqlTypeFactoryImpl {
-  /** The most relations that planning may look at; a query of TPC-H takes up to 400. */
+  /** The maximum number of relations that planning may examine; a TPC-H query needs up to 400. */
   private static final int RELATIONS_MAX = 10_000;
 
-  /** The most columns of all these relations. */
+  /** The maximum total number of columns in these relations. */
   private static final int COLUMNS_MAX = 1_000_000;
 
   private final Runnable check;
@@ -28,21 +28,21 @@ final class SqlTypes extends SqlTypeFactoryImpl {
   private int columns;
 
   /**
-   * @param check called again and again while a statement is planned; stops it by an exception
+   * @param check called periodically during planning; may throw to abort
    */
   SqlTypes(Runnable check) {
     super(new Rules());
     this.check = check;
   }
 
-  /** What a statement may be: the rules of types, where ours differ from Calcite's. */
+  /** The typing rules in which our SQL differs from Calcite's. */
   private static final class Rules extends RelDataTypeSystemImpl {
     private static final int MICROSECONDS = 6;
 
     @Override
     public int getMaxPrecision(SqlTypeName name) {
       return switch (name) {
-        // Enough to keep Calcite from rounding: how many digits there are shows when they are used.
+        // Enough to keep Calcite from rounding; the actual precision is known only on use.
         case DECIMAL -> 4 * Type.MAX_PRECISION;
         case TIMESTAMP -> MICROSECONDS;
         default -> super.getMaxPrecision(name);
@@ -124,7 +124,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     return createTypeWithNullability(sql, nullable);
   }
 
-  /** Our type for one of SQL. An interval is the number of its months or milliseconds. */
+  /** Our type for an SQL type. An interval is the number of its months or milliseconds. */
   static Type of(RelDataType type) {
     SqlTypeName name = type.getSqlTypeName();
     if (SqlTypeName.INTERVAL_TYPES.contains(name)) {
@@ -145,7 +145,7 @@ final class SqlTypes extends SqlTypeFactoryImpl {
     };
   }
 
-  /** Calcite reads texts as decimals with more digits than there are: as F64 they keep the most. */
+  /** Calcite reads strings as decimals with more digits than we support; F64 preserves the most. */
   private static Type decimal(RelDataType type) {
     if (type.getScale() > Type.MAX_PRECISION) {
       return Type.F64;
