@@ -317,8 +317,7 @@ final class BaseLibrary {
     String option = Arguments.isNone(args, 0) ? "collect" : Arguments.string(args, 0).toString();
     return switch (option) {
       case "count" -> state.heldBytes() / 1024.0;
-      case "step" ->
-          Arguments.integer(args, 1, 0) * 1024 >= state.heldBytes(); // a full cycle?
+      case "step" -> Arguments.integer(args, 1, 0) * 1024 >= state.heldBytes(); // a full cycle?
       case "collect", "stop", "restart" -> 0.0;
       case "setpause", "setstepmul" -> 200.0;
       default -> throw LuaError.argument(1, "invalid option '" + option + "'");
