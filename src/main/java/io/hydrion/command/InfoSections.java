@@ -192,8 +192,8 @@ final class InfoSections {
     line("executable", ProcessHandle.current().info().command().orElse("java"));
     Path file = settings.snapshot().file();
     line("config_file", file == null ? "" : file);
-    line("io_threads", Engine.ioThreads(settings));
-    line("io_threads_active", Engine.ioThreads(settings) > 1 ? 1 : 0);
+    line("io_threads", settings.ioThreads());
+    line("io_threads_active", settings.ioThreads() > 1 ? 1 : 0);
     long shutdownMillis = engine.replication().replicas().shutdownMillisLeft();
     if (shutdownMillis >= 0) {
       line("shutdown_in_milliseconds", shutdownMillis);

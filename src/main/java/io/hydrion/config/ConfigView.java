@@ -116,9 +116,10 @@ public interface ConfigView {
     return flag("protected-mode");
   }
 
-  /** How many event loops; 0 leaves it to the server. */
+  /** How many threads run commands; by default one for each core. */
   default int ioThreads() {
-    return (int) Math.min(number("io-threads"), Integer.MAX_VALUE);
+    int threads = (int) number("io-threads");
+    return threads > 0 ? threads : Runtime.getRuntime().availableProcessors();
   }
 
   /** The socket transport. */

@@ -192,14 +192,8 @@ public final class Engine implements AutoCloseable {
 
   /** Enough shards that threads rarely contend: at least 16, and 8 per thread. */
   private static int shardCount(Settings settings) {
-    int wanted = settings.shards() > 0 ? settings.shards() : Math.max(16, ioThreads(settings) * 8);
+    int wanted = settings.shards() > 0 ? settings.shards() : Math.max(16, settings.ioThreads() * 8);
     return Math.min(Keyspace.SHARDS_MAX, Integer.highestOneBit(wanted * 2 - 1));
-  }
-
-  /** How many threads run commands. */
-  public static int ioThreads(Settings settings) {
-    int threads = settings.ioThreads();
-    return threads > 0 ? threads : Math.max(1, Runtime.getRuntime().availableProcessors());
   }
 
   /** Starts the background tasks, and tracks changes to the settings. */

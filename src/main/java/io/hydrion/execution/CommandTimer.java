@@ -79,8 +79,8 @@ final class CommandTimer {
     return lastNanos;
   }
 
-  /** Called before a blocked client's command is retried. */
-  void serving() {
+  /** Ends the current run; the next command is timed from now. */
+  void restart() {
     if (runLength > 0) {
       endRun(clock.nanos(), Long.MAX_VALUE);
     } else {

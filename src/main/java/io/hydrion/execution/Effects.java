@@ -34,6 +34,7 @@ public final class Effects {
   private final boolean isRenaming;
   private boolean never;
   private boolean isKept;
+  private boolean collects;
 
   /**
    * Who gets the effects in {@link #bytes}: {@link Journal#LOG}, {@link Journal#READERS}, or both.
@@ -84,7 +85,7 @@ public final class Effects {
   void begin() {
     isNamed = false;
     // Replicas of a replica get the source; only an append log needs the effects.
-    isKept = !never && targets != 0 && (hasSource() ? journal.log() != null : journal.isRead());
+    isKept = !never && targets != 0 && (collects || hasSource() ? journal.log() != null : journal.isRead());
   }
 
   /** Chooses who gets the following effects, as scripts may: bits of {@link Journal#ALL}. */
@@ -354,6 +355,9 @@ public final class Effects {
 
   /** Appends the effects as one record, under the locks of their keys: they are atomic. */
   void append() {
+    if (collects) {
+      return;
+    }
     if (!parts.isEmpty()) {
       endPart();
       appendParts(Journal.READERS);
@@ -381,17 +385,33 @@ public final class Effects {
     length = Journal.HEAD;
     for (Part part : parts) {
       if ((part.targets & target) != 0) {
+add(part);
+      }
+    }
+    if (commands > 0) {
+      append(commands > 1, target);
+    }
+  }
+
+  private void add(Part part) {
         select(part.firstDatabase);
         reserve(part.bytes.length);
         System.arraycopy(part.bytes, 0, bytes, length, part.bytes.length);
         length += part.bytes.length;
         commands += part.commands;
         database = part.lastDatabase;
-      }
-    }
-    if (commands > 0) {
-      append(commands > 1, target);
-    }
+  }
+
+  /** From now on, keeps the effects of the primary's commands for {@link #takeOver}. */
+  void collect() {
+    collects = true;
+  }
+
+  /** Moves the effects that another worker has collected into this record. */
+  void takeOver(Effects other) {
+    other.endPart();
+    other.parts.forEach(this::add);
+    other.forget();
   }
 
   private void append(boolean isGroup, int to) {

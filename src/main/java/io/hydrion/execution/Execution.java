@@ -45,6 +45,7 @@ public final class Execution {
    *   serve     the command of a blocked client, run again because a key has become ready.
    *   finish    a command whose client has waited for background work.
    *   runAside  a command that may take long, on a thread of its own.
+   *   runBatch  commands of this server's primary: step 3 on several threads, the others once.
    *   replay    a command of an append log: steps 1 and 3 only.
    *   begin     changes without a command: expiry, eviction, calls of the embedding application.
    */
@@ -282,7 +283,7 @@ public final class Execution {
         waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
         return null;
       }
-      w.timer().serving();
+      w.timer().restart();
       String refusal = Authorization.refuse(waiter.session, q);
       if (refusal == null) {
         invoke(w, q, handlers[q.command().id()], out);
@@ -354,6 +355,35 @@ public final class Execution {
   }
 
   // ---- other callers
+
+  /**
+   * Runs commands of this server's primary as one atomic change.
+   *
+   * @return false if another thread has held their keys for too long; none has run then
+   */
+  boolean runBatch(Worker w, ParallelBatch batch) {
+    if (!w.locks().holdAll(batch.shards(), false)) {
+      return false;
+    }
+    try {
+      w.effects().begin();
+      w.timer().restart();
+      batch.run(w);
+      w.timer().restart();
+      w.effects().passSource();
+      w.effects().append();
+    } finally {
+      w.locks().release();
+    }
+    settle(w);
+    return true;
+  }
+
+  /** Runs one command of a batch, whose locks are held. */
+  void runLocked(Worker w, Request q) {
+    w.timer().calling(q.command());
+    invoke(w, q, handlers[q.command().id()], w.out());
+  }
 
   /** Replays a command of an append log, only for its effects on keys. */
   public void replay(Worker w, Request q) throws IOException {

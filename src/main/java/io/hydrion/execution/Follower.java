@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import org.jspecify.annotations.Nullable;
+import io.hydrion.protocol.Errors;
 import io.hydrion.model.Flags;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
@@ -24,6 +26,9 @@ public final class Follower implements RecordedCommands.Target {
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int KEPT_MAX = 1024 * 1024;
 
+  /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
+  private static final int BEHIND_BYTES = 32 * 1024;
+
   private final Environment environment;
   private final Execution execution;
   private final Transactions transactions;
@@ -34,7 +39,16 @@ public final class Follower implements RecordedCommands.Target {
   /** Whether the stream becomes that of this server, and not only its effects. */
   private final boolean passesOn;
 
-  private boolean hasFailed;
+  /** The commands from {@link #start} on that have not run yet; created on first use. */
+  private @Nullable ParallelBatch batch;
+
+  /** Whether the bytes before the next command hold one that cannot run here. */
+  private boolean hasSkipped;
+
+  private boolean isBatching;
+  private int batchedBytes;
+  private volatile boolean hasFailed;
+  private volatile boolean hasDiverged;
   private volatile boolean isStopped;
   private byte[] buffer = Bytes.EMPTY;
   private int start;
@@ -43,7 +57,6 @@ public final class Follower implements RecordedCommands.Target {
   private int decoded;
 
   private int end;
-  private String error = "";
 
   /**
    * @param session represents the primary; keeps its database between connections
@@ -61,15 +74,28 @@ public final class Follower implements RecordedCommands.Target {
     this.execution = execution;
     this.transactions = transactions;
     this.session = session;
-    worker = new Worker(environment);
+    worker = newWorker();
     commands = new RecordedCommands(environment, worker, session);
-    worker.out().setErrorListener(this::failed);
     session.setPeer(Session.Peer.PRIMARY);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
   }
 
-  private void failed(String text) {
-    error = text;
+  private Worker newWorker() {
+    Worker made = new Worker(environment);
+    made.out().setErrorListener(text -> failed(made.request(), text));
+    return made;
+  }
+
+  private void failed(Request q, String text) {
+    hasFailed = true;
+    if (text.equals(Errors.OUT_OF_MEMORY) || text.equals(Errors.DB_INDEX)) {
+      hasDiverged = true;
+    }
+    LOG.error(
+        "== CRITICAL == This replica is sending an error to its master: '{}' after processing the"
+            + " command '{}'",
+        text,
+        q.command().fullName());
     environment.observation().errors().count(text);
   }
 
@@ -87,6 +113,7 @@ public final class Follower implements RecordedCommands.Target {
   public void close() {
     reset();
     worker.retire();
+if (batch != null) { batch.close(); }
   }
 
   /**
@@ -100,8 +127,15 @@ public final class Follower implements RecordedCommands.Target {
     end += len;
     worker.begin(session, end - decoded, buffer.length - end);
     worker.out().setMuted(true);
+    isBatching = len >= BEHIND_BYTES && mayBatch();
+    commands.setPrefetches(!isBatching || batchedBytes < len / 2); // judged by the previous read
+    batchedBytes = 0;
     try {
       decoded = commands.read(buffer, decoded, end, this);
+      runBatch();
+    } catch (RuntimeException | Error e) {
+      hasDiverged = true;
+      throw e;
     } finally {
       worker.end();
     }
@@ -111,6 +145,42 @@ public final class Follower implements RecordedCommands.Target {
     }
     if (session.isClosing()) {
       throw new IOException("a transaction of the primary is too long");
+    }
+  }
+
+  /** Monitors and subscribers to keyspace events get the changes in the primary's order. */
+  private boolean mayBatch() {
+    return passesOn
+        && environment.settings().ioThreads() > 1
+        && environment.observation().monitors().isEmpty()
+        && environment.conditions().notifiedClasses() == 0;
+  }
+
+  private boolean addToBatch(Request q, int after) {
+    if (batch == null) {
+      batch = new ParallelBatch(environment, execution, session, this::newWorker);
+    }
+    int from = start + batch.length();
+    return batch.add(q, buffer, from, after - from);
+  }
+
+  /** Runs the commands that wait in the batch; the next command may run after that. */
+  private void runBatch() throws IOException {
+    if (batch != null && batch.length() > 0) {
+      int length = batch.length();
+      worker.effects().setSource(buffer, start, length);
+      while (!execution.runBatch(worker, batch)) {
+        checkNotStopped();
+      }
+      start += length;
+      batchedBytes += length;
+    }
+    checkNotDiverged();
+  }
+
+  private void checkNotDiverged() throws IOException {
+    if (hasDiverged) {
+      throw new IOException("this server lacks the memory or the database for a change");
     }
   }
 
@@ -144,27 +214,22 @@ public final class Follower implements RecordedCommands.Target {
       }
       return;
     }
+    if (isBatching && !hasSkipped && addToBatch(q, after)) {
+      return;
+    }
+    runBatch();
+    hasSkipped = false;
     boolean begins = q.command().name().equals("multi");
     boolean mayBePutOff = q.command().name().equals("replconf"); // with events, for a full disk
     if (!begins && !mayBePutOff && passesOn) {
       worker.effects().setSource(buffer, start, after - start);
     }
-    int command = q.command().id();
-    long failed = worker.stats().failed[command];
     while (execution.run(worker, q, environment.conditions().restrictions())
         != Execution.Outcome.DONE) {
       checkNotStopped(); // another thread holds the keys, or a restriction has changed
     }
     if (session.isClosing()) { // the primary sends again what has not been passed on
       throw new IOException("'" + q.command().fullName() + "' cannot be applied now");
-    }
-    if (worker.stats().failed[command] > failed) {
-      hasFailed = true;
-      LOG.error(
-          "== CRITICAL == This replica is sending an error to its master: '{}' after processing the"
-              + " command '{}'",
-          error,
-          q.command().fullName());
     }
     if (mayBePutOff && passesOn) {
       environment.journal().pass(buffer, start, after - start);
@@ -173,6 +238,7 @@ public final class Follower implements RecordedCommands.Target {
       worker.effects().passSource(); // of a command without effects
       start = after;
     }
+    checkNotDiverged();
   }
 
   /** Whether a command could not run as it did at the primary. */
@@ -180,8 +246,14 @@ public final class Follower implements RecordedCommands.Target {
     return hasFailed;
   }
 
+  /** Whether a change was lost, so that only a full sync can restore the primary's data. */
+  public boolean hasDiverged() {
+    return hasDiverged;
+  }
+
   @Override
   public void refuse(String why) {
+    hasSkipped = true;
     hasFailed = true;
     LOG.error("The primary has sent a command that cannot run here: {}", why);
   }

@@ -17,6 +17,8 @@ public final class RecordedCommands {
   private final Environment environment;
   private final Worker worker;
   private final Session session;
+  private final RespDecoder decoder;
+  private boolean prefetches = true;
 
   /** Gets the commands in order. */
   public interface Target {
@@ -32,9 +34,19 @@ public final class RecordedCommands {
   }
 
   public RecordedCommands(Environment environment, Worker worker, Session session) {
+    this(environment, worker, session, session.decoder());
+  }
+
+  RecordedCommands(Environment environment, Worker worker, Session session, RespDecoder decoder) {
+    this.decoder = decoder;
     this.environment = environment;
     this.worker = worker;
     this.session = session;
+  }
+
+  /** Sets whether keys are prefetched, which only pays if this thread runs their commands. */
+  void setPrefetches(boolean value) {
+    prefetches = value;
   }
 
   /**
@@ -45,12 +57,11 @@ public final class RecordedCommands {
    */
   public int read(byte[] a, int from, int end, Target target) throws IOException {
     CommandBatch batch = worker.batch();
-    RespDecoder decoder = session.decoder();
     int at = from;
     while (at < end) {
       batch.clear();
       int next = decoder.decode(a, at, end, batch, CommandBatch.COMMANDS_MAX);
-      worker.prefetch().prepare(batch, session.database(), a);
+      if (prefetches) { worker.prefetch().prepare(batch, session.database(), a); }
       for (int i = 0; i < batch.count(); i++) {
         run(a, i, target);
       }
@@ -75,7 +86,7 @@ public final class RecordedCommands {
     }
     Request q = worker.request();
     q.point(session, row, a, batch.offsets(), batch.lengths(), first, batch.argc(i));
-    if (row == worker.prefetch().command(i)) {
+    if (prefetches && row == worker.prefetch().command(i)) {
       q.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
     }
     Command command = q.resolve(row);

@@ -42,7 +42,7 @@ public final class Gateway implements AutoCloseable {
 
   private static VertxOptions options(Engine engine) {
     return new VertxOptions()
-        .setEventLoopPoolSize(Engine.ioThreads(engine.settings()))
+        .setEventLoopPoolSize(engine.settings().ioThreads())
         .setBlockedThreadCheckInterval(1)
         .setBlockedThreadCheckIntervalUnit(TimeUnit.HOURS)
         .setFileSystemOptions(
@@ -78,7 +78,7 @@ public final class Gateway implements AutoCloseable {
     deployment =
         vertx.deployVerticle(
             () -> new EventLoopServer(this, addresses, wanted),
-            new DeploymentOptions().setInstances(Engine.ioThreads(engine.settings())));
+            new DeploymentOptions().setInstances(engine.settings().ioThreads()));
     return deployment;
   }
 

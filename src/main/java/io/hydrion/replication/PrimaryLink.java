@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PrimaryLink implements Runnable {
   private static final Logger LOG = LogManager.getLogger(PrimaryLink.class);
-  private static final int PIECE = 64 * 1024;
+  private static final int PIECE = 256 * 1024;
 
   /** The reconnect delay; it doubles while connections make no progress. */
   private static final long RETRY_MILLIS_MIN = 50;
@@ -244,6 +244,9 @@ public final class PrimaryLink implements Runnable {
       } finally {
         replication.sessions().remove(primary);
         follower.close();
+        if (follower.hasDiverged()) {
+          replication.needCopy();
+        }
       }
     } finally {
       link = null;

@@ -74,7 +74,7 @@ public final class RespServer implements AutoCloseable {
     long available =
         Math.min(Runtime.getRuntime().maxMemory(), PlatformDependent.maxDirectMemory());
     engine.clientMemory().setAvailable(available);
-    int threads = Engine.ioThreads(settings);
+    int threads = settings.ioThreads();
     loops =
         new MultiThreadIoEventLoopGroup(
             threads, new DefaultThreadFactory("hydrion-io"), transport.handlers());

@@ -47,6 +47,12 @@ class ShardLock extends AbstractQueuedSynchronizer {
     release(1);
   }
 
+  /** See {@link ShardLocks#takeOver}. */
+  final void takeOver() {
+    assert getState() != 0;
+    holder = Thread.currentThread().threadId();
+  }
+
   /** Whether the calling thread holds the lock. */
   public final boolean isHeld() {
     return isHeldExclusively();

@@ -54,6 +54,16 @@ public final class ShardLocks {
   }
 
   /**
+   * Makes the caller the holder of locks that another thread lends or returns to it. The two
+   * threads must synchronize the handover themselves; for all others the shards stay locked.
+   */
+  public void takeOver(long set) {
+    for (long rest = set; rest != 0; rest &= rest - 1) {
+      shards[Long.numberOfTrailingZeros(rest)].takeOver();
+    }
+  }
+
+  /**
    * Locks a set of shards unless that takes too long.
    *
    * @param patienceNs how long to wait; much less for a shard for which others have waited in vain

@@ -1,5 +1,7 @@
 package io.hydrion.command;
 
+import java.util.Comparator;
+import java.io.ByteArrayOutputStream;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -572,4 +574,99 @@ class ReplicationTest {
       soon().until(() -> info(primary, "repl_backlog_histlen").equals("16384"));
     }
   }
+
+
+  /** Increments keys in turn, in one pipeline. */
+  private static void count(RawSocket client, List<String> keys, int rounds) throws IOException {
+    ByteArrayOutputStream pipeline = new ByteArrayOutputStream();
+    pipeline.write(RawSocket.encode("CLIENT", "REPLY", "OFF"));
+    for (int i = 0; i < rounds * keys.size(); i++) {
+      pipeline.write(RawSocket.encode("INCR", keys.get(i % keys.size())));
+    }
+    client.send(pipeline.toByteArray());
+    assertThat(client.call("CLIENT", "REPLY", "ON")).startsWith("+OK");
+  }
+
+  private static void assertUsesSeveralThreads() {
+    assertThat(Thread.getAllStackTraces().keySet()).extracting(Thread::getName).contains("hydrion-replica-1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  void replicaThatIsBehind_logsAndPassesOnWhatItAppliesInParallel(String format) throws Exception {
+    int primaryPort = start(OWN);
+    int middlePort = start(OWN, "io-threads", "3", "appendonly", "yes", "log-format", format);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket middle = new RawSocket(middlePort);
+        RawSocket last = new RawSocket(start(OWN, "io-threads", "1"))) {
+      follow(middle, primaryPort);
+      awaitLink(middle);
+      follow(last, middlePort);
+      awaitLink(last);
+      soon().until(() -> info(middle, "persistence", "aof_rewrite_in_progress").equals("0"));
+      middle.call("CLIENT", "PAUSE", "600000", "WRITE");
+      for (int i = 0; i < 10; i++) {
+        change(primary, COMMANDS);
+        count(primary, List.of("n0", "n1", "n2", "n3", "n4", "n5"), 200);
+      }
+      middle.call("CLIENT", "UNPAUSE");
+
+      assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+      assertUsesSeveralThreads();
+      awaitSame(primary, middle);
+      awaitSame(primary, last);
+      assertThat(middle.call("DEBUG", "LOADAOF")).startsWith("+OK");
+      awaitSame(primary, middle);
+      assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void replicaThatIsBehind_showsOnlyPrefixesOfTheStream() throws Exception {
+    int rounds = 30_000;
+    List<String> keys = List.of("a", "b", "c", "d", "e", "f", "g", "h");
+    String[] read = Stream.concat(Stream.of("MGET"), keys.stream()).toArray(String[]::new);
+    int primaryPort = start(OWN);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(start(OWN, "io-threads", "3"))) {
+      count(primary, keys, 1);
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      replica.call("CLIENT", "PAUSE", "600000", "WRITE");
+      count(primary, keys, rounds - 1);
+      replica.call("CLIENT", "UNPAUSE");
+
+      soon().pollInterval(Duration.ofMillis(1)).until(() -> {
+        List<Integer> counts = RawReply.elements(replica.call(read)).stream()
+            .map(bulk -> Integer.valueOf(bulk.substring(bulk.indexOf('\n')).strip())).toList();
+        assertThat(counts).isSortedAccordingTo(Comparator.reverseOrder());
+        assertThat(counts.getFirst() - counts.getLast()).isLessThanOrEqualTo(1);
+        return counts.getLast() == rounds;
+      });
+      assertUsesSeveralThreads();
+    }
+  }
+
+  @Test
+  void replicaWithTooFewDatabases_neitherMisplacesNorConfirmsAWrite() throws Exception {
+    int primaryPort = start(OWN);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(start(OWN, "databases", "2"))) {
+      primary.call("SET", "a", "0");
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      primary.call("SELECT", "5");
+      primary.call("SET", "a", "5");
+
+      soon().until(() -> !info(primary, "stats", "sync_full").equals("1"));
+      assertThat(primary.call("WAIT", "1", "1")).isEqualTo(":0\r\n");
+      assertThat(replica.call("GET", "a")).isEqualTo("$1\r\n0\r\n");
+
+      primary.call("DEL", "a");
+      primary.call("SELECT", "1");
+      primary.call("SET", "a", "1");
+      awaitSame(primary, replica);
+    }
+  }
+
 }

@@ -1,8 +1,8 @@
 package io.hydrion.cluster.control;
 
 /**
- * The right of a node to serve its slots, which expires unless it is renewed. The leader counts it
- * from a moment before the node does, so that a slow message only makes it shorter. Renewed by one
+ * The right of a node to serve its slots, which expires unless it is renewed. The node counts it
+ * from an earlier moment than the leader does, so that a slow message only makes it shorter. Renewed by one
  * thread, read by all.
  */
 public final class Lease {
