@@ -6,23 +6,30 @@ import org.jspecify.annotations.Nullable;
 
 /** Sends commands to other nodes, and returns their replies. Thread-safe. */
 public interface Courier {
+  /** A connection to another node; it does not reconnect. */
+  interface Link {
+    /**
+     * Sends commands, after those that were sent before.
+     *
+     * @param caller the client on whose behalf they run
+     * @param epoch that of the topology which has routed them; 0: none has
+     * @param count the number of commands; only the reply to the last one is returned
+     * @param then gets the reply, on any thread; null: the node cannot be reached, or the
+     *     connection has broken, and the commands may have run
+     */
+    void send(
+        Caller caller, long epoch, byte[] commands, int count, Consumer<byte @Nullable []> then);
+
+    boolean isClosed();
+  }
+
   /**
-   * Sends commands, after those that were sent before for the same client.
+   * The connection that carries a client's commands to a node.
    *
-   * @param caller the client on whose behalf they run
-   * @param isAlone whether they may block, and so need a dedicated connection, which is closed when
-   *     the client disconnects
-   * @param count the number of commands; only the reply to the last one is returned
-   * @param then gets the reply, on any thread; null: the node cannot be reached, or the connection
-   *     has broken, and the commands may have run
+   * @param isDedicated whether no other client may use it; it is then closed when the client
+   *     disconnects
    */
-  void send(
-      Caller caller,
-      NodeInfo to,
-      boolean isAlone,
-      byte[] commands,
-      int count,
-      Consumer<byte @Nullable []> then);
+  Link link(Caller caller, NodeInfo to, boolean isDedicated);
 
   /** Called when a client disconnects. */
   void forget(Outlet outlet);

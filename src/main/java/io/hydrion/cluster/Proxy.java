@@ -1,17 +1,19 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.Forwarder.Call;
+import io.hydrion.cluster.Forwarder.Kind;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Timers;
 import io.hydrion.model.Command;
 import io.hydrion.model.Flags;
-import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Outlet;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
+import java.util.BitSet;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -23,15 +25,8 @@ final class Proxy {
    * for each reply, and sends all replies in order. Each node gets a client's commands in order,
    * but different nodes work concurrently. If placeholders are unavailable, or the command may
    * block, the client is suspended until the reply arrives.
-   *
-   * A node that no longer has the slot says so, and the command is sent to the next one.
    */
-  private static final int ATTEMPTS_MAX = 100;
-  private static final long RETRY_MS = 20;
-
-  private static final byte[] ASKING = Bytes.of("*1\r\n$6\r\nASKING\r\n");
-  private static final byte[] UNREACHABLE =
-      Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
+  private static final byte[] CROSS_SLOT = Bytes.of("-" + SlotGuard.CROSS_SLOT + "\r\n");
 
   /**
    * Commands that change connection state. Proxy connections are shared, so the client must send
@@ -53,8 +48,7 @@ final class Proxy {
           "ssubscribe",
           "subscribe",
           "sunsubscribe",
-          "unsubscribe",
-          "watch");
+          "unsubscribe");
 
   private final Cluster cluster;
   private final Timers timers;
@@ -81,38 +75,109 @@ final class Proxy {
     return isOn && courier != null && !s.knowsCluster() && s.peer() == Session.Peer.CLIENT;
   }
 
+  /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */
   boolean mayPassOn(Request q, String refusal) {
-    return serves(q.session()) && refusal.startsWith("MOVED ");
+    return q.session().peer() == Session.Peer.NODE
+        || (serves(q.session()) && isRedirection(refusal));
+  }
+
+  private static boolean isRedirection(String refusal) {
+    return refusal.startsWith("MOVED ")
+        || refusal.startsWith("ASK ")
+        || refusal.startsWith("TRYAGAIN ");
+  }
+
+  /** The forwarder of a client that this proxy {@link #serves}. */
+  Forwarder forwarder(Session s) {
+    if (s.forwarding() instanceof Forwarder known) {
+      return known;
+    }
+    assert courier != null;
+    Forwarder made = new Forwarder(s, courier, () -> cluster.view().topology(), timers);
+    s.setForwarding(made);
+    return made;
+  }
+
+  /** Runs a client's current command again in a moment. */
+  void postponeBriefly(Session s) {
+    s.setHalt(Session.Halt.POSTPONED);
+    var unused = timers.after(1, s.outlet()::resume);
   }
 
   /** Sends a refused command to the node that can run it; false when none can. */
   boolean passOn(Request q, String refusal) {
     Session s = q.session();
-    if (!serves(s)) {
-      return false;
-    } else if (refusal.equals(SlotGuard.CROSS_SLOT)
-        && Spread.canRun(q, maySplit)
-        && !s.isInTransaction()) {
-      Spread.run(this, cluster.view().topology(), q, delivery(q, false));
-      return true;
-    }
-    boolean asks = refusal.startsWith("ASK ");
-    boolean isTransaction = q.command().has(Flags.LOCKS_QUEUED);
-    if ((!asks && !refusal.startsWith("MOVED ") && !refusal.startsWith("TRYAGAIN "))
-        || (s.isInTransaction() && (!isTransaction || s.watchedKeys() > 0))
-        || stays(q)) {
+    if (!serves(s) || (s.isInTransaction() && !q.command().has(Flags.LOCKS_QUEUED)) || stays(q)) {
       return false;
     }
+    Forwarder forwarder = forwarder(s);
+    boolean isCrossing = refusal.equals(SlotGuard.CROSS_SLOT);
+    boolean isWatched =
+        s.isInTransaction() && (forwarder.watchedSlot() >= 0 || s.watchedKeys() > 0);
+    if (isCrossing ? !isWatched && !Spread.canRun(q, maySplit) : !isRedirection(refusal)) {
+      return false;
+    } else if (!q.command().has(Flags.READONLY)) {
+      forwarder.noteWrite();
+    }
+    if (!isCrossing && !isWatched) {
+      forward(q, forwarder, refusal.startsWith("ASK "));
+    } else if (!forwarder.isIdle()) {
+      forwarder.postpone();
+    } else if (isWatched) {
+      execWatched(q, forwarder);
+    } else {
+      Spread.run(forwarder, cluster.view(), q, delivery(q, true));
+    }
+    return true;
+  }
+
+  private void forward(Request q, Forwarder forwarder, boolean asks) {
+    View view = cluster.view();
+    Topology topology = view.topology();
     int[] found = {0};
     q.route((each, i) -> found[0] = each.slot(i));
     int slot = found[0];
+    Kind kind =
+        q.command().name().equals("watch")
+            ? Kind.WATCH
+            : q.command().has(Flags.BLOCKING) ? Kind.BLOCKING : Kind.BRIEF;
+    // In these cases, the client's other commands on the slot may take another path.
+    boolean isAlone =
+        kind != Kind.BRIEF || topology.target(slot) != null || view.isSelf(topology.owner(slot));
+    if (isAlone ? !forwarder.isIdle() : !forwarder.keepsOrder(topology)) {
+      forwarder.postpone();
+    } else if (kind == Kind.WATCH
+        && forwarder.watchedSlot() >= 0
+        && forwarder.watchedSlot() != slot) {
+      delivery(q, true).accept(CROSS_SLOT);
+    } else {
+      forwarder.send(call(q, kind, slot, isAlone), topology, asks);
+    }
+  }
+
+  /** Ends a transaction whose keys or watched keys are on another node. */
+  private static void execWatched(Request q, Forwarder forwarder) {
+    Session s = q.session();
+    BitSet slots = new BitSet();
+    q.route((each, i) -> slots.set(each.slot(i)));
+    if (forwarder.watchedSlot() >= 0) {
+      slots.set(forwarder.watchedSlot());
+    }
+    Call call = call(q, Kind.WATCH, slots.nextSetBit(0), true);
+    if (slots.cardinality() > 1 || !s.watchesOnly(call.slot())) {
+      call.then().accept(CROSS_SLOT);
+    } else if (s.watchedKeys() > 0 || s.isDirty()) { // the slot has moved since WATCH
+      call.then().accept(Forwarder.aborted(call.caller()));
+    } else {
+      forwarder.exec(call);
+    }
+  }
+
+  private static Call call(Request q, Kind kind, int slot, boolean suspends) {
     RespWriter commands = new RespWriter();
     int count = write(q, commands);
-    boolean mayWait = q.command().has(Flags.BLOCKING);
-    Errand errand =
-        new Errand(Caller.of(s), slot, mayWait, commands.toBytes(), count, delivery(q, mayWait));
-    errand.send(asks);
-    return true;
+    return new Call(
+        Caller.of(q.session()), kind, slot, commands.toBytes(), count, delivery(q, suspends));
   }
 
   private static boolean stays(Request q) {
@@ -166,16 +231,17 @@ final class Proxy {
     RespWriter out = new RespWriter();
     write(command, out);
     Consumer<byte[]> then = reply -> Blocking.release(s, reply, 0, null);
-    new Errand(Caller.of(s), slot, true, out.toBytes(), 1, then).send(false);
+    Call call = new Call(Caller.of(s), Kind.BLOCKING, slot, out.toBytes(), 1, then);
+    forwarder(s).send(call, cluster.view().topology(), false);
   }
 
   /**
    * Where the reply to a client's command goes; the client is suspended until then if necessary.
    */
-  private static Consumer<byte[]> delivery(Request q, boolean mayWait) {
+  private static Consumer<byte[]> delivery(Request q, boolean suspends) {
     Session s = q.session();
     boolean isMuted = q.worker().out().isMuted();
-    Outlet.Place place = mayWait || isMuted ? null : s.outlet().reserve();
+    Outlet.Place place = suspends || isMuted ? null : s.outlet().reserve();
     if (place != null) {
       return place::fill;
     }
@@ -186,88 +252,19 @@ final class Proxy {
   /** Sends a command of a client to all other nodes without waiting. */
   void spread(Request q) {
     Courier current = courier;
-    if (current == null || q.session().peer() != Session.Peer.CLIENT) {
+    Session.Peer peer = q.session().peer();
+    // Outside a forwarded transaction, what a node sends is a copy that it spreads itself.
+    if (current == null
+        || !(peer == Session.Peer.CLIENT || (peer == Session.Peer.NODE && q.isNested()))) {
       return;
     }
     RespWriter command = new RespWriter();
     q.writeTo(command);
+    Caller caller = Caller.of(q.session());
     View view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
-        ask(Caller.of(q.session()), node, command.toBytes(), reply -> {});
-      }
-    }
-  }
-
-  /** Sends a command to a node, whatever its slots; null: there was no reply. */
-  void ask(Caller caller, Node node, byte[] command, Consumer<byte[]> then) {
-    Courier current = courier;
-    assert current != null;
-    current.send(
-        caller,
-        node.info(),
-        false,
-        command,
-        1,
-        reply -> then.accept(reply == null ? UNREACHABLE : reply));
-  }
-
-  /** Sends a command to the node that has a slot. */
-  void ask(Caller caller, int slot, byte[] command, Consumer<byte[]> then) {
-    new Errand(caller, slot, false, command, 1, then).send(false);
-  }
-
-  /** Commands on their way to the node that has their slot. */
-  private final class Errand {
-    private final Caller caller;
-    private final int slot;
-    private final boolean mayWait;
-    private final byte[] commands;
-    private final int count;
-    private final Consumer<byte[]> then;
-    private int attempts;
-
-    Errand(
-        Caller caller,
-        int slot,
-        boolean mayWait,
-        byte[] commands,
-        int count,
-        Consumer<byte[]> then) {
-      this.caller = caller;
-      this.slot = slot;
-      this.mayWait = mayWait;
-      this.commands = commands;
-      this.count = count;
-      this.then = then;
-    }
-
-    void send(boolean asks) {
-      Topology topology = cluster.view().topology();
-      Node to = asks ? topology.target(slot) : topology.owner(slot);
-      Courier current = courier;
-      if (to == null || current == null) {
-        then.accept(UNREACHABLE);
-        return;
-      }
-      byte[] bytes = asks ? Bytes.concat(ASKING, commands) : commands;
-      int all = asks ? count + 1 : count;
-      current.send(caller, to.info(), mayWait, bytes, all, this::take);
-    }
-
-    private void take(byte @Nullable [] reply) {
-      if (reply == null) {
-        then.accept(UNREACHABLE);
-      } else if (reply[0] == '-' && attempts < ATTEMPTS_MAX && Replies.hasCode(reply, "ASK")) {
-        attempts++;
-        send(true);
-      } else if (reply[0] == '-'
-          && attempts < ATTEMPTS_MAX
-          && (Replies.hasCode(reply, "MOVED") || Replies.hasCode(reply, "TRYAGAIN"))) {
-        attempts++;
-        var unused = timers.after(attempts == 1 ? 0 : RETRY_MS, () -> send(false));
-      } else {
-        then.accept(reply);
+        current.link(caller, node.info(), false).send(caller, 0, command.toBytes(), 1, reply -> {});
       }
     }
   }

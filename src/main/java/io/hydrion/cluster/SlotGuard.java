@@ -3,6 +3,7 @@ package io.hydrion.cluster;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Guard;
 import io.hydrion.execution.Request;
+import io.hydrion.model.Flags;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import java.util.Locale;
@@ -16,6 +17,13 @@ final class SlotGuard implements Guard {
   /** The command must wait; sent only to clients that cannot. */
   private static final String HELD = "TRYAGAIN The slot is being handed over";
 
+  // Reasons to postpone a command; see Forwarder.
+  private static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
+  private static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
+
+  /** How long forwarded commands wait for the topology that has routed them. */
+  private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
+
   private final Cluster cluster;
   private final Proxy proxy;
   private final Settings settings;
@@ -28,16 +36,20 @@ final class SlotGuard implements Guard {
 
   @Override
   public boolean passOn(Request q, String refusal) {
-    if (refusal.equals(HELD)) {
-      cluster.postpone(q.session());
-      return true;
+    switch (refusal) {
+      case HELD -> cluster.postpone(q.session());
+      case OUT_OF_ORDER -> proxy.forwarder(q.session()).postpone();
+      case OUTDATED -> proxy.postponeBriefly(q.session());
+      default -> {
+        return proxy.passOn(q, refusal);
+      }
     }
-    return proxy.passOn(q, refusal);
+    return true;
   }
 
   @Override
   public boolean mayPassOn(Request q, String refusal) {
-    return refusal.equals(HELD) || proxy.mayPassOn(q, refusal);
+    return refusal.equals(HELD) || (!refusal.equals(OUT_OF_ORDER) && proxy.mayPassOn(q, refusal));
   }
 
   @Override
@@ -53,6 +65,16 @@ final class SlotGuard implements Guard {
   @Override
   public @Nullable String refuse(Request q) {
     View view = cluster.view();
+    if (q.session().forwarding() instanceof Forwarder forwarder
+        && q.mayRunAside()
+        && !q.isRetry()) {
+      // A message may announce an earlier write, so it waits for all of them.
+      if (q.command().has(Flags.PUBSUB)
+          ? !forwarder.isIdle()
+          : !forwarder.keepsOrder(view.topology())) {
+        return OUT_OF_ORDER;
+      }
+    }
     if (q.command().hasOneKey()
         && q.session().onlySlot() == Session.ANY_SLOT
         && view.serves(q.slot(1))
@@ -68,11 +90,17 @@ final class SlotGuard implements Guard {
     }
     Transaction transaction = q.session().transaction();
     if (proxy.serves(q.session()) && !isCalledByScript && !q.isRetry()) {
-      if (transaction == null && Spread.isForAll(q) && !view.hasAllSlots()) {
-        return CROSS_SLOT; // each node does its part
-      } else if (transaction != null && transaction.hasFailed()) {
+      if (transaction != null && transaction.hasFailed()) {
         return null; // EXEC will say so
+      } else if (Spread.isForAll(q) && !view.hasAllSlots()) {
+        return CROSS_SLOT; // each node does its part, which a transaction cannot arrange
       }
+    }
+    if (transaction != null
+        && q.command().has(Flags.LOCKS_QUEUED)
+        && q.session().forwarding() instanceof Forwarder forwarder
+        && forwarder.watchedSlot() >= 0) {
+      return CROSS_SLOT; // unless the node that watches the keys can run it
     }
     Routing routing = new Routing(view);
     q.route(routing);
@@ -86,6 +114,8 @@ final class SlotGuard implements Guard {
       return scriptError(q, verdict, routing.slot());
     } else if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
+    } else if (verdict != Routing.Verdict.RUN && isOutdated(q, view)) {
+      return OUTDATED;
     }
     return switch (verdict) {
       case RUN -> null;
@@ -97,6 +127,14 @@ final class SlotGuard implements Guard {
       case DOWN -> Cluster.DOWN;
       case READS_ONLY -> Cluster.DOWN + " and only accepts read commands";
     };
+  }
+
+  private static boolean isOutdated(Request q, View view) {
+    Session.Epoch known = q.session().peerEpoch();
+    return known != null
+        && known.number() > view.topology().epoch()
+        && q.mayRunAside()
+        && q.clock().nanos() - known.sinceNanos() < OUTDATED_NANOS_MAX;
   }
 
   private String address(int slot, @Nullable Node node) {

@@ -1,12 +1,17 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.Forwarder.Call;
+import io.hydrion.cluster.Forwarder.Kind;
 import io.hydrion.execution.Request;
+import io.hydrion.model.Flags;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -31,14 +36,24 @@ final class Spread {
   /** Commands about all keys. */
   private static final Map<String, Merge> BY_NODE =
       Map.of(
-          "dbsize",
-          Spread::sum,
-          "flushall",
-          (replies, keys) -> replies.get(0),
-          "flushdb",
-          (replies, keys) -> replies.get(0),
-          "keys",
-          Spread::all);
+          "dbsize", Spread::sum,
+          "flushall", Spread::first,
+          "flushdb", Spread::first,
+          "keys", Spread::all,
+          "randomkey", Spread::any);
+
+  /** Commands about code, which every primary must have. */
+  private static final Map<String, Merge> CODE =
+      Map.of(
+          "script|load", Spread::first,
+          "script|flush", Spread::first,
+          "script|exists", Spread::least,
+          "function|load", Spread::first,
+          "function|delete", Spread::first,
+          "function|flush", Spread::first);
+
+  /** Commands that wait for the client's writes, wherever they went. */
+  private static final Set<String> WAITS = Set.of("wait", "waitaof");
 
   /** Atomic per slot but not overall, so it is split only on request. */
   private static final String MSET = "mset";
@@ -56,8 +71,15 @@ final class Spread {
 
   /** Whether a command applies to all nodes with slots, and so must not run on just one. */
   static boolean isForAll(Request q) {
-    String name = q.command().name();
-    return q.command().parent() == null && (BY_NODE.containsKey(name) || name.equals(SCAN));
+    String name = q.command().fullName();
+    if (BY_NODE.containsKey(name) || name.equals(SCAN)) {
+      return true;
+    }
+    return !q.session().isInTransaction()
+        && (CODE.containsKey(name)
+            || (WAITS.contains(name)
+                && q.session().forwarding() instanceof Forwarder f
+                && f.hasWritten()));
   }
 
   /**
@@ -70,19 +92,22 @@ final class Spread {
     return isForAll(q) || BY_KEY.containsKey(name) || (maySplit && name.equals(MSET));
   }
 
-  static void run(Proxy proxy, Topology topology, Request q, Consumer<byte[]> then) {
+  /** Runs a command while its client waits. */
+  static void run(Forwarder forwarder, View view, Request q, Consumer<byte[]> then) {
+    Topology topology = view.topology();
     Caller caller = Caller.of(q.session());
-    String name = q.command().name();
-    Merge byKey = name.equals(MSET) ? (replies, keys) -> replies.get(0) : BY_KEY.get(name);
-    Merge byNode = BY_NODE.get(name);
+    String name = q.command().fullName();
+    Merge byKey = name.equals(MSET) ? Spread::first : BY_KEY.get(name);
+    Merge byNode =
+        WAITS.contains(name) ? Spread::least : BY_NODE.getOrDefault(name, CODE.get(name));
     if (name.equals(SCAN)) {
-      scan(proxy, topology, q, then);
+      scan(forwarder, topology, q, then);
     } else if (byNode != null) {
       byte[] command = command(q, i -> q.copy(i));
-      List<Node> nodes = primaries(topology);
+      List<Node> nodes = CODE.containsKey(name) ? runningCode(view, q) : primaries(topology);
       Gathering gathering = new Gathering(nodes.size(), List.of(), byNode, then);
       for (int i = 0; i < nodes.size(); i++) {
-        proxy.ask(caller, nodes.get(i), command, gathering.part(i));
+        forwarder.ask(caller, nodes.get(i), WAITS.contains(name), command, gathering.part(i));
       }
     } else if (byKey != null) {
       Map<Integer, List<Integer>> bySlot = new TreeMap<>();
@@ -99,7 +124,9 @@ final class Spread {
         out.array(1 + each.getValue().size());
         out.bulk(q.copy(0));
         each.getValue().forEach(i -> out.bulk(q.copy(i)));
-        proxy.ask(caller, each.getKey(), out.toBytes(), gathering.part(part++));
+        Call call =
+            new Call(caller, Kind.BRIEF, each.getKey(), out.toBytes(), 1, gathering.part(part++));
+        forwarder.send(call, topology, false);
       }
     }
   }
@@ -108,6 +135,23 @@ final class Spread {
     return topology.nodes().stream()
         .filter(node -> node.isPrimary() && !topology.slots(node.id()).isEmpty())
         .toList();
+  }
+
+  /**
+   * The nodes that need scripts or functions. A primary with slots must not miss a function, but
+   * clients send a missing script again. Scripts without keys run here, also on a replica.
+   */
+  private static List<Node> runningCode(View view, Request q) {
+    boolean isFunction = q.command().has(Flags.WRITE);
+    List<Node> serving = primaries(view.topology());
+    List<Node> nodes =
+        view.topology().nodes().stream()
+            .filter(
+                node ->
+                    (node.isPrimary() && !node.hasFailed())
+                        || (isFunction ? serving.contains(node) : view.isSelf(node)))
+            .toList();
+    return nodes.isEmpty() ? serving : nodes;
   }
 
   private static byte[] command(Request q, Function<Integer, byte[]> words) {
@@ -121,7 +165,8 @@ final class Spread {
 
   // ---- SCAN
 
-  private static void scan(Proxy proxy, Topology topology, Request q, Consumer<byte[]> then) {
+  private static void scan(
+      Forwarder forwarder, Topology topology, Request q, Consumer<byte[]> then) {
     long cursor = q.isLong(1) ? q.longAt(1) : 0;
     long mark = cursor >>> CURSOR_BITS;
     List<Node> nodes = primaries(topology);
@@ -135,9 +180,10 @@ final class Spread {
         command(q, i -> i == 1 && q.isLong(1) ? Bytes.of(Long.toString(own)) : q.copy(i));
     long here = mark(nodes.get(at));
     long following = at + 1 < nodes.size() ? mark(nodes.get(at + 1)) : 0;
-    proxy.ask(
+    forwarder.ask(
         Caller.of(q.session()),
         nodes.get(at),
+        false,
         command,
         reply -> then.accept(reply[0] == '-' ? reply : continued(reply, here, following)));
   }
@@ -168,6 +214,32 @@ final class Spread {
 
   private static long number(byte[] reply) {
     return Bytes.parseLong(reply, 1, afterLine(reply, 0) - 3);
+  }
+
+  private static byte[] first(List<byte[]> replies, List<List<Integer>> keys) {
+    return replies.getFirst();
+  }
+
+  /** One of the random keys; they also make the choice random. */
+  private static byte[] any(List<byte[]> replies, List<List<Integer>> keys) {
+    List<byte[]> found = replies.stream().filter(r -> r[0] == '$' && r[1] != '-').toList();
+    return found.isEmpty()
+        ? replies.getFirst()
+        : found.get(Math.floorMod(Arrays.deepHashCode(found.toArray()), found.size()));
+  }
+
+  /** The smallest integer; for arrays of integers, the smallest one at each position. */
+  private static byte[] least(List<byte[]> replies, List<List<Integer>> keys) {
+    List<String[]> lines = replies.stream().map(r -> Bytes.string(r).split("\r\n")).toList();
+    StringBuilder out = new StringBuilder();
+    for (int i = 0; i < lines.getFirst().length; i++) {
+      long least = Long.MAX_VALUE;
+      for (String[] reply : lines) {
+        least = Math.min(least, Long.parseLong(reply[i].substring(1)));
+      }
+      out.append(lines.getFirst()[i].charAt(0)).append(least).append("\r\n");
+    }
+    return Bytes.of(out.toString());
   }
 
   private static byte[] sum(List<byte[]> replies, List<List<Integer>> keys) {

@@ -18,6 +18,7 @@ import io.hydrion.script.InvalidScriptException;
 import io.hydrion.script.ScriptFlag;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Glob;
+import java.util.Arrays;
 import java.util.List;
 
 /** FCALL, and FUNCTION, which manages function libraries. */
@@ -149,9 +150,16 @@ final class FunctionCommands {
 
   // ---- changes
 
+  /** Cluster clients send a change to every primary, and each of these may forward it to all. */
+  private static boolean mayBeRepeated(Request q) {
+    return q.settings().clusterEnabled() && q.settings().flag("cluster-proxy");
+  }
+
   private void delete(Request q, RespWriter out) {
     if (functions().delete(q.text(2))) {
       q.countChanges(1);
+      out.ok();
+    } else if (mayBeRepeated(q)) {
       out.ok();
     } else {
       out.error("ERR Library not found");
@@ -189,8 +197,12 @@ final class FunctionCommands {
       replaces = true;
     }
     try {
-      String name = functions().load(q.copy(last), replaces, !q.isReplaying());
-      q.countChanges(1);
+      byte[] code = q.copy(last);
+      boolean isRepeat =
+          mayBeRepeated(q)
+              && functions().codes().stream().anyMatch(old -> Arrays.equals(old, code));
+      String name = functions().load(code, replaces || isRepeat, !q.isReplaying());
+      q.countChanges(isRepeat ? 0 : 1);
       out.bulk(name);
     } catch (InvalidScriptException e) {
       out.error("ERR " + e.getMessage());

@@ -139,6 +139,14 @@ final class ReplicationCommands {
     } else if (q.argc() == 5 && q.is(1, "cluster-node") && q.settings().clusterEnabled()) {
       actFor(q, out);
       return;
+    } else if (q.argc() == 3
+        && q.is(1, "cluster-epoch")
+        && q.isLong(2)
+        && q.session().peer() == Session.Peer.NODE) {
+      q.session()
+          .setPeerEpoch(new Session.Epoch(q.longAt(2), engine.environment().clock().nanos()));
+      out.ok();
+      return;
     }
     for (int i = 1; i < q.argc(); i += 2) {
       if (q.is(i, "ack")) {

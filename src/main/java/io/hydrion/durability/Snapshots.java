@@ -10,6 +10,7 @@ import io.hydrion.persistence.rdb.RdbToCommands;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.persistence.snapshot.SnapshotWarmUp;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Functions;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
@@ -357,6 +358,19 @@ public final class Snapshots {
     } finally {
       deleteQuietly(file);
       copies.release();
+    }
+  }
+
+  /** Writes commands that load the function libraries, in place of those with the same names. */
+  public void writeFunctions(Disk.Output to) throws IOException {
+    for (byte[] code : functions.codes()) {
+      RespWriter command = new RespWriter();
+      command.array(4);
+      command.bulk("FUNCTION");
+      command.bulk("LOAD");
+      command.bulk("REPLACE");
+      command.bulk(code);
+      to.write(command.bytes(), 0, command.length());
     }
   }
 

@@ -495,9 +495,9 @@ public final class Engine implements AutoCloseable {
     execution.blocking().forget(s);
     transactions.discard(s);
     replication.replicas().forget(s);
-    Courier current = courier;
-    if (current != null) {
-      current.forget(s.outlet());
+    Session.Forwarding forwarding = s.forwarding();
+    if (forwarding != null) {
+      forwarding.close();
     }
   }
 

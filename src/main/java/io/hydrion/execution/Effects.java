@@ -85,7 +85,10 @@ public final class Effects {
   void begin() {
     isNamed = false;
     // Replicas of a replica get the source; only an append log needs the effects.
-    isKept = !never && targets != 0 && (collects || hasSource() ? journal.log() != null : journal.isRead());
+    isKept =
+        !never
+            && targets != 0
+            && (collects || hasSource() ? journal.log() != null : journal.isRead());
   }
 
   /** Chooses who gets the following effects, as scripts may: bits of {@link Journal#ALL}. */
@@ -385,7 +388,7 @@ public final class Effects {
     length = Journal.HEAD;
     for (Part part : parts) {
       if ((part.targets & target) != 0) {
-add(part);
+        add(part);
       }
     }
     if (commands > 0) {
@@ -394,12 +397,12 @@ add(part);
   }
 
   private void add(Part part) {
-        select(part.firstDatabase);
-        reserve(part.bytes.length);
-        System.arraycopy(part.bytes, 0, bytes, length, part.bytes.length);
-        length += part.bytes.length;
-        commands += part.commands;
-        database = part.lastDatabase;
+    select(part.firstDatabase);
+    reserve(part.bytes.length);
+    System.arraycopy(part.bytes, 0, bytes, length, part.bytes.length);
+    length += part.bytes.length;
+    commands += part.commands;
+    database = part.lastDatabase;
   }
 
   /** From now on, keeps the effects of the primary's commands for {@link #takeOver}. */

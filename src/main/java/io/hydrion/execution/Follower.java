@@ -1,8 +1,7 @@
 package io.hydrion.execution;
 
-import org.jspecify.annotations.Nullable;
-import io.hydrion.protocol.Errors;
 import io.hydrion.model.Flags;
+import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
@@ -10,6 +9,7 @@ import io.hydrion.util.Heap;
 import java.io.IOException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies the changes of this server's primary: its commands pass all checks, and they run as they
@@ -113,7 +113,9 @@ public final class Follower implements RecordedCommands.Target {
   public void close() {
     reset();
     worker.retire();
-if (batch != null) { batch.close(); }
+    if (batch != null) {
+      batch.close();
+    }
   }
 
   /**

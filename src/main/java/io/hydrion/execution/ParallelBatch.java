@@ -78,7 +78,7 @@ final class ParallelBatch {
   boolean add(Request q, byte[] a, int off, int len) {
     Command command = q.command();
     if (len > COMMAND_BYTES_MAX
- || a[off] != '*' // decoding has changed the bytes of an inline command
+        || a[off] != '*' // decoding has changed the bytes of an inline command
         || !command.has(Flags.WRITE)
         || q.does(Flags.REACHES | Flags.LONG | Flags.BLOCKING | Flags.ALL_SHARDS)) {
       return false;

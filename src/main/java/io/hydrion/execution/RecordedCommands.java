@@ -61,7 +61,9 @@ public final class RecordedCommands {
     while (at < end) {
       batch.clear();
       int next = decoder.decode(a, at, end, batch, CommandBatch.COMMANDS_MAX);
-      if (prefetches) { worker.prefetch().prepare(batch, session.database(), a); }
+      if (prefetches) {
+        worker.prefetch().prepare(batch, session.database(), a);
+      }
       for (int i = 0; i < batch.count(); i++) {
         run(a, i, target);
       }

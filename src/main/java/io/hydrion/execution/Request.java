@@ -436,7 +436,7 @@ public final class Request implements Arguments {
   }
 
   /** Whether the command may run on another thread while its client waits. */
-  boolean mayRunAside() {
+  public boolean mayRunAside() {
     return !worker.isNested()
         && worker.current() == session
         && session != Internal.SESSION

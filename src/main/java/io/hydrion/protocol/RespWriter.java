@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Redis: a map by a flat array, a double and a big number by a bulk string, a null by {@code $-1}.
  */
 public final class RespWriter {
-  private static final int INITIAL = 16 * 1024;
+  private static final int INITIAL = 256;
 
   /** A buffer beyond this size is drained to the sink, if there is one, before it grows. */
   private static final int DRAIN_AT = 256 * 1024;

@@ -3,6 +3,7 @@ package io.hydrion.server;
 import io.hydrion.access.Rights;
 import io.hydrion.access.Users;
 import io.hydrion.cluster.Caller;
+import io.hydrion.cluster.Courier;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.Replies;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * A connection to another node: commands go out in order, and each reply goes to whoever sent the
  * command. What is sent before it is connected waits. Thread-safe.
  */
-final class NodeLink extends ChannelInboundHandlerAdapter {
+final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Link {
   private static final int KEPT_MAX = 64 * 1024;
 
   /** How many bytes of commands may wait for their replies before further ones are refused. */
@@ -54,6 +55,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
 
   // How the other node runs the next command.
   private @Nullable Rights rights;
+  private long sentEpoch;
   private Session.Acks acks = Session.Acks.DEFAULT;
 
   private volatile boolean isClosed;
@@ -68,11 +70,14 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
     this.settings = settings;
   }
 
-  boolean isClosed() {
+  @Override
+  public boolean isClosed() {
     return isClosed;
   }
 
-  void send(Caller caller, byte[] commands, int count, Consumer<byte @Nullable []> then) {
+  @Override
+  public void send(
+      Caller caller, long epoch, byte[] commands, int count, Consumer<byte @Nullable []> then) {
     synchronized (lock) {
       if (!isClosed && waitingBytes < WAITING_MAX) {
         if (caller.rights() != rights || caller.acks() != acks) {
@@ -82,6 +87,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter {
               actFor(caller.user(), rights == null ? "" : rights.permissions(), acks),
               1,
               this::checkAccepted);
+        }
+        if (epoch > sentEpoch) {
+          sentEpoch = epoch;
+          add(command("REPLCONF", "cluster-epoch", Long.toString(epoch)), 1, this::checkAccepted);
         }
         add(commands, count, then);
         planFlush();

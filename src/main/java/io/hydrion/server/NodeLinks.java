@@ -11,10 +11,7 @@ import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Connections to the RESP ports of other nodes, made when first needed. The clients of an event
@@ -23,56 +20,39 @@ import org.jspecify.annotations.Nullable;
 final class NodeLinks implements Courier {
   private static final int CONNECT_MILLIS_MAX = 2000;
 
-  private final EventLoopGroup loops;
+  /** Serves scripts and clients without a socket: a single loop keeps their commands in order. */
+  private final EventLoop otherClientsLoop;
+
   private final Transports transport;
   private final Settings settings;
   private final Map<Key, NodeLink> shared = new ConcurrentHashMap<>();
 
-  /** The connections of clients whose commands may wait for long. */
-  private final Map<Outlet, Set<NodeLink>> alone = new ConcurrentHashMap<>();
+  /** The connections of clients that block or watch keys. */
+  private final Map<Outlet, Map<Key, NodeLink>> dedicated = new ConcurrentHashMap<>();
 
   private final Map<NodeLink, Key> open = new ConcurrentHashMap<>();
 
   private record Key(EventLoop loop, String host, int port, boolean isResp3) {}
 
   NodeLinks(EventLoopGroup loops, Transports transport, Settings settings) {
-    this.loops = loops;
+    otherClientsLoop = (EventLoop) loops.iterator().next();
     this.transport = transport;
     this.settings = settings;
   }
 
   @Override
-  public void send(
-      Caller caller,
-      NodeInfo to,
-      boolean isAlone,
-      byte[] commands,
-      int count,
-      Consumer<byte @Nullable []> then) {
+  public Link link(Caller caller, NodeInfo to, boolean isDedicated) {
     Outlet outlet = caller.outlet();
-    EventLoop loop = outlet instanceof Connection client ? client.eventLoop() : loops.next();
+    EventLoop loop = outlet instanceof Connection client ? client.eventLoop() : otherClientsLoop;
     Key key = new Key(loop, to.host(), to.port(), caller.isResp3());
-    if (isAlone) {
-      NodeLink link = connect(key);
-      Set<NodeLink> own = alone.computeIfAbsent(outlet, o -> ConcurrentHashMap.newKeySet());
-      own.add(link);
-      link.send(
-          caller,
-          commands,
-          count,
-          reply -> {
-            own.remove(link);
-            link.close();
-            then.accept(reply);
-          });
-    } else {
-      NodeLink link = shared.get(key);
-      if (link == null || link.isClosed()) {
-        shared.values().removeIf(NodeLink::isClosed);
-        link = shared.compute(key, (k, old) -> old == null || old.isClosed() ? connect(k) : old);
-      }
-      link.send(caller, commands, count, then);
+    Map<Key, NodeLink> links =
+        isDedicated ? dedicated.computeIfAbsent(outlet, o -> new ConcurrentHashMap<>()) : shared;
+    NodeLink link = links.get(key);
+    if (link == null || link.isClosed()) {
+      links.values().removeIf(NodeLink::isClosed);
+      link = links.compute(key, (k, old) -> old == null || old.isClosed() ? connect(k) : old);
     }
+    return link;
   }
 
   private NodeLink connect(Key key) {
@@ -104,9 +84,9 @@ final class NodeLinks implements Courier {
   /** Closes the connections on which commands of a client wait. */
   @Override
   public void forget(Outlet outlet) {
-    Set<NodeLink> own = alone.remove(outlet);
+    Map<Key, NodeLink> own = dedicated.remove(outlet);
     if (own != null) {
-      own.forEach(NodeLink::close);
+      own.values().forEach(NodeLink::close);
     }
   }
 

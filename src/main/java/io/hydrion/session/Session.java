@@ -4,6 +4,7 @@ import io.hydrion.access.User;
 import io.hydrion.model.Command;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -71,6 +72,18 @@ public final class Session {
     IN_SYNC
   }
 
+  /** What other nodes of a cluster do for a client. */
+  public interface Forwarding {
+    /** Ends the client's watches there. */
+    void unwatch();
+
+    /** Ends its waits there, because it has disconnected. */
+    void close();
+  }
+
+  /** The newest topology that another node has reported, and when it did so. */
+  public record Epoch(long number, long sinceNanos) {}
+
   /** Why the client's commands are not running. */
   public enum Halt {
     /** Commands run. */
@@ -115,6 +128,8 @@ public final class Session {
   private volatile boolean knowsCluster;
   private volatile Acks acks = Acks.DEFAULT;
   private int onlySlot = ANY_SLOT;
+  private volatile @Nullable Forwarding forwarding;
+  private @Nullable Epoch peerEpoch;
 
   /** A watched key has changed: EXEC will fail. Set by the thread that changed the key. */
   private volatile boolean dirty;
@@ -427,6 +442,31 @@ public final class Session {
 
   public void setOnlySlot(int value) {
     onlySlot = value;
+  }
+
+  /** Null until a command of the client is forwarded. */
+  public @Nullable Forwarding forwarding() {
+    return forwarding;
+  }
+
+  public void setForwarding(Forwarding value) {
+    forwarding = value;
+  }
+
+  /** Null unless the peer is a node that forwards commands. */
+  public @Nullable Epoch peerEpoch() {
+    return peerEpoch;
+  }
+
+  public void setPeerEpoch(Epoch value) {
+    peerEpoch = value;
+  }
+
+  /** Whether all keys that the client watches on this server are in a slot. */
+  public boolean watchesOnly(int slot) {
+    return watched.stream()
+        .map(watch -> watch.key.key().bytes())
+        .allMatch(key -> Slots.of(key, 0, key.length) == slot);
   }
 
   public boolean isNoTouch() {

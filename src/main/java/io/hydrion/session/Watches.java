@@ -128,6 +128,10 @@ public final class Watches {
    * them or none.
    */
   public void unwatchAll(Session session) {
+    Session.Forwarding forwarding = session.forwarding();
+    if (forwarding != null) {
+      forwarding.unwatch();
+    }
     int count = session.watched.size();
     if (count > 0) {
       Entry e = new Entry();

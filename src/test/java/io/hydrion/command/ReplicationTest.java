@@ -1,7 +1,5 @@
 package io.hydrion.command;
 
-import java.util.Comparator;
-import java.io.ByteArrayOutputStream;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -10,12 +8,14 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.config.RealRedis;
 import io.hydrion.util.Effort;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
@@ -575,7 +575,6 @@ class ReplicationTest {
     }
   }
 
-
   /** Increments keys in turn, in one pipeline. */
   private static void count(RawSocket client, List<String> keys, int rounds) throws IOException {
     ByteArrayOutputStream pipeline = new ByteArrayOutputStream();
@@ -588,7 +587,9 @@ class ReplicationTest {
   }
 
   private static void assertUsesSeveralThreads() {
-    assertThat(Thread.getAllStackTraces().keySet()).extracting(Thread::getName).contains("hydrion-replica-1");
+    assertThat(Thread.getAllStackTraces().keySet())
+        .extracting(Thread::getName)
+        .contains("hydrion-replica-1");
   }
 
   @ParameterizedTest
@@ -636,13 +637,18 @@ class ReplicationTest {
       count(primary, keys, rounds - 1);
       replica.call("CLIENT", "UNPAUSE");
 
-      soon().pollInterval(Duration.ofMillis(1)).until(() -> {
-        List<Integer> counts = RawReply.elements(replica.call(read)).stream()
-            .map(bulk -> Integer.valueOf(bulk.substring(bulk.indexOf('\n')).strip())).toList();
-        assertThat(counts).isSortedAccordingTo(Comparator.reverseOrder());
-        assertThat(counts.getFirst() - counts.getLast()).isLessThanOrEqualTo(1);
-        return counts.getLast() == rounds;
-      });
+      soon()
+          .pollInterval(Duration.ofMillis(1))
+          .until(
+              () -> {
+                List<Integer> counts =
+                    RawReply.elements(replica.call(read)).stream()
+                        .map(bulk -> Integer.valueOf(bulk.substring(bulk.indexOf('\n')).strip()))
+                        .toList();
+                assertThat(counts).isSortedAccordingTo(Comparator.reverseOrder());
+                assertThat(counts.getFirst() - counts.getLast()).isLessThanOrEqualTo(1);
+                return counts.getLast() == rounds;
+              });
       assertUsesSeveralThreads();
     }
   }
@@ -668,5 +674,4 @@ class ReplicationTest {
       awaitSame(primary, replica);
     }
   }
-
 }

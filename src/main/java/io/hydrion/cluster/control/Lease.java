@@ -2,8 +2,8 @@ package io.hydrion.cluster.control;
 
 /**
  * The right of a node to serve its slots, which expires unless it is renewed. The node counts it
- * from an earlier moment than the leader does, so that a slow message only makes it shorter. Renewed by one
- * thread, read by all.
+ * from an earlier moment than the leader does, so that a slow message only makes it shorter.
+ * Renewed by one thread, read by all.
  */
 public final class Lease {
   private static final long NONE = Long.MIN_VALUE;

@@ -135,6 +135,9 @@ public final class Departure {
   }
 
   private void copy() throws IOException {
+    if (server.cluster().view().topology().slots(to).isEmpty()) {
+      server.snapshots().writeFunctions(sender); // a new node has none
+    }
     sendEvents();
     server
         .snapshots()

@@ -1,0 +1,255 @@
+package io.hydrion.cluster;
+
+import io.hydrion.execution.Timers;
+import io.hydrion.protocol.Replies;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Sends one client's commands to the nodes that own their slots, in order. Thread-safe. */
+final class Forwarder implements Session.Forwarding {
+  /*
+   * Commands on one slot must not overtake each other while the slot moves. Three rules ensure it:
+   *
+   *   - All commands in flight were routed by the same topology, so those on one slot share a
+   *     connection. When the topology changes, the client's next command waits for their replies.
+   *   - A node does not redirect a command before it knows that topology (see SlotGuard). So once it
+   *     has redirected one, it also redirects the following ones on that slot.
+   *   - Redirected commands are sent again together, when all others have their replies.
+   */
+  private static final int ATTEMPTS_MAX = 100;
+  private static final long RETRY_MS = 20;
+
+  private static final byte[] ASKING = Bytes.of("*1\r\n$6\r\nASKING\r\n");
+  private static final byte[] UNWATCH = Bytes.of("*1\r\n$7\r\nUNWATCH\r\n");
+  private static final byte[] UNREACHABLE =
+      Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
+
+  /** What a command needs from its connection. */
+  enum Kind {
+    /** Nothing: it shares one with other clients. */
+    BRIEF,
+    /** It may block the connection. */
+    BLOCKING,
+    /** EXEC must use the same connection. */
+    WATCH
+  }
+
+  /**
+   * A command, or a transaction.
+   *
+   * @param count the number of commands
+   * @param then gets the reply to the last one
+   */
+  record Call(
+      Caller caller, Kind kind, int slot, byte[] commands, int count, Consumer<byte[]> then) {}
+
+  private record Redirect(Call call, boolean asks) {}
+
+  private record Watch(Courier.Link link, int slot) {}
+
+  private final Session session;
+  private final Courier courier;
+  private final Supplier<Topology> newest;
+  private final Timers timers;
+  private volatile @Nullable Watch watch;
+  private volatile boolean hasWritten;
+  private volatile boolean isClosed;
+
+  // Guarded by this.
+  private final List<Redirect> redirects = new ArrayList<>();
+  private long epoch;
+  private int inFlight;
+  private int attempts;
+  private boolean isPostponed;
+
+  Forwarder(Session session, Courier courier, Supplier<Topology> newest, Timers timers) {
+    this.session = session;
+    this.courier = courier;
+    this.newest = newest;
+    this.timers = timers;
+  }
+
+  /** Whether any write of the client has gone to another node. */
+  boolean hasWritten() {
+    return hasWritten;
+  }
+
+  void noteWrite() {
+    hasWritten = true;
+  }
+
+  // ---- order
+
+  /** Whether all commands have their replies. */
+  synchronized boolean isIdle() {
+    return inFlight == 0 && redirects.isEmpty();
+  }
+
+  /** Whether a command that is routed by this topology cannot overtake one on its slot. */
+  synchronized boolean keepsOrder(Topology topology) {
+    return isIdle() || (epoch == topology.epoch() && attempts == 0 && redirects.isEmpty());
+  }
+
+  /** Makes the client's current command run again when all earlier ones have their replies. */
+  void postpone() {
+    session.setHalt(Session.Halt.POSTPONED);
+    synchronized (this) {
+      if (!isIdle()) {
+        isPostponed = true;
+        return;
+      }
+    }
+    session.outlet().resume();
+  }
+
+  // ---- sending
+
+  /**
+   * Sends a call to the owner of its slot, and follows redirections.
+   *
+   * @param asks whether to start with the node that imports the slot
+   */
+  void send(Call call, Topology topology, boolean asks) {
+    synchronized (this) {
+      epoch = topology.epoch();
+      inFlight++;
+    }
+    transmit(call, topology, asks);
+  }
+
+  private void transmit(Call call, Topology topology, boolean asks) {
+    Node target = asks ? topology.target(call.slot) : null;
+    Node to = target == null ? topology.owner(call.slot) : target;
+    if (to == null) {
+      take(call, null);
+      return;
+    }
+    Courier.Link link = courier.link(call.caller, to.info(), call.kind != Kind.BRIEF);
+    if (isClosed) {
+      close(); // a blocking command must not take an element for nobody
+    }
+    link.send(
+        call.caller,
+        topology.epoch(),
+        target == null ? call.commands : Bytes.concat(ASKING, call.commands),
+        target == null ? call.count : call.count + 1,
+        reply -> {
+          if (call.kind == Kind.WATCH && reply != null && reply[0] == '+') {
+            watched(new Watch(link, call.slot));
+          }
+          take(call, reply);
+        });
+  }
+
+  private static boolean isRedirection(byte[] reply) {
+    return reply[0] == '-'
+        && (Replies.hasCode(reply, "MOVED")
+            || Replies.hasCode(reply, "ASK")
+            || Replies.hasCode(reply, "TRYAGAIN"));
+  }
+
+  private void take(Call call, byte @Nullable [] received) {
+    byte[] reply = received == null ? UNREACHABLE : received;
+    boolean isFinal;
+    boolean resumes = false;
+    synchronized (this) {
+      isFinal = !isRedirection(reply) || attempts >= ATTEMPTS_MAX;
+      if (!isFinal) {
+        redirects.add(new Redirect(call, Replies.hasCode(reply, "ASK")));
+      }
+      inFlight--;
+      if (isIdle()) {
+        attempts = 0;
+        resumes = isPostponed;
+        isPostponed = false;
+      } else if (inFlight == 0) {
+        var unused = timers.after(Math.min(attempts++, RETRY_MS), this::sendAgain);
+      }
+    }
+    if (isFinal) {
+      call.then.accept(reply);
+    }
+    if (resumes) {
+      session.outlet().resume();
+    }
+  }
+
+  private void sendAgain() {
+    List<Redirect> round;
+    synchronized (this) {
+      round = List.copyOf(redirects);
+      redirects.clear();
+      inFlight += round.size();
+    }
+    Topology topology = newest.get();
+    round.forEach(each -> transmit(each.call, topology, each.asks));
+  }
+
+  /** Sends a command to a node, whatever its slots. The client must wait for the reply. */
+  void ask(Caller caller, Node node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
+    courier
+        .link(caller, node.info(), mayBlock)
+        .send(caller, 0, command, 1, reply -> then.accept(reply == null ? UNREACHABLE : reply));
+  }
+
+  // ---- watched keys
+
+  /** The slot of the keys that the client watches on another node; negative if there are none. */
+  int watchedSlot() {
+    Watch current = watch;
+    return current == null ? -1 : current.slot;
+  }
+
+  private void watched(Watch next) {
+    Watch before = watch;
+    if (before != null && before.link != next.link) {
+      unwatch();
+      session.setDirty(true); // changes to the earlier keys may have gone unnoticed
+    }
+    watch = next;
+  }
+
+  /** Sends a transaction to the node that watches its keys. It fails if they have moved since. */
+  void exec(Call call) {
+    Watch current = watch;
+    watch = null;
+    if (current == null || current.link.isClosed()) {
+      call.then.accept(aborted(call.caller));
+      return;
+    }
+    current.link.send(
+        call.caller,
+        0,
+        call.commands,
+        call.count,
+        reply ->
+            call.then.accept(
+                reply == null ? UNREACHABLE : isRedirection(reply) ? aborted(call.caller) : reply));
+  }
+
+  /** The reply to EXEC when a watched key has changed. */
+  static byte[] aborted(Caller caller) {
+    return Bytes.of(caller.isResp3() ? "_\r\n" : "*-1\r\n");
+  }
+
+  @Override
+  public void unwatch() {
+    Watch current = watch;
+    watch = null;
+    if (current != null) { // whatever the client's permissions are
+      Caller node = new Caller(session.outlet(), false, "", null, Session.Acks.DEFAULT);
+      current.link.send(node, 0, UNWATCH, 1, reply -> {});
+    }
+  }
+
+  @Override
+  public void close() {
+    isClosed = true;
+    courier.forget(session.outlet());
+  }
+}

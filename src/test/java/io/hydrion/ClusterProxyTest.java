@@ -1,0 +1,170 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Pipeline;
+import redis.clients.jedis.Protocol;
+
+/** A client without cluster support talks to the first node, which has key b but not key a. */
+class ClusterProxyTest extends TwoNodes {
+  private static final int SLOT_OF_A = 15495;
+  private static final String LIBRARY =
+      "#!lua name=lib\nredis.register_function('f', function() return 7 end)";
+
+  private String startMove(Hydrion from, Hydrion to) {
+    return call(
+        from,
+        "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s".formatted(SLOT_OF_A, SLOT_OF_A, id(to)));
+  }
+
+  /** Moves the slot of a, and runs a task again and again meanwhile. */
+  private void move(Hydrion from, Hydrion to, Runnable task) {
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofMillis(1))
+        .until(() -> startMove(from, to).equals("OK"));
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofNanos(1))
+        .until(
+            () -> {
+              task.run();
+              return authority.topology().slots(id(to)).get(SLOT_OF_A);
+            });
+  }
+
+  private static List<Object> increment(Jedis client, String key) {
+    var transaction = client.multi();
+    transaction.incr(key);
+    return transaction.exec();
+  }
+
+  @Test
+  void pipelinesAndTransactions_keepTheirOrderWhileTheSlotMoves() throws IOException {
+    List<Hydrion> owners = List.of(second, join(), first);
+    long[] count = {0};
+    try (Jedis client = connect(first)) {
+      for (int i = 0; i < 6; i++) {
+        move(
+            owners.get(i % 3),
+            owners.get((i + 1) % 3),
+            () -> {
+              Pipeline pipeline = client.pipelined();
+              List<Long> expected = LongStream.range(0, 3000).mapToObj(k -> ++count[0]).toList();
+              expected.forEach(k -> pipeline.incr("a"));
+              assertThat(pipeline.syncAndReturnAll()).isEqualTo(expected);
+              assertThat(increment(client, "a")).containsExactly(++count[0]);
+            });
+      }
+    }
+  }
+
+  @Test
+  void commandOnSeveralNodes_isNotOvertaken() {
+    try (Jedis client = connect(first)) {
+      for (String[] words : new String[][] {{"DEL", "a", "b"}, {"FLUSHALL", "SYNC"}}) {
+        Pipeline pipeline = client.pipelined();
+        pipeline.set("a", "old");
+        pipeline.sendCommand(
+            Protocol.Command.valueOf(words[0]), Arrays.copyOfRange(words, 1, words.length));
+        pipeline.set("b", "new");
+        pipeline.sync();
+        assertThat(client.mget("a", "b")).containsExactly(null, "new");
+      }
+      call(client, "MULTI");
+      assertThat(call(client, "FLUSHALL")).startsWith("CROSSSLOT");
+    }
+  }
+
+  @Test
+  void watch_worksOnAnotherNode() {
+    try (Jedis client = connect(first)) {
+      client.watch("a");
+      assertThat(increment(client, "a")).containsExactly(1L);
+
+      client.watch("a");
+      call(second, "SET a 5");
+      assertThat(increment(client, "a")).isNull();
+
+      client.watch("a");
+      call(second, "SET a 5");
+      assertThat(client.multi().exec()).isNull();
+
+      client.watch("a");
+      call(second, "SET a 7");
+      client.unwatch();
+      client.watch("{a}other");
+      assertThat(increment(client, "a")).containsExactly(8L);
+
+      for (String keys : List.of("ab", "ba")) {
+        List.of("WATCH " + keys.charAt(0), "MULTI", "INCR " + keys.charAt(1))
+            .forEach(line -> call(client, line));
+        assertThat(call(client, "EXEC")).startsWith("CROSSSLOT");
+      }
+      assertThat(increment(client, "b")).containsExactly(1L);
+    }
+  }
+
+  @Test
+  void watch_failsWhenItsSlotMoves() {
+    try (Jedis client = connect(first)) {
+      client.watch("a");
+      move(second, first, () -> {});
+      assertThat(increment(client, "a")).isNull();
+
+      client.watch("a");
+      move(first, second, () -> {});
+      assertThat(increment(client, "a")).isNull();
+      assertThat(client.get("a")).isNull();
+    }
+  }
+
+  @Test
+  void scriptsAndFunctions_reachAllNodes() throws IOException {
+    try (Jedis client = connect(first);
+        Jedis other = connect(second)) {
+      String sha = client.scriptLoad("return 1");
+      assertThat(client.evalsha(sha, 1, "a")).isEqualTo(1L);
+      client.scriptFlush();
+      client.eval("return 1", 1, "b");
+      assertThat(client.scriptExists(sha)).isFalse();
+
+      assertThat(client.functionLoad(LIBRARY)).isEqualTo("lib");
+      assertThat(client.fcall("f", List.of("a"), List.of())).isEqualTo(7L);
+      assertThat(other.functionLoad(LIBRARY)).as("as cluster clients do").isEqualTo("lib");
+      move(second, join(), () -> {});
+      assertThat(client.fcall("f", List.of("a"), List.of())).isEqualTo(7L);
+      client.functionDelete("lib");
+      assertThat(call(client, "FCALL f 1 a")).isEqualTo("ERR Function not found");
+    }
+  }
+
+  @Test
+  void waitAndRandomKey_askTheOtherNodes() {
+    try (Jedis client = connect(first)) {
+      client.set("a", "1");
+      assertThat(client.randomKey()).isEqualTo("a");
+      assertThat(client.waitReplicas(1, 1)).isZero();
+      assertThat(call(second, "INFO commandstats")).contains("cmdstat_wait:calls=1,");
+    }
+  }
+
+  @Test
+  void messageOfAForwardedTransaction_reachesAllNodes() {
+    try (Jedis client = connect(first);
+        Jedis subscriber = connect(first)) {
+      call(subscriber, "SUBSCRIBE news");
+      List.of("MULTI", "SET a 1", "PUBLISH news x", "EXEC").forEach(line -> call(client, line));
+      assertThat(subscriber.getConnection().getMultiBulkReply())
+          .containsExactly("message", "news", "x");
+    }
+  }
+}
