@@ -5,39 +5,35 @@ import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.Protocol;
+import redis.clients.jedis.resps.ScanResult;
 
 /** A client without cluster support talks to the first node, which has key b but not key a. */
 class ClusterProxyTest extends TwoNodes {
-  private static final int SLOT_OF_A = 15495;
   private static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('f', function() return 7 end)";
-
-  private String startMove(Hydrion from, Hydrion to) {
-    return call(
-        from,
-        "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s".formatted(SLOT_OF_A, SLOT_OF_A, id(to)));
-  }
 
   /** Moves the slot of a, and runs a task again and again meanwhile. */
   private void move(Hydrion from, Hydrion to, Runnable task) {
     await()
         .atMost(PATIENCE)
         .pollInterval(Duration.ofMillis(1))
-        .until(() -> startMove(from, to).equals("OK"));
+        .untilAsserted(() -> startMove("a", from, to));
     await()
         .atMost(PATIENCE)
         .pollInterval(Duration.ofNanos(1))
         .until(
             () -> {
               task.run();
-              return authority.topology().slots(id(to)).get(SLOT_OF_A);
+              return authority.topology().slots(id(to)).get(slot("a"));
             });
   }
 
@@ -165,6 +161,39 @@ class ClusterProxyTest extends TwoNodes {
       List.of("MULTI", "SET a 1", "PUBLISH news x", "EXEC").forEach(line -> call(client, line));
       assertThat(subscriber.getConnection().getMultiBulkReply())
           .containsExactly("message", "news", "x");
+    }
+  }
+
+  @Test
+  void scan_findsASlotThatMovesMeanwhile() {
+    List<String> keys = IntStream.range(0, 300).mapToObj(i -> (i < 150 ? "{a}" : "") + i).toList();
+    try (Jedis client = connect(first)) {
+      keys.forEach(key -> client.set(key, "1"));
+      for (boolean moves : List.of(true, false)) {
+        List<String> found = new ArrayList<>();
+        boolean isMoveDue = moves;
+        String cursor = "0";
+        do {
+          ScanResult<String> page = client.scan(cursor);
+          found.addAll(page.getResult());
+          cursor = page.getCursor();
+          assertThat(Long.parseLong(cursor)).isLessThan(1L << 53);
+          if (isMoveDue && found.contains("{a}0")) {
+            isMoveDue = false;
+            move(second, first, () -> {});
+          }
+        } while (!cursor.equals("0"));
+        assertThat(moves ? found.stream().distinct().toList() : found)
+            .containsExactlyInAnyOrderElementsOf(keys);
+      }
+    }
+  }
+
+  @Test
+  void replica_forwardsTransactions() throws IOException {
+    try (Jedis client = connect(join())) {
+      client.clusterReplicate(id(first));
+      assertThat(increment(client, "b")).containsExactly(1L);
     }
   }
 }

@@ -37,6 +37,23 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
+  void replica_doesNotCopyAnotherNodeAtTheAddressOfItsPrimary() throws IOException {
+    Hydrion replica = join();
+    call(first, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> replica.store().size() == 1);
+
+    Hydrion empty = join();
+    authority
+        .propose(new Change.Join(id(first), new NodeInfo("127.0.0.1", empty.port(), 1, "", "", 1)))
+        .join();
+
+    await().atMost(PATIENCE).until(() -> call(empty, "INFO errorstats").contains("errorstat_ERR"));
+    assertThat(call(empty, "INFO stats")).contains("sync_full:0");
+    assertThat(replica.store().size()).isOne();
+  }
+
+  @Test
   void nodes_needNoDefaultUser() {
     call(first, "ACL SETUSER app on >pw ~* +@all");
     call(first, "ACL SETUSER default off");

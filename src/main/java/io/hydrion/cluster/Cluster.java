@@ -446,7 +446,7 @@ public final class Cluster implements AutoCloseable {
     String primary = self == null ? null : self.primary();
     Node leader = primary == null ? null : current.topology().node(primary);
     if (leader != null) {
-      replication.follow(leader.info().host(), leader.info().port());
+      replication.followNode(leader.id(), leader.info().host(), leader.info().port());
     } else if (self != null) {
       replication.lead();
     }

@@ -83,6 +83,11 @@ final class Forwarder implements Session.Forwarding {
     hasWritten = true;
   }
 
+  /** The newest topology that this node knows. */
+  Topology newest() {
+    return newest.get();
+  }
+
   // ---- order
 
   /** Whether all commands have their replies. */

@@ -92,7 +92,7 @@ final class SlotGuard implements Guard {
     if (proxy.serves(q.session()) && !isCalledByScript && !q.isRetry()) {
       if (transaction != null && transaction.hasFailed()) {
         return null; // EXEC will say so
-      } else if (Spread.isForAll(q) && !view.hasAllSlots()) {
+      } else if (view.hasAllSlots() ? Spread.continuesScan(q) : Spread.isForAll(q)) {
         return CROSS_SLOT; // each node does its part, which a transaction cannot arrange
       }
     }
@@ -101,6 +101,12 @@ final class SlotGuard implements Guard {
         && q.session().forwarding() instanceof Forwarder forwarder
         && forwarder.watchedSlot() >= 0) {
       return CROSS_SLOT; // unless the node that watches the keys can run it
+    }
+    Session.Epoch known = q.session().peerEpoch();
+    if (known != null
+        && q.command().name().equals("scan")
+        && (known.number() != view.topology().epoch() || view.isHolding())) {
+      return "TRYAGAIN Slots are moving"; // the other node may expect keys that are not here
     }
     Routing routing = new Routing(view);
     q.route(routing);

@@ -7,6 +7,7 @@ import io.hydrion.model.Flags;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -61,11 +62,13 @@ final class Spread {
   private static final String SCAN = "scan";
 
   /*
-   * A cursor of SCAN over all nodes has the cursor of a node in its lower bits. The upper ones say
-   * which node that is: the first five digits of its id, plus one. The nodes follow one another in
-   * the order of their ids, so nodes that come and go do not disturb the walk over the others.
+   * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
+   * node's cursor has the slot in its lowest bits, and then a position within the slot. Positions
+   * differ between nodes, so a hash of the node's id follows. The whole fits into a double, which is
+   * how some clients keep it.
    */
   private static final int CURSOR_BITS = 43;
+  private static final int NODE_HASHES = 1 << 10;
 
   private Spread() {}
 
@@ -168,41 +171,71 @@ final class Spread {
   private static void scan(
       Forwarder forwarder, Topology topology, Request q, Consumer<byte[]> then) {
     long cursor = q.isLong(1) ? q.longAt(1) : 0;
-    long mark = cursor >>> CURSOR_BITS;
-    List<Node> nodes = primaries(topology);
-    int at = 0;
-    while (at < nodes.size() - 1 && mark(nodes.get(at)) < mark) {
-      at++;
+    int slot = slotOf(cursor);
+    int end = endOfRange(topology, slot);
+    Node owner = topology.owner(slot);
+    if (owner == null) {
+      then.accept(page(end % Slots.COUNT, List.of()));
+      return;
     }
-    boolean isSame = mark == 0 || mark(nodes.get(at)) == mark;
-    long own = isSame ? cursor & (1L << CURSOR_BITS) - 1 : 0;
+    long mark = (long) Math.floorMod(owner.id().hashCode(), NODE_HASHES) << CURSOR_BITS;
+    long own = (cursor ^ mark) >>> CURSOR_BITS == 0 ? cursor ^ mark : slot;
     byte[] command =
         command(q, i -> i == 1 && q.isLong(1) ? Bytes.of(Long.toString(own)) : q.copy(i));
-    long here = mark(nodes.get(at));
-    long following = at + 1 < nodes.size() ? mark(nodes.get(at + 1)) : 0;
-    forwarder.ask(
-        Caller.of(q.session()),
-        nodes.get(at),
-        false,
-        command,
-        reply -> then.accept(reply[0] == '-' ? reply : continued(reply, here, following)));
+    Consumer<byte[]> answer =
+        reply -> {
+          if (reply[0] == '-') {
+            then.accept(reply);
+          } else if (forwarder.newest().epoch() != topology.epoch()) { // the range may have changed
+            then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, List.of()));
+          } else {
+            then.accept(continued(reply, mark, end));
+          }
+        };
+    forwarder.send(
+        new Call(Caller.of(q.session()), Kind.BRIEF, slot, command, 1, answer), topology, false);
   }
 
-  private static long mark(Node node) {
-    return Long.parseLong(node.id(), 0, 5, 16) + 1;
+  /** Whether a command continues a SCAN that has gone over several nodes. */
+  static boolean continuesScan(Request q) {
+    return q.command().name().equals(SCAN) && q.isLong(1) && q.longAt(1) >>> CURSOR_BITS != 0;
   }
 
-  /** A node's reply, with its cursor replaced by the cluster-wide cursor. */
-  private static byte[] continued(byte[] reply, long here, long following) {
-    int first = afterLine(reply, 0);
-    int digits = afterLine(reply, first);
-    int rest = Replies.end(reply, first, reply.length);
-    long next = Bytes.parseLong(reply, digits, rest - 2 - digits);
-    long cursor = next != 0 ? here << CURSOR_BITS | next : following << CURSOR_BITS;
+  private static int slotOf(long cursor) {
+    return (int) cursor & Slots.COUNT - 1;
+  }
+
+  /** The first slot after this one that has another owner. */
+  private static int endOfRange(Topology topology, int slot) {
+    int end = slot + 1;
+    while (end < Slots.COUNT && topology.owner(end) == topology.owner(slot)) {
+      end++;
+    }
+    return end;
+  }
+
+  /** A node's reply, with the cluster-wide cursor, and only with the keys before a slot. */
+  private static byte[] continued(byte[] reply, long mark, int endSlot) {
+    int digits = afterLine(reply, afterLine(reply, 0));
+    int list = afterLine(reply, digits);
+    long next = Bytes.parseLong(reply, digits, list - 2 - digits);
+    List<byte[]> keys = new ArrayList<>();
+    for (int at = afterLine(reply, list); at < reply.length; ) {
+      int from = afterLine(reply, at);
+      at = Replies.end(reply, at, reply.length);
+      if (Slots.of(reply, from, at - 2 - from) < endSlot) {
+        keys.add(Arrays.copyOfRange(reply, from, at - 2));
+      }
+    }
+    return page(next != 0 && slotOf(next) < endSlot ? mark | next : endSlot % Slots.COUNT, keys);
+  }
+
+  private static byte[] page(long cursor, List<byte[]> keys) {
     RespWriter out = new RespWriter();
     out.array(2);
     out.bulk(Long.toString(cursor));
-    out.raw(reply, rest, reply.length - rest);
+    out.array(keys.size());
+    keys.forEach(out::bulk);
     return out.toBytes();
   }
 

@@ -191,7 +191,7 @@ final class ReplicationCommands {
     out.ok();
   }
 
-  private static @Nullable String option(Request q, int i, Replica replica) {
+  private @Nullable String option(Request q, int i, Replica replica) {
     int value = i + 1;
     switch (q.text(i).toLowerCase(Locale.ROOT)) {
       case "listening-port":
@@ -229,6 +229,11 @@ final class ReplicationCommands {
           replica.setFindsEnd(true);
         }
         return null;
+      case "cluster-primary":
+        Cluster cluster = engine.cluster();
+        return cluster != null && cluster.id().equals(q.text(value))
+            ? null
+            : "ERR This is another node";
       case "version":
         return null;
       default:

@@ -68,7 +68,11 @@ final class Gate {
       return reject(s, w, command, error);
     }
     error = execution.refusal(w, q);
-    if (error != null && !isQueuedFor(s, q, error)) {
+    Transaction transaction = s.transaction();
+    if (error != null) {
+      if (transaction != null && !command.has(Flags.NOT_QUEUED) && execution.mayPassOn(q, error)) {
+        return queue(s, w, q, transaction); // the server that runs EXEC does the other checks
+      }
       refuse(s, w, q, error);
       return null;
     }
@@ -108,22 +112,17 @@ final class Gate {
       s.setHalt(Session.Halt.POSTPONED);
       return null;
     }
-    Transaction transaction = s.transaction();
-    if (transaction != null && !command.has(Flags.NOT_QUEUED)) {
-      if (!transactions.add(s, transaction, q)) {
-        return reject(s, w, command, Errors.OUT_OF_MEMORY);
-      }
-      w.out().raw(QUEUED);
-      return null;
-    }
-    return command;
+    return transaction != null && !command.has(Flags.NOT_QUEUED)
+        ? queue(s, w, q, transaction)
+        : command;
   }
 
-  /** Whether the guard has refused a command that another server will run with its transaction. */
-  private boolean isQueuedFor(Session s, Request q, String refusal) {
-    return s.isInTransaction()
-        && !q.command().has(Flags.NOT_QUEUED)
-        && execution.mayPassOn(q, refusal);
+  private @Nullable Command queue(Session s, Worker w, Request q, Transaction transaction) {
+    if (!transactions.add(s, transaction, q)) {
+      return reject(s, w, q.command(), Errors.OUT_OF_MEMORY);
+    }
+    w.out().raw(QUEUED);
+    return null;
   }
 
   /** Replies what the guard says, unless another server runs the command. */

@@ -58,6 +58,7 @@ final class Handshake {
       throw new IOException("Error reply to PING from master: '" + pong + "'");
     }
     authenticate();
+    checkNode();
     long announced = settings.number("replica-announce-port");
     long port = announced == 0 ? settings.port() : announced;
     configure("listening-port", Long.toString(port));
@@ -81,6 +82,17 @@ final class Handshake {
         user == null ? ask("AUTH", secret) : ask("AUTH", ConfigText.toByteString(user), secret);
     if (isError(reply)) {
       throw new IOException("Unable to AUTH to MASTER: " + reply);
+    }
+  }
+
+  /** In a cluster, another node may have the primary's address by now, and none of its data. */
+  private void checkNode() throws IOException {
+    String expected = replication.primaryNode();
+    if (expected != null) {
+      String reply = ask("REPLCONF", "cluster-primary", expected);
+      if (isError(reply)) {
+        throw new IOException("The server is not node " + expected + ": " + reply);
+      }
     }
   }
 

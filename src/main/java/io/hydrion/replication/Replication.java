@@ -51,6 +51,7 @@ public final class Replication implements AutoCloseable {
   private final Confirmations confirmations;
   private volatile @Nullable PrimaryLink link;
   private volatile Consumer<Boolean> onRole = isReplica -> {};
+  private volatile @Nullable String primaryNode;
   private boolean isClosed;
 
   /**
@@ -223,6 +224,17 @@ public final class Replication implements AutoCloseable {
    */
   public boolean follow(String host, int port) {
     return follow(host, port, false);
+  }
+
+  /** Becomes a replica of a cluster node, and of no other server that appears at its address. */
+  public synchronized void followNode(String id, String host, int port) {
+    primaryNode = id;
+    boolean unused = follow(host, port);
+  }
+
+  /** The id that the primary must have; null outside clusters. */
+  @Nullable String primaryNode() {
+    return primaryNode;
   }
 
   /** Becomes the replica of a replica, which is told to take over. */
