@@ -42,6 +42,11 @@ final class ClusterMember implements AutoCloseable {
   static ClusterMember join(Config config, Engine engine, Disk disk, boolean keepsFiles)
       throws IOException {
     Settings settings = engine.settings();
+    if (engine.admission().nodeSecret(true) == null) {
+      throw ConfigException.of(
+          "cluster-secret",
+          "cluster-secret is needed when ACL rules restrict the default user or set its password");
+    }
     NodeInfo info = Announcement.of(settings);
     boolean isAnywhere = config.ephemeralPort() && settings.number("cluster-port") == 0;
     Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
@@ -51,6 +56,7 @@ final class ClusterMember implements AutoCloseable {
               info,
               isAnywhere ? 0 : Announcement.busPort(settings),
               settings,
+              engine.admission()::nodeSecret,
               engine.clock(),
               engine.random(),
               disk,

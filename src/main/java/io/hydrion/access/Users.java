@@ -193,6 +193,18 @@ public final class Users {
         : Rights.hash(Bytes.utf8(NODE + secret));
   }
 
+  /**
+   * The password with which a client gets all permissions as the default user: {@code requirepass},
+   * or empty if it needs none. Null when the default user is restricted or has another password.
+   */
+  public @Nullable String fullAccessPassword() {
+    Rights rights = defaultUser.rights();
+    String password = rights.needsNoPassword() ? "" : settings.text("requirepass");
+    return rights.areUnlimited() && rights.accept(Bytes.of(ConfigText.toByteString(password)))
+        ? password
+        : null;
+  }
+
   /** Whether clients must log in before anything else. */
   public boolean needLogin() {
     Rights rights = defaultUser.rights();

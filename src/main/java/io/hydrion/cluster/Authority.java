@@ -24,7 +24,7 @@ public interface Authority extends AutoCloseable {
    * Merges this node's cluster with that of the node at an address (CLUSTER MEET).
    *
    * @param busPort the port for other nodes
-   * @return completed when the attempt has begun: the node may not be up yet
+   * @return completed when they are merged, or when that takes more than a few seconds
    */
   CompletableFuture<Void> meet(String host, int port, int busPort);
 

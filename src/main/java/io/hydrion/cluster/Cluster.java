@@ -301,7 +301,7 @@ public final class Cluster implements AutoCloseable {
   public boolean hasForgotten(String node) {
     synchronized (forgotten) {
       Long since = forgotten.get(node);
-      return since != null && environment.clock().millis() - since < FORGOTTEN_MS;
+      return since != null && environment.clock().monotonicMillis() - since < FORGOTTEN_MS;
     }
   }
 
@@ -411,7 +411,7 @@ public final class Cluster implements AutoCloseable {
     synchronized (forgotten) {
       for (Node node : old.nodes()) {
         if (next.node(node.id()) == null) {
-          forgotten.put(node.id(), environment.clock().millis());
+          forgotten.put(node.id(), environment.clock().monotonicMillis());
         }
       }
       while (forgotten.size() > FORGOTTEN_MAX) {

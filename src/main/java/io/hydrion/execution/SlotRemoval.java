@@ -30,15 +30,17 @@ public final class SlotRemoval {
   public void removeAll(BitSet slots, IntPredicate isUnwanted) {
     for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
       Partition partition = keyspace.shardOfSlot(slot).partition(0);
+      long cursor = 0;
       while (partition != null && partition.slotSize(slot) > 0 && isUnwanted.test(slot)) {
-        removeSome(slot);
-        Thread
-            .yield(); // on a single core, clients would otherwise wait for the end of a time slice
+        cursor = removeSome(slot, cursor);
+        // On a single core, clients would otherwise wait for the end of a time slice.
+        Thread.yield();
       }
     }
   }
 
-  private void removeSome(int slot) {
+  /** Returns the cursor for the next step, which must not search the emptied buckets again. */
+  private long removeSome(int slot, long cursor) {
     Shard shard = keyspace.shardOfSlot(slot);
     List<byte[]> keys = new ArrayList<>();
     worker.readClock();
@@ -46,10 +48,9 @@ public final class SlotRemoval {
     try {
       Partition partition = shard.partition(0);
       if (partition == null || partition.slotSize(slot) == 0) {
-        return;
+        return 0;
       }
       Entry e = new Entry();
-      long cursor = 0;
       do {
         cursor = partition.scan(slot, cursor, e, found -> keys.add(found.copyKey()));
       } while (cursor != 0 && keys.size() < KEYS_PER_STEP);
@@ -65,6 +66,7 @@ public final class SlotRemoval {
       execution.end(worker);
     }
     execution.settle(worker);
+    return cursor;
   }
 
   /** Ends the use; its counts are kept. */

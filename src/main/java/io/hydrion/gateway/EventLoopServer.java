@@ -1,7 +1,7 @@
 package io.hydrion.gateway;
 
 import io.hydrion.engine.Engine;
-import io.hydrion.server.ListenAddress;
+import io.hydrion.util.ListenAddress;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.Http2Settings;

@@ -2,7 +2,7 @@ package io.hydrion.gateway;
 
 import io.hydrion.config.Transport;
 import io.hydrion.engine.Engine;
-import io.hydrion.server.ListenAddress;
+import io.hydrion.util.ListenAddress;
 import io.hydrion.util.OsErrors;
 import io.netty.channel.epoll.Epoll;
 import io.vertx.core.DeploymentOptions;

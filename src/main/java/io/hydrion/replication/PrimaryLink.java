@@ -381,7 +381,7 @@ public final class PrimaryLink implements Runnable {
     long now = clock.millis();
     if (mustAcknowledge
         || unacknowledgedBytes >= ACK_BYTES
-        || now - acknowledgedMillis >= ACK_MILLIS) {
+        || Math.abs(now - acknowledgedMillis) >= ACK_MILLIS) { // the clock may jump back
       mustAcknowledge = false;
       unacknowledgedBytes = 0;
       acknowledgedMillis = now;

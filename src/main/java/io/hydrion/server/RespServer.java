@@ -8,6 +8,8 @@ import io.hydrion.engine.Engine;
 import io.hydrion.execution.Worker;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
+import io.hydrion.util.Addresses;
+import io.hydrion.util.ListenAddress;
 import io.hydrion.util.OsErrors;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
@@ -251,11 +253,16 @@ public final class RespServer implements AutoCloseable {
   private void accept(Channel channel) {
     SessionAddresses addresses = SessionAddresses.of(channel);
     LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
+    // Nodes announce an address of the network, also to clients and replicas on their own machine.
+    boolean isLocal =
+        addresses.isLoopback()
+            || (settings.clusterEnabled()
+                && Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
     String refusal =
         engine
             .admission()
             .admit(
-                addresses.isLoopback(),
+                isLocal,
                 () ->
                     channel
                         .pipeline()

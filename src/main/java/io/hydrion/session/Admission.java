@@ -53,6 +53,18 @@ public final class Admission {
     }
   }
 
+  /**
+   * What another node must prove to know; null: it is refused. A node can read and change all data,
+   * so without {@code cluster-secret} it needs whatever a client needs for that.
+   */
+  public @Nullable String nodeSecret(boolean isLocal) {
+    String secret = settings.text("cluster-secret");
+    if (!secret.isEmpty()) {
+      return secret;
+    }
+    return isLocal || !isProtected() ? users.fullAccessPassword() : null;
+  }
+
   /** Whether only clients of this machine are admitted, because no password is set. */
   public boolean isProtected() {
     return settings.protectedMode() && users.isDefaultOpen();

@@ -22,6 +22,13 @@ public final class Addresses {
     return "?:0";
   }
 
+  /** Whether both ends of a connection are on this machine. */
+  public static boolean isLocal(SocketAddress remote, SocketAddress local) {
+    return remote instanceof InetSocketAddress from
+        && local instanceof InetSocketAddress to
+        && (from.getAddress().isLoopbackAddress() || from.getAddress().equals(to.getAddress()));
+  }
+
   /**
    * An address at which other machines can reach a server of this one.
    *

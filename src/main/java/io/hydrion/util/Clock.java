@@ -13,6 +13,11 @@ public interface Clock {
   /** Monotonic time in nanoseconds from an arbitrary start. */
   long nanos();
 
+  /** Monotonic time in milliseconds, for timeouts that must survive a jump of the wall clock. */
+  default long monotonicMillis() {
+    return nanos() / 1_000_000;
+  }
+
   /**
    * Waits until so many nanoseconds have passed or the thread is unparked; may end early, as {@link
    * LockSupport#parkNanos(long)} does.

@@ -55,7 +55,7 @@ public final class Placement {
         own.set(slot);
       }
     }
-    Map<String, Integer> room = room(primaries, placed, open.cardinality());
+    Map<String, Integer> room = room(topology, primaries, placed, open.cardinality());
     String[] ring = ring(primaries);
     keep(topology, open, placed, room, ring, true);
     keep(topology, open, placed, room, ring, false);
@@ -128,15 +128,20 @@ public final class Placement {
 
   /** How many open slots each node gets, so that its load is like that of the others. */
   private static Map<String, Integer> room(
-      Collection<Node> primaries, Map<String, BitSet> placed, int open) {
+      Topology topology, Collection<Node> primaries, Map<String, BitSet> placed, int open) {
     record Share(String id, int weight, int slots) {
       double loadWithNext() {
         return (slots + 1.0) / weight;
       }
     }
+    Map<String, Integer> owned = new HashMap<>();
+    primaries.forEach(node -> owned.put(node.id(), topology.slots(node.id()).cardinality()));
     var shares =
         new PriorityQueue<Share>(
-            Comparator.comparingDouble(Share::loadWithNext).thenComparing(Share::id));
+            Comparator.comparingDouble(Share::loadWithNext)
+                // An odd slot stays where it is, also when a failover changes the order of ids.
+                .thenComparing(share -> share.slots >= owned.getOrDefault(share.id, 0))
+                .thenComparing(Share::id));
     for (Node node : primaries) {
       shares.add(
           new Share(

@@ -74,7 +74,7 @@ final class Arrival {
   }
 
   private long now() {
-    return server.environment().clock().millis();
+    return server.environment().clock().monotonicMillis();
   }
 
   String from() {

@@ -77,7 +77,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   private List<String> primaries = List.of();
 
   private long settledMillis;
-  private long notBeforeMillis;
+  private long notBeforeMillis = Long.MIN_VALUE;
 
   /** The epoch of the topology in which this node has nothing to give away. */
   private long idleEpoch = -1;
@@ -95,7 +95,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
   }
 
   private long now() {
-    return server.environment().clock().millis();
+    return server.environment().clock().monotonicMillis();
   }
 
   /** The slots that are leaving; null: none. */

@@ -80,12 +80,12 @@ final class Succession {
   /** Waits until a replica has all changes. */
   private void await(Replicas replicas, NodeInfo at) throws IOException {
     long offset = server.replication().history().offset();
-    long until = server.environment().clock().millis() + REPLICA_MILLIS_MAX;
+    long until = server.environment().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
     replicas.askAll();
     for (Replica replica = find(replicas, at);
         replica == null || replica.acknowledged() < offset;
         replica = find(replicas, at)) {
-      if (server.environment().clock().millis() >= until) {
+      if (server.environment().clock().monotonicMillis() >= until) {
         throw new IOException("it does not catch up");
       }
       LockSupport.parkNanos(WAIT_NANOS);

@@ -2,6 +2,7 @@ package io.hydrion.cluster.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.util.ListenAddress;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
@@ -21,11 +22,14 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.apache.logging.log4j.LogManager;
@@ -49,6 +53,12 @@ final class Bus implements AutoCloseable {
   /** How many messages wait for a connection, and how many questions for an answer. */
   private static final int WAITING_MAX = 1024;
 
+  /**
+   * After so many timeouts in a row a connection is replaced: after a long partition, TCP may wait
+   * for minutes before it sends again.
+   */
+  private static final int TIMEOUTS_MAX = 10;
+
   /** What a message is about. */
   enum Kind {
     ANSWER(0),
@@ -60,7 +70,8 @@ final class Bus implements AutoCloseable {
     VOTE(6),
     HELLO(7),
     TOPOLOGY(8),
-    NODE(9);
+    NODE(9),
+    HOME(10);
 
     private final int id;
 
@@ -84,7 +95,7 @@ final class Bus implements AutoCloseable {
     CompletableFuture<byte[]> answer(byte[] question);
   }
 
-  private final byte[] secret;
+  private final Trust trust;
   private final @Nullable Tls tls;
   private final MultiThreadIoEventLoopGroup loops;
   private final Map<Kind, Service> services = new ConcurrentHashMap<>();
@@ -93,19 +104,29 @@ final class Bus implements AutoCloseable {
   private volatile @Nullable Channel listener;
   private volatile boolean isClosed;
 
-  Bus(String secret, @Nullable Tls tls) {
-    this.secret = secret.getBytes(UTF_8);
+  Bus(Trust trust, @Nullable Tls tls) {
+    this.trust = trust;
     this.tls = tls;
     loops =
         new MultiThreadIoEventLoopGroup(
             1, new DefaultThreadFactory("hydrion-bus", true), NioIoHandler.newFactory());
   }
 
-  /**
-   * Accepts connections.
-   *
-   * @param port 0: any free one
-   */
+  /** Accepts connections at the addresses of the directive {@code bind}. */
+  void listen(List<String> hosts, int port) throws IOException {
+    for (String host : hosts) {
+      ListenAddress address = ListenAddress.of(host);
+      try {
+        listen(new InetSocketAddress(address.host(), port == 0 ? port() : port));
+      } catch (IOException e) {
+        if (!address.isOptional() && !(address.isIpv6() && listener != null)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Accepts connections at one more address; port 0 stands for any free one. */
   void listen(InetSocketAddress address) throws IOException {
     var bound =
         new ServerBootstrap()
@@ -175,7 +196,7 @@ final class Bus implements AutoCloseable {
           pipeline.addLast(tls.handler(channel.alloc(), accepts));
         }
         pipeline.addLast(
-            new Handshake(secret, accepts),
+            new Handshake(trust, accepts),
             new LengthFieldBasedFrameDecoder(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
             last.get());
       }
@@ -243,6 +264,7 @@ final class Bus implements AutoCloseable {
 
   private final class Connection extends SimpleChannelInboundHandler<ByteBuf> {
     private final String address;
+    private final AtomicInteger timeouts = new AtomicInteger();
     private final AtomicLong numbers = new AtomicLong();
     private final Map<Long, CompletableFuture<byte[]>> asked = new ConcurrentHashMap<>();
 
@@ -307,7 +329,16 @@ final class Bus implements AutoCloseable {
       }
       return answer
           .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
-          .whenComplete((done, failure) -> asked.remove(number));
+          .whenComplete(
+              (done, failure) -> {
+                asked.remove(number);
+                Channel open = channel;
+                if (failure instanceof TimeoutException
+                    && timeouts.incrementAndGet() >= TIMEOUTS_MAX
+                    && open != null) {
+                  open.close();
+                }
+              });
     }
 
     @Override
@@ -329,6 +360,7 @@ final class Bus implements AutoCloseable {
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf frame) {
       Kind kind = Kind.of(frame.readByte());
+      timeouts.set(0);
       CompletableFuture<byte[]> answer = asked.remove(frame.readLong());
       if (answer == null || !reachable.test(address)) {
         return; // too late

@@ -3,6 +3,7 @@ package io.hydrion.cluster.node;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.node.Bus.Kind;
+import io.hydrion.util.Clock;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.InetSocketAddress;
@@ -45,7 +46,12 @@ final class BusRpc implements RaftServerRpc {
    *
    * @param addressOf the bus address of a node; null while it is unknown
    */
-  record Link(Bus bus, Function<String, @Nullable String> addressOf, long timeoutMillis) {
+  record Link(
+      Bus bus,
+      Function<String, @Nullable String> addressOf,
+      long timeoutMillis,
+      Clock clock,
+      Acknowledgements acknowledgements) {
     private static final String KEY = "hydrion.link";
 
     Parameters parameters() {
@@ -192,8 +198,17 @@ final class BusRpc implements RaftServerRpc {
   @Override
   public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
       throws IOException {
-    return ask(
-        Operation.APPEND, request.getServerRequest(), request, AppendEntriesReplyProto::parseFrom);
+    long sentNanos = link.clock.nanos();
+    RaftRpcRequestProto to = request.getServerRequest();
+    AppendEntriesReplyProto reply =
+        ask(Operation.APPEND, to, request, AppendEntriesReplyProto::parseFrom);
+    if (!reply.getServerReply().getReplyId().equals(to.getReplyId())) {
+      throw new IOException("another node has the address of " + to.getReplyId().toStringUtf8());
+    }
+    if (reply.getTerm() == request.getLeaderTerm()) {
+      link.acknowledgements.add(to.getReplyId().toStringUtf8(), reply.getTerm(), sentNanos);
+    }
+    return reply;
   }
 
   @Override

@@ -1,7 +1,6 @@
 package io.hydrion.cluster.node;
 
 import io.hydrion.cluster.NodeInfo;
-import io.hydrion.cluster.node.Bus.Kind;
 import io.scalecube.cluster.Cluster;
 import io.scalecube.cluster.ClusterImpl;
 import io.scalecube.cluster.ClusterMessageHandler;
@@ -22,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +39,7 @@ final class Gossip implements AutoCloseable {
   private static final String SEEDS = "seeds:1";
 
   private static final String GREETING = "sc/membership/sync";
+  private static final String WELCOME = "sc/membership/syncAck";
 
   /** The messages are serialized objects of the library, and of few other classes. */
   private static final ObjectInputFilter FILTER =
@@ -46,13 +47,12 @@ final class Gossip implements AutoCloseable {
           "maxdepth=20;maxarray=1000000;io.scalecube.cluster.**;java.util.*;java.lang.*;!*");
 
   /**
-   * What a node says about itself.
+   * What a node says about itself. It must change rarely: all nodes fetch each new version.
    *
    * @param cluster the id of its cluster; null: it looks for one
-   * @param size how many nodes that cluster has
    * @param founds whether it may found a cluster together with others
    */
-  record Card(String id, NodeInfo info, @Nullable String cluster, int size, boolean founds) {
+  record Card(String id, NodeInfo info, @Nullable String cluster, boolean founds) {
     String address() {
       return info.host() + ':' + info.busPort();
     }
@@ -65,17 +65,20 @@ final class Gossip implements AutoCloseable {
    */
   private record Known(String member, Card card) {}
 
-  private final Bus bus;
+  private final BiConsumer<String, byte[]> network;
+  private final BusTransport transport = new BusTransport();
   private final Map<String, Known> others = new ConcurrentHashMap<>();
   private final ClusterImpl members;
   private volatile Card own;
+  private volatile boolean hasJoined;
   private volatile byte @Nullable [] greeting;
 
   /**
+   * @param network sends a message to an address, where {@link #receive} gets it unless it is lost
    * @param pingMillis how often a node checks another one
    */
-  Gossip(Bus bus, Card own, int pingMillis) {
-    this.bus = bus;
+  Gossip(BiConsumer<String, byte[]> network, Card own, int pingMillis) {
+    this.network = network;
     this.own = own;
     members =
         new ClusterImpl()
@@ -88,10 +91,14 @@ final class Gossip implements AutoCloseable {
                         .metadata(Wire.write(own))
                         .metadataTimeout(1000)
                         .metadataCodec(new Bytes()))
-            .transportFactory(() -> config -> new BusTransport())
+            .transportFactory(() -> config -> transport)
             .membership(
                 config ->
-                    config.seedMembers(SEEDS).syncInterval(5000).syncTimeout(300).suspicionMult(3))
+                    config
+                        .seedMembers(SEEDS)
+                        .syncInterval(5000)
+                        .syncTimeout(Integer.MAX_VALUE)
+                        .suspicionMult(3))
             .failureDetector(config -> config.pingInterval(pingMillis).pingTimeout(pingMillis / 2))
             .gossip(config -> config.gossipInterval(200).gossipRepeatMult(2))
             .handler(cluster -> new Listener());
@@ -99,7 +106,18 @@ final class Gossip implements AutoCloseable {
 
   void start() {
     Mono<Cluster> started = members.start();
-    started.subscribe(done -> {}, failure -> LOG.error("Gossip has not started", failure));
+    started.subscribe(
+        done -> hasJoined = true, failure -> LOG.error("Gossip has not started", failure));
+  }
+
+  /** Takes a message from another node, on one thread at a time; the answer is empty. */
+  CompletableFuture<byte[]> receive(byte[] bytes) {
+    try {
+      transport.receive(read(bytes));
+    } catch (IOException | ClassNotFoundException | RuntimeException e) {
+      LOG.warn("Ignoring a message between nodes: {}", e.toString());
+    }
+    return CompletableFuture.completedFuture(new byte[0]);
   }
 
   /** The other live nodes. */
@@ -126,12 +144,16 @@ final class Gossip implements AutoCloseable {
   /**
    * Introduces this node to another one, unless it is already known there. The other node replies
    * with everything it knows.
+   *
+   * @return whether a greeting was sent
    */
-  void greet(String id, String address) {
+  boolean greet(String id, String address) {
     byte[] message = greeting;
     if (message != null && !id.equals(own.id()) && find(id) == null) {
-      bus.tell(address, Kind.GOSSIP, message);
+      network.accept(address, message);
+      return true;
     }
+    return false;
   }
 
   private final class Listener implements ClusterMessageHandler {
@@ -191,6 +213,14 @@ final class Gossip implements AutoCloseable {
   /** The library's messages over the bus. An answer is a message, too, with the same number. */
   private final class BusTransport implements Transport {
     private final Sinks.Many<Message> received = Sinks.many().multicast().directBestEffort();
+    private final Map<String, Sinks.One<Message>> asked = new ConcurrentHashMap<>();
+
+    /**
+     * The answer of the seeds. The library takes only this list of members silently. It would tell
+     * all nodes about each new entry of any other list.
+     */
+    private final Sinks.One<Message> firstList = Sinks.one();
+
     private volatile boolean isStopped;
 
     @Override
@@ -200,17 +230,23 @@ final class Gossip implements AutoCloseable {
 
     @Override
     public Mono<Transport> start() {
-      bus.serve(Kind.GOSSIP, this::receive);
       return Mono.just(this);
     }
 
-    private CompletableFuture<byte[]> receive(byte[] bytes) {
-      try {
-        received.emitNext(read(bytes), Sinks.EmitFailureHandler.busyLooping(Duration.ofSeconds(1)));
-      } catch (IOException | ClassNotFoundException | RuntimeException e) {
-        LOG.warn("Ignoring a message between nodes: {}", e.toString());
+    void receive(Message message) {
+      if (!hasJoined && WELCOME.equals(message.qualifier())) {
+        firstList.tryEmitValue(message);
+        return;
+      } else if (GREETING.equals(message.qualifier())) {
+        firstList.tryEmitEmpty(); // this node is a seed itself
       }
-      return CompletableFuture.completedFuture(new byte[0]);
+      String number = message.correlationId();
+      Sinks.One<Message> waiting = number == null ? null : asked.remove(number);
+      if (waiting != null) {
+        waiting.tryEmitValue(message);
+      } else {
+        received.emitNext(message, Sinks.EmitFailureHandler.busyLooping(Duration.ofSeconds(1)));
+      }
     }
 
     @Override
@@ -238,7 +274,7 @@ final class Gossip implements AutoCloseable {
                 greeting = write(Message.withHeaders(headers).data(message.data()).build());
               }
               if (!address.equals(SEEDS)) {
-                bus.tell(address, Kind.GOSSIP, write(message));
+                network.accept(address, write(message));
               }
             } catch (IOException e) {
               throw new java.io.UncheckedIOException(e);
@@ -248,12 +284,18 @@ final class Gossip implements AutoCloseable {
 
     @Override
     public Mono<Message> requestResponse(String address, Message request) {
+      if (address.equals(SEEDS)) {
+        return send(address, request).then(firstList.asMono());
+      }
       String number = request.correlationId();
-      return received
-          .asFlux()
-          .filter(message -> number != null && number.equals(message.correlationId()))
-          .next()
-          .doOnSubscribe(subscribed -> send(address, request).subscribe());
+      return Mono.defer(
+          () -> {
+            // The requests of an indirect ping share their number, and the first answer.
+            Sinks.One<Message> answer = asked.computeIfAbsent(number, any -> Sinks.one());
+            return send(address, request)
+                .then(answer.asMono())
+                .doFinally(end -> asked.remove(number, answer));
+          });
     }
 
     @Override

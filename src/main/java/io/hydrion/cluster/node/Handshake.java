@@ -2,6 +2,7 @@ package io.hydrion.cluster.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.util.Addresses;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -35,7 +36,7 @@ final class Handshake extends ByteToMessageDecoder {
   private static final int TIMEOUT_SECONDS = 5;
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  private final byte[] secret;
+  private final Trust trust;
   private final boolean accepts;
   private final byte[] own = new byte[NONCE];
   private final byte[] other = new byte[NONCE];
@@ -44,8 +45,8 @@ final class Handshake extends ByteToMessageDecoder {
   /**
    * @param accepts whether the other end has connected to this one
    */
-  Handshake(byte[] secret, boolean accepts) {
-    this.secret = secret;
+  Handshake(Trust trust, boolean accepts) {
+    this.trust = trust;
     this.accepts = accepts;
     RANDOM.nextBytes(own);
   }
@@ -89,11 +90,16 @@ final class Handshake extends ByteToMessageDecoder {
 
   @Override
   protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
-    if (accepts) {
+    Channel channel = context.channel();
+    String secret =
+        trust.secret(Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
+    if (secret == null) {
+      refuse(context, in);
+    } else if (accepts) {
       if (in.readableBytes() >= NONCE + PROOF) {
         in.readBytes(other);
-        if (isProof(in, proof("connect", own, other))) {
-          context.writeAndFlush(Unpooled.wrappedBuffer(proof("accept", own, other)));
+        if (isProof(in, proof(secret, "connect", own, other))) {
+          context.writeAndFlush(Unpooled.wrappedBuffer(proof(secret, "accept", own, other)));
           finish(context);
         } else {
           refuse(context, in);
@@ -103,10 +109,10 @@ final class Handshake extends ByteToMessageDecoder {
       if (in.readableBytes() >= NONCE) {
         in.readBytes(other);
         hasProved = true;
-        context.writeAndFlush(Unpooled.wrappedBuffer(own, proof("connect", other, own)));
+        context.writeAndFlush(Unpooled.wrappedBuffer(own, proof(secret, "connect", other, own)));
       }
     } else if (in.readableBytes() >= PROOF) {
-      if (isProof(in, proof("accept", other, own))) {
+      if (isProof(in, proof(secret, "accept", other, own))) {
         finish(context);
       } else {
         refuse(context, in);
@@ -130,13 +136,10 @@ final class Handshake extends ByteToMessageDecoder {
     return MessageDigest.isEqual(given, expected);
   }
 
-  private byte[] proof(String role, byte[] accepting, byte[] connecting) {
+  private static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
     try {
       Mac mac = Mac.getInstance("HmacSHA256");
-      byte[] prefix = "hydrion cluster ".getBytes(UTF_8); // a key must not be empty
-      byte[] key = new byte[prefix.length + secret.length];
-      System.arraycopy(prefix, 0, key, 0, prefix.length);
-      System.arraycopy(secret, 0, key, prefix.length, secret.length);
+      byte[] key = ("hydrion cluster " + secret).getBytes(UTF_8); // a key must not be empty
       mac.init(new SecretKeySpec(key, "HmacSHA256"));
       mac.update(role.getBytes(UTF_8));
       mac.update(accepting);

@@ -32,6 +32,9 @@ final class Leader {
   private static final long STALL_NANOS = 500_000_000;
   private static final long VOTERS_SECONDS_MAX = 30;
 
+  /** Longer than any lease. */
+  private static final long AGE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
+
   /** Starts and stops voters on other nodes. */
   interface Ballots {
     /** Completed when a node can be added. */
@@ -49,9 +52,7 @@ final class Leader {
   private final Clock clock;
   private final ScheduledExecutorService loop;
   private final Controller controller;
-  private long confirmedNanos;
   private long progressNanos;
-  private boolean isConfirming;
   private boolean isChanging;
   private boolean isChangingVoters;
   private boolean hasEnded;
@@ -77,7 +78,6 @@ final class Leader {
     this.loop = loop;
     term = voter.term();
     controller = new Controller(rules.get(), clock.nanos());
-    confirmedNanos = clock.nanos() - 2 * rules.get().leaseNanos();
     LOG.info("Node {} leads the cluster in term {}", id, term);
   }
 
@@ -93,17 +93,15 @@ final class Leader {
 
   /** Notes a report, and answers as {@link Controller#hear} does. */
   long hear(Report report) {
-    return controller.hear(report, topology.get(), confirmedNanos, clock.nanos());
+    long now = clock.nanos();
+    long age = Math.min(voter.confirmationAgeNanos(term, now), AGE_NANOS_MAX);
+    return controller.hear(report, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
   }
 
   /** Runs pending work; called several times per lease. */
   void work() {
     long now = clock.nanos();
     controller.setRules(rules.get());
-    if (!isConfirming) {
-      isConfirming = true;
-      voter.confirm().whenComplete((done, failure) -> loop.execute(() -> confirmed(now, failure)));
-    }
     if (!isChanging && !isChangingVoters) {
       progressNanos = now;
     } else if (now - progressNanos > STALL_NANOS) {
@@ -117,13 +115,6 @@ final class Leader {
     }
     if (!isChangingVoters && topology.get().node(id) != null) {
       changeVoters(now);
-    }
-  }
-
-  private void confirmed(long since, @Nullable Throwable failure) {
-    isConfirming = false;
-    if (failure == null && leads(voter)) {
-      confirmedNanos = since;
     }
   }
 

@@ -10,12 +10,12 @@ import io.hydrion.cluster.control.Lease;
 import io.hydrion.cluster.control.Report;
 import io.hydrion.cluster.node.Bus.Kind;
 import io.hydrion.cluster.node.Gossip.Card;
+import io.hydrion.cluster.node.Merger.Home;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Settings;
 import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashSet;
@@ -24,7 +24,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -112,6 +111,7 @@ public final class RaftAuthority implements Authority {
   private final Voting voting;
   private final Proposals proposals;
   private final Discovery discovery;
+  private final Merger merger;
 
   private volatile NodeInfo info;
   private volatile @Nullable String cluster;
@@ -135,7 +135,6 @@ public final class RaftAuthority implements Authority {
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
   private @Nullable String leader;
 
-  private boolean isUniting;
   private boolean hasRefused;
 
   private boolean isSharing;
@@ -154,6 +153,7 @@ public final class RaftAuthority implements Authority {
       NodeInfo info,
       int port,
       Settings settings,
+      Trust trust,
       Clock clock,
       RandomGenerator random,
       Disk disk,
@@ -172,13 +172,17 @@ public final class RaftAuthority implements Authority {
     id = identity.id();
     cluster = identity.cluster();
     isNew = cluster == null;
-    bus = new Bus(settings.text("cluster-secret"), Tls.of(settings));
+    bus = new Bus(trust, Tls.of(settings));
     boolean isOpen = false;
     try {
-      bus.listen(new InetSocketAddress(port));
+      bus.listen(settings.bind(), port);
       hasAnyPort = port == 0;
       this.info = withPort(info);
-      gossip = new Gossip(bus, card(), (int) Math.max(100, leaseMillis() / 3));
+      gossip =
+          new Gossip(
+              (to, message) -> bus.tell(to, Kind.GOSSIP, message),
+              card(),
+              (int) Math.max(100, leaseMillis() / 3));
       isOpen = true;
     } finally {
       if (!isOpen) {
@@ -187,12 +191,20 @@ public final class RaftAuthority implements Authority {
     }
     voting =
         new Voting(
-            id, directory, bus, this::address, () -> cluster, this::leaseMillis, this::accept);
+            id,
+            directory,
+            bus,
+            clock,
+            this::address,
+            () -> cluster,
+            this::leaseMillis,
+            this::accept);
     proposals =
         new Proposals(bus, clock, loop, () -> leadership, this::leaderAddress, this::accept);
     bus.serve(Kind.HELLO, question -> CompletableFuture.completedFuture(Wire.write(card())));
     bus.serve(Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(Wire.write(topology)));
     bus.serve(Kind.REPORT, question -> loop.call(() -> Wire.write(answer(question))));
+    bus.serve(Kind.GOSSIP, gossip::receive);
     bus.serve(Kind.PROPOSE, proposals::answer);
     bus.serve(Kind.VOTE, voting::answer);
     String own = cluster;
@@ -205,6 +217,15 @@ public final class RaftAuthority implements Authority {
     seeds = new Seeds(bus, gossip, settings, random, loop);
     discovery =
         new Discovery(id, file, settings, bus, gossip, seeds, loop, this::joinFirst, this::found);
+    merger =
+        new Merger(
+            id,
+            bus,
+            gossip,
+            random,
+            loop,
+            () -> new Home(isMoving ? null : cluster, topology),
+            this::move);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
   }
@@ -248,8 +269,7 @@ public final class RaftAuthority implements Authority {
   }
 
   private Card card() {
-    return new Card(
-        id, info, cluster, topology.nodes().size(), cluster == null && Seeds.areIn(settings));
+    return new Card(id, info, cluster, cluster == null && Seeds.areIn(settings));
   }
 
   // ---- the topology
@@ -297,12 +317,8 @@ public final class RaftAuthority implements Authority {
     return ask(node, Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
         .thenApply(
             json -> {
-              try {
-                accept(Wire.read(json, Topology.class));
-                return topology;
-              } catch (IOException e) {
-                throw new CompletionException(e);
-              }
+              accept(Wire.readUnchecked(json, Topology.class));
+              return topology;
             });
   }
 
@@ -332,10 +348,11 @@ public final class RaftAuthority implements Authority {
   private void tick() {
     try {
       long now = clock.nanos();
-      if (cluster == null) {
+      String own = cluster;
+      if (own == null) {
         discovery.search(now);
       } else {
-        unite();
+        merger.compare(own, voting.voter() != null);
         lead();
         report(now);
       }
@@ -394,54 +411,14 @@ public final class RaftAuthority implements Authority {
     LOG.info("Node {} belongs to cluster {}", id, other);
   }
 
-  /** Leaves this cluster for a larger one that has been met, unless data would get lost. */
-  private void unite() {
-    String own = cluster;
-    Node self = topology.node(id);
-    String primary = self == null ? null : self.primary();
-    if (own == null
-        || isUniting
-        || (primary != null && stays(primary, own))
-        || (self == null && (voting.voter() != null || isThere(own)))) { // it will get its topology
-      return;
-    }
-    for (Card other : gossip.others()) {
-      String theirs = other.cluster();
-      if (theirs != null
-          && !own.equals(theirs)
-          && other.size() > 0
-          && isSmaller(topology.nodes().size(), own, other.size(), theirs)) {
-        isUniting = true;
-        bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
-            .whenComplete((json, failure) -> loop.execute(() -> move(theirs, json)));
-        return;
-      }
-    }
-  }
-
-  private boolean isThere(String other) {
-    return gossip.others().stream().anyMatch(card -> other.equals(card.cluster()));
-  }
-
-  /** Whether a node appears to belong to a cluster. */
-  private boolean stays(String node, String in) {
-    Card card = gossip.find(node);
-    return card == null || in.equals(card.cluster());
-  }
-
   /**
-   * Moves to another cluster with the slots that nobody serves there.
-   *
-   * @param json its topology; null: it has not answered
+   * Moves to another cluster with the slots that nobody serves there, unless data would be lost.
    */
-  private void move(String to, byte @Nullable [] json) {
-    isUniting = false;
-    String own = cluster;
-    if (json == null || own == null) {
-      return;
-    }
+  private void move(Home home) {
+    String own = Objects.requireNonNull(cluster);
+    String to = Objects.requireNonNull(home.cluster());
+    Topology theirs = home.topology();
     try {
-      Topology theirs = Wire.read(json, Topology.class);
       BitSet slots = topology.slots(id);
       boolean isContested =
           topology.node(id) == null || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
@@ -459,7 +436,7 @@ public final class RaftAuthority implements Authority {
       leader = null;
       lease.end();
       isMoving = true;
-      broughtSlots = slots;
+      broughtSlots = broughtSlots == null ? slots : broughtSlots; // it may move twice in a row
       synchronized (this) {
         topology = Topology.EMPTY;
       }
@@ -468,29 +445,21 @@ public final class RaftAuthority implements Authority {
     }
   }
 
-  private static boolean isSmaller(int size, String cluster, int otherSize, String other) {
-    return size != otherSize ? size < otherSize : cluster.compareTo(other) > 0;
-  }
-
   @Override
   public CompletableFuture<Void> meet(String host, int port, int busPort) {
     String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
     return bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
-        .thenAccept(hello -> greet(hello, address));
+        .thenCompose(hello -> greet(Wire.readUnchecked(hello, Card.class), address));
   }
 
-  private void greet(byte[] hello, String address) {
-    try {
-      Card other = Wire.read(hello, Card.class);
-      gossip.greet(other.id(), address);
-      if (topology.left().contains(other.id())) {
-        var unused = proposals.submit(new Change.Join(other.id(), other.info()));
-      } else if (topology.left().contains(id)) {
-        var unused = proposals.submit(new Change.Join(id, info));
-      }
-    } catch (IOException e) {
-      throw new CompletionException(e);
+  private CompletableFuture<Void> greet(Card other, String address) {
+    gossip.greet(other.id(), address);
+    if (topology.left().contains(other.id())) {
+      var unused = proposals.submit(new Change.Join(other.id(), other.info()));
+    } else if (topology.left().contains(id)) {
+      var unused = proposals.submit(new Change.Join(id, info));
     }
+    return merger.awaitUnion(other.id(), address);
   }
 
   /** The bus address of a node: where gossip has seen it, or where the topology says it is. */
@@ -515,13 +484,7 @@ public final class RaftAuthority implements Authority {
     if (leading == null && current != null && current.isLeader()) {
       leading =
           new Leader(
-              id,
-              current,
-              this::topology,
-              this::rules,
-              voting.ballots(current.cluster()),
-              clock,
-              loop);
+              id, current, this::topology, this::rules, voting.ballots(current), clock, loop);
     }
     leadership = leading;
     if (leading != null) {

@@ -35,6 +35,9 @@ final class Seeds {
   /** How many addresses are tried; a name may resolve to many. */
   private static final int ADDRESSES_MAX = 1000;
 
+  /** Per period: each seed that is greeted tells all nodes about this one. */
+  private static final int GREETINGS_MAX = 2;
+
   private final Bus bus;
   private final Gossip gossip;
   private final Settings settings;
@@ -42,6 +45,7 @@ final class Seeds {
   private final Executor loop;
 
   // Confined to the loop:
+  private int greetings;
   private Set<String> addresses = Set.of();
   private final Map<String, Card> reached = new HashMap<>();
 
@@ -107,6 +111,7 @@ final class Seeds {
 
   private void greet(Set<String> found) {
     addresses = found;
+    greetings = 0;
     reached.keySet().retainAll(found);
     List<String> asked = new ArrayList<>(found);
     if (!gossip.others().isEmpty()
@@ -128,7 +133,9 @@ final class Seeds {
         reached.remove(address);
       } else {
         reached.put(address, card);
-        gossip.greet(card.id(), address);
+        if (greetings < GREETINGS_MAX && gossip.greet(card.id(), address)) {
+          greetings++;
+        }
       }
     } catch (IOException e) {
       LOG.warn("Seed {} is no node of this version: {}", address, e.getMessage());

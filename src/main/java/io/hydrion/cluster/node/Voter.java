@@ -17,11 +17,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
-import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftClientReply;
@@ -32,6 +32,7 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SetConfigurationRequest;
 import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
@@ -54,6 +55,7 @@ final class Voter implements AutoCloseable {
   private final RaftGroupId group;
   private final TopologyMachine machine;
   private final RaftServer server;
+  private final Acknowledgements acknowledgements;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
 
@@ -85,6 +87,7 @@ final class Voter implements AutoCloseable {
       throws IOException {
     id = RaftPeerId.valueOf(node);
     group = RaftGroupId.valueOf(cluster);
+    acknowledgements = link.acknowledgements();
     machine = new TopologyMachine(listener);
     Path files = directory.resolve(cluster.toString());
     if (start != Start.CONTINUE) {
@@ -112,8 +115,10 @@ final class Voter implements AutoCloseable {
 
   /** Deletes the log of a voter that has been closed. */
   static void delete(Path directory, UUID cluster) {
-    if (isIn(directory, cluster)) {
-      FileUtils.deletePathQuietly(directory.resolve(cluster.toString()));
+    try {
+      FileUtils.deleteFully(directory.resolve(cluster.toString()));
+    } catch (IOException e) {
+      LOG.warn("Cannot delete the log of a former voter: {}", e.toString());
     }
   }
 
@@ -129,7 +134,6 @@ final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
     RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, CHANGES_MAX);
     RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
-    RaftServerConfigKeys.Read.setOption(properties, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
     RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(
         properties, true); // the second voter is one
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(timeoutMillis));
@@ -175,7 +179,7 @@ final class Voter implements AutoCloseable {
   /** The id of the leader as far as it is known. */
   @Nullable String leader() {
     DivisionInfo info = info();
-    RaftPeerId leader = info == null ? null : info.getLeaderId();
+    RaftPeerId leader = info == null || !info.isAlive() ? null : info.getLeaderId();
     return leader == null ? null : leader.toString();
   }
 
@@ -186,17 +190,35 @@ final class Voter implements AutoCloseable {
 
   /** The ids of all voters; empty before this one is added. */
   Set<String> voters() {
-    Set<String> voters = new TreeSet<>();
+    RaftConfiguration voters = configuration();
+    return voters == null ? Set.of() : ids(voters.getAllPeers());
+  }
+
+  /** The index in the log at which the voters last changed; -1 before this one is added. */
+  long votersIndex() {
+    RaftConfiguration voters = configuration();
+    return voters == null ? -1 : voters.getLogEntryIndex();
+  }
+
+  /** False once it has found out that it was removed: Ratis then shuts it down. */
+  boolean isAlive() {
+    DivisionInfo info = info();
+    return info != null && info.isAlive();
+  }
+
+  private static Set<String> ids(Collection<RaftPeer> peers) {
+    Set<String> ids = new TreeSet<>();
+    peers.forEach(peer -> ids.add(peer.getId().toString()));
+    return ids;
+  }
+
+  private @Nullable RaftConfiguration configuration() {
     try {
-      server
-          .getDivision(group)
-          .getRaftConf()
-          .getAllPeers(RaftPeerRole.FOLLOWER)
-          .forEach(peer -> voters.add(peer.getId().toString()));
+      return server.getDivision(group).getRaftConf();
     } catch (IOException e) {
       LOG.debug("No configuration of the voter", e);
+      return null;
     }
-    return voters;
   }
 
   /**
@@ -205,7 +227,7 @@ final class Voter implements AutoCloseable {
    * @return fails with a {@link ChangeRefusedException} or an IOException
    */
   CompletableFuture<Topology> propose(Change change) {
-    return submit(RaftClientRequest.writeRequestType(), TopologyMachine.message(change))
+    return submit(TopologyMachine.message(change))
         .thenCompose(
             reply -> {
               String refusal = reply.getContent().toString(UTF_8);
@@ -217,15 +239,23 @@ final class Voter implements AutoCloseable {
 
   /** Appends a no-op entry, on the leader. */
   CompletableFuture<Void> appendNothing() {
-    return submit(RaftClientRequest.writeRequestType(), Message.EMPTY).thenAccept(reply -> {});
+    return submit(Message.EMPTY).thenAccept(reply -> {});
   }
 
-  /** Completed when a majority has confirmed, since the call, that this voter leads. */
-  CompletableFuture<Void> confirm() {
-    return submit(RaftClientRequest.readRequestType(), Message.EMPTY).thenAccept(reply -> {});
+  /** See {@link Acknowledgements#ageNanos}. While voters change, both sets need a majority. */
+  long confirmationAgeNanos(long term, long nowNanos) {
+    RaftConfiguration voters = configuration();
+    return voters == null
+        ? Acknowledgements.NEVER
+        : Stream.of(voters.getCurrentPeers(), voters.getPreviousPeers())
+            .filter(peers -> !peers.isEmpty())
+            .mapToLong(
+                peers -> acknowledgements.ageNanos(id.toString(), term, ids(peers), nowNanos))
+            .max()
+            .orElse(Acknowledgements.NEVER);
   }
 
-  private CompletableFuture<Message> submit(RaftClientRequest.Type type, Message message) {
+  private CompletableFuture<Message> submit(Message message) {
     RaftClientRequest request =
         RaftClientRequest.newBuilder()
             .setClientId(client)
@@ -233,7 +263,7 @@ final class Voter implements AutoCloseable {
             .setGroupId(group)
             .setCallId(calls.incrementAndGet())
             .setMessage(message)
-            .setType(type)
+            .setType(RaftClientRequest.writeRequestType())
             .build();
     try {
       return server.submitClientRequestAsync(request).thenCompose(Voter::content);

@@ -2,6 +2,7 @@ package io.hydrion.cluster.node;
 
 import io.hydrion.cluster.Topology;
 import io.hydrion.cluster.node.Bus.Kind;
+import io.hydrion.util.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.UUID;
@@ -21,12 +22,17 @@ final class Voting {
   /** A voter loads many classes when it starts. */
   private static final long VOTER_MILLIS = 20_000;
 
-  /** Tells a node to start or stop voting. */
-  private record Ballot(String cluster, boolean votes) {}
+  /**
+   * Tells a node to start or stop voting.
+   *
+   * @param index the leader's {@link Voter#votersIndex}, which exposes a ballot that comes late
+   */
+  private record Ballot(String cluster, boolean votes, long index) {}
 
   private final String id;
   private final Path directory;
   private final Bus bus;
+  private final Clock clock;
   private final Function<String, @Nullable String> addresses;
   private final Supplier<@Nullable String> cluster;
   private final LongSupplier leaseMillis;
@@ -38,6 +44,7 @@ final class Voting {
       String id,
       Path directory,
       Bus bus,
+      Clock clock,
       Function<String, @Nullable String> addresses,
       Supplier<@Nullable String> cluster,
       LongSupplier leaseMillis,
@@ -45,6 +52,7 @@ final class Voting {
     this.id = id;
     this.directory = directory;
     this.bus = bus;
+    this.clock = clock;
     this.addresses = addresses;
     this.cluster = cluster;
     this.leaseMillis = leaseMillis;
@@ -66,7 +74,12 @@ final class Voting {
               directory,
               start,
               Math.max(100, leaseMillis.getAsLong() / 3),
-              new BusRpc.Link(bus, addresses, Math.max(100, leaseMillis.getAsLong() / 2)),
+              new BusRpc.Link(
+                  bus,
+                  addresses,
+                  Math.max(100, leaseMillis.getAsLong() / 2),
+                  clock,
+                  new Acknowledgements()),
               next -> {
                 if (of.equals(cluster.get())) {
                   listener.accept(next);
@@ -78,8 +91,8 @@ final class Voting {
   /** Stops voting permanently; may take a while. */
   synchronized void end(String of) {
     Voter old = voter;
-    voter = null;
-    if (old != null) {
+    if (old != null && old.cluster().equals(of)) {
+      voter = null;
       old.close();
     }
     Voter.delete(directory, UUID.fromString(of));
@@ -94,11 +107,7 @@ final class Voting {
             if (!ballot.cluster.equals(cluster.get())) {
               throw new IOException("another cluster");
             }
-            if (ballot.votes) {
-              start(ballot.cluster, Voter.Start.JOIN);
-            } else {
-              end(ballot.cluster);
-            }
+            follow(ballot);
             done.complete(new byte[0]);
           } catch (IOException | RuntimeException e) {
             LOG.warn("This node cannot vote: {}", e.toString());
@@ -108,17 +117,31 @@ final class Voting {
     return done;
   }
 
+  private synchronized void follow(Ballot ballot) throws IOException {
+    Voter old = voter;
+    if (old != null
+        && !isClosed
+        && (!old.isAlive()
+            || !old.cluster().equals(ballot.cluster)
+            || (!ballot.votes && old.votersIndex() <= ballot.index))) {
+      end(old.cluster());
+    }
+    if (ballot.votes) {
+      start(ballot.cluster, Voter.Start.JOIN);
+    }
+  }
+
   /** How the leader of a cluster starts and stops the voters of other nodes. */
-  Leader.Ballots ballots(String of) {
+  Leader.Ballots ballots(Voter leader) {
     return new Leader.Ballots() {
       @Override
       public CompletableFuture<Void> begin(String node) {
-        return send(node, new Ballot(of, true));
+        return send(node, new Ballot(leader.cluster(), true, leader.votersIndex()));
       }
 
       @Override
       public void end(String node) {
-        var unused = send(node, new Ballot(of, false));
+        var unused = send(node, new Ballot(leader.cluster(), false, leader.votersIndex()));
       }
     };
   }

@@ -25,6 +25,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -69,6 +70,15 @@ final class Wire {
       throw new IOException("null instead of a " + type.getSimpleName());
     }
     return value;
+  }
+
+  /** As {@link #read}, for the stages of a future. */
+  static <T> T readUnchecked(byte[] json, Class<T> type) {
+    try {
+      return read(json, type);
+    } catch (IOException e) {
+      throw new CompletionException(e);
+    }
   }
 
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "change")

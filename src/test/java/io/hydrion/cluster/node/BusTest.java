@@ -37,7 +37,7 @@ class BusTest {
   }
 
   private Bus bus(String secret, Tls tls) throws IOException {
-    Bus bus = new Bus(secret, tls);
+    Bus bus = new Bus(isLocal -> secret, tls);
     open.add(bus);
     bus.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
     bus.serve(

@@ -53,7 +53,7 @@ class RaftAuthorityTest {
         new Settings(
             Config.builder()
                 .set("cluster-seeds", seeds)
-                .set("cluster-secret", "s3cret")
+                .bind("127.0.0.1")
                 .set("cluster-node-timeout", "4000")
                 .build());
     // All replicas are in sync: there is no data.
@@ -63,6 +63,7 @@ class RaftAuthorityTest {
             new NodeInfo("127.0.0.1", (int) ports.getAndIncrement(), 0, "", "", 1),
             0,
             own,
+            isLocal -> "s3cret",
             Clock.system(),
             new SplittableRandom(ports.get() * 31 + name.hashCode()),
             new FileDisk(),

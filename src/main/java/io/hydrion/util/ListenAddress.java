@@ -1,4 +1,4 @@
-package io.hydrion.server;
+package io.hydrion.util;
 
 /**
  * An address to listen on, as the directive {@code bind} has it.
@@ -25,7 +25,7 @@ public record ListenAddress(String text, boolean isOptional) {
   /**
    * Whether an IPv6 address is covered by a socket for all IPv4 addresses, which accepts IPv6 too.
    */
-  boolean isIpv6() {
+  public boolean isIpv6() {
     return text.startsWith("::");
   }
 }
