@@ -275,7 +275,7 @@ def main():
     p = argparse.ArgumentParser(prog="benchmarks/cluster", description=__doc__)
     p.add_argument("cases", nargs="*", help=f"some of: {', '.join(CASES)}")
     p.add_argument("--history", type=float, metavar="SECONDS",
-                   help="instead: random clients for so long, under kills, pauses and partitions; ends with 1 if values are lost")
+                   help="instead: random clients for so long, under random faults; ends with 1 if values are lost")
     p.add_argument("--acks", choices=["async", "in-sync"], default="in-sync", help="of a history (default: in-sync)")
     p.add_argument("--quick", action="store_true", help="tiny sizes, to check that the cases run")
     p.add_argument("--seed", type=int, help="of the faults, to repeat a history")
@@ -284,7 +284,7 @@ def main():
     a = p.parse_args()
     if os.getuid() != 0:
         fail("needs root, for network namespaces")
-    need_tools("ip")
+    need_tools("ip", "nft")
     both = {name: line for name, line in commands().items() if a.only in (None, name)}
     if both.get("hydrion", [""])[0] == f"{ROOT}/hydrion":
         subprocess.run([f"{ROOT}/hydrion", "build", "cluster"], check=True) # the start-up cache, before anything is timed

@@ -1,15 +1,23 @@
 """Random clients of a cluster under faults, and a check of what they saw."""
 import contextlib
+import glob
+import pathlib
 import random
+import resource
 import signal
 import threading
 import time
 
-from common import say
+from common import fail, say
 from nodes import Cluster, slot_of
 
 WRITERS, KEYS = 4, 8
 NODES_MAX = 8
+FAULTS = ["kill", "pause", "isolate", "halves", "bridge", "one way", "restart", "move", "join", "clock"]
+CLOCK_OFFSETS_S = [-86_400, -3600, -20, 20, 3600, 86_400]
+
+# A history is checked and then forgotten in rounds, so that its memory does not grow with its length.
+ROUND_S = 60
 
 # A write that has timed out may run after later ones. This keeps the values of a register ascending all the same.
 RAISE = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end"
@@ -19,13 +27,26 @@ RAISE = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then r
 BEFORE_S, AFTER_S = 1.0, 2.5
 
 
+def key_of(kind, writer, index, round_number):
+    return f"{kind}:{writer}:{index}:{round_number}"
+
+
+def with_false_clock(command):
+    """A command whose wall clock is off by the seconds in the file `clock` of its directory."""
+    libraries = glob.glob("/usr/lib*/faketime/libfaketimeMT.so.1") + glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    if not libraries:
+        fail("needs libfaketime")
+    return ["env", f"LD_PRELOAD={libraries[0]}", "FAKETIME_TIMESTAMP_FILE=clock", "FAKETIME_CACHE_DURATION=1",
+            "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0", "NO_FAKE_STAT=1", *command]
+
+
 class Writer(threading.Thread):
     """Writes ascending numbers to registers, lists and counters that nobody else writes, and reads all registers."""
 
-    def __init__(self, cluster, number, seed, latest):
+    def __init__(self, cluster, number, seed, latest, round_number):
         super().__init__(daemon=True)
         self.cluster, self.number, self.random = cluster, number, random.Random(seed)
-        self.is_over = False
+        self.round_number, self.is_over = round_number, False
         self.latest = latest # of all writers; key: (when, number) of a value that was acknowledged or read
         self.sent = {} # key: how many writes may have run
         self.acknowledged = {} # key: [(when, number)]
@@ -36,10 +57,10 @@ class Writer(threading.Thread):
         client = self.cluster.client()
         while not self.is_over:
             kind = self.random.choice(("register", "list", "counter"))
-            key = f"{kind}:{self.number}:{self.random.randrange(KEYS)}"
+            key = key_of(kind, self.number, self.random.randrange(KEYS), self.round_number)
             try:
                 if kind == "register" and self.random.random() < 0.3:
-                    self.read(client, f"register:{self.random.randrange(WRITERS)}:{self.random.randrange(KEYS)}")
+                    self.read(client, key_of(kind, self.random.randrange(WRITERS), self.random.randrange(KEYS), self.round_number))
                 else:
                     self.write(client, kind, key)
             except (OSError, RuntimeError):
@@ -72,43 +93,58 @@ class History:
         self.faults = [] # (begin, end)
         self.problems, self.lost = [], 0
         say(f"seed {seed}")
-        self.acks, self.latest = acks, {}
-        self.cluster = Cluster("hydrion", command, args=["--cluster-acks", acks])
+        self.acks, self.round_number, self.next_faults = acks, 0, []
+        self.cluster = Cluster("hydrion", with_false_clock(command), args=["--cluster-acks", acks])
 
     def run(self):
         """Returns 0 when all that the clients saw was as promised."""
         with contextlib.closing(self.cluster) as c:
             c.await_replicas()
-            writers = [Writer(c, i, self.seed + i, self.latest) for i in range(WRITERS)]
-            for writer in writers:
-                writer.start()
             end_s = time.monotonic() + self.seconds
-            while time.monotonic() < end_s:
-                time.sleep(self.random.uniform(0.5, 2))
-                self.disturb()
-            for writer in writers:
-                writer.is_over = True
-            for writer in writers:
-                writer.join()
-            c.await_ok()
-            client = c.client(10)
-            for writer in writers:
-                self.check(writer, client)
-        writes = sum(len(a) for w in writers for a in w.acknowledged.values())
-        reads = sum(len(w.reads) for w in writers)
-        failures = sum(w.failures for w in writers)
-        say(f"{len(self.faults)} faults, {writes} writes, {reads} reads, {failures} errors; {self.lost} writes lost within the promise")
+            while time.monotonic() < end_s and not self.problems:
+                self.run_round(min(end_s, time.monotonic() + ROUND_S))
         for problem in self.problems[:20]:
             say(f"not ok: {problem}")
         say(f"{len(self.problems)} problems; seed {self.seed}")
         return 1 if self.problems else 0
+
+    def run_round(self, end_s):
+        c, latest = self.cluster, {}
+        self.round_number += 1
+        self.faults, self.lost = [], 0
+        writers = [Writer(c, i, self.seed + i, latest, self.round_number) for i in range(WRITERS)]
+        for writer in writers:
+            writer.start()
+        while time.monotonic() < end_s:
+            time.sleep(self.random.uniform(0.5, 2))
+            self.disturb()
+        for writer in writers:
+            writer.is_over = True
+        for writer in writers:
+            writer.join()
+        with contextlib.closing(c.client(10)) as client:
+            for writer in writers:
+                self.check(writer, client)
+                for key in writer.sent:
+                    self.insist(client, "DEL", key)
+        writes = sum(len(a) for w in writers for a in w.acknowledged.values())
+        if not writes:
+            self.problems.append("no write was acknowledged")
+        say(f"round {self.round_number}: {len(self.faults)} faults, {writes} writes, {sum(len(w.reads) for w in writers)} reads, "
+            f"{sum(w.failures for w in writers)} errors; {self.lost} writes lost within the promise; "
+            f"the checker has {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MB")
+
+    def insist(self, client, command, key, *args):
+        """Repeats a command until it is answered."""
+        return self.cluster.until(lambda: [client.call(key, command, key, *args)], f"{command} {key} is answered")[0]
 
     # ---- faults, one after the other: two at once may take all copies of a key
 
     def disturb(self):
         c, node = self.cluster, self.random.choice(self.cluster.nodes)
         others = [n for n in c.nodes if n is not node]
-        fault = self.random.choice(["kill", "pause", "isolate", "halves", "bridge", "one way", "restart", "move", "join"])
+        self.next_faults = self.next_faults or self.random.sample(FAULTS, len(FAULTS))
+        fault = self.next_faults.pop()
         length_s = self.random.uniform(0.3, 4)
         say(f"{fault} {node.number} for {length_s:.1f} s")
         begin_s = time.monotonic()
@@ -121,6 +157,8 @@ class History:
             node.start()
         elif fault == "move":
             self.move()
+        elif fault == "clock":
+            self.set_clocks()
         elif fault == "join":
             if len(c.nodes) < NODES_MAX:
                 c.add()
@@ -146,11 +184,21 @@ class History:
         c.await_ok()
         c.await_replicas()
 
+    def set_clocks(self):
+        """Makes all wall clocks jump, each by its own amount. They stay wrong during later faults."""
+        offsets = {node: self.random.choice(CLOCK_OFFSETS_S) for node in self.cluster.nodes}
+        for node, offset_s in offsets.items():
+            draft = pathlib.Path(node.dir, "clock.new")
+            draft.write_text(f"{offset_s:+d}\n")
+            draft.replace(draft.with_name("clock"))
+        self.cluster.until(lambda: all(abs(int(node.call("TIME")[0]) - time.time() - offset_s) < 5
+                                       for node, offset_s in offsets.items()), "the clocks have jumped")
+
     def move(self):
         """Starts to move slots that are in use; the next fault may hit the moves."""
         primaries = [line[0] for line in self.cluster.lines() if len(line) > 8]
         for i in range(KEYS):
-            key = f"list:{i % WRITERS}:{i}"
+            key = key_of("list", i % WRITERS, i, self.round_number)
             with contextlib.suppress(OSError, RuntimeError): # the slot may be there already
                 self.cluster.owner(key).call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot_of(key), slot_of(key), "NODE",
                                              primaries[i % len(primaries)])
@@ -164,9 +212,9 @@ class History:
         for key, acknowledged in writer.acknowledged.items():
             kind, sent = key.split(":")[0], writer.sent[key]
             if kind == "list":
-                self.check_list(key, acknowledged, sent, [int(v) for v in client.call(key, "LRANGE", key, 0, -1)])
+                self.check_list(key, acknowledged, sent, [int(v) for v in self.insist(client, "LRANGE", key, 0, -1)])
                 continue
-            value = int(client.call(key, "GET", key) or 0)
+            value = int(self.insist(client, "GET", key) or 0)
             if value > sent:
                 self.problems.append(f"{key} is {value} after {sent} writes")
             if kind == "register":

@@ -65,12 +65,16 @@ class Net:
         run("ip", "-n", name, "addr", "add", f"{address}/24", "dev", "eth0")
         run("ip", "-n", name, "link", "set", "eth0", "up")
         run("ip", "-n", name, "link", "set", "lo", "up")
+        self.nft(address, "table ip faults { set cut { type ipv4_addr; }; "
+                          "chain input { type filter hook input priority 0; ip saddr @cut drop; }; }")
         return address
 
+    def nft(self, address, rules):
+        run("ip", "netns", "exec", self.names[address], "nft", rules)
+
     def cut(self, one, other, is_cut=True):
-        """Drops what one node sends to another; connections in both directions break."""
-        verb = "add" if is_cut else "del"
-        run("ip", "-n", self.names[one], "route", verb, "blackhole", f"{other}/32", check=is_cut)
+        """Silently drops what one node sends to another."""
+        self.nft(other, f"{'add' if is_cut else 'delete'} element ip faults cut {{ {one} }}")
 
     def enter(self, address):
         """Lets the sockets that this thread opens from now on belong to a node's machine."""
@@ -255,8 +259,8 @@ class Cluster:
         end = time.monotonic() + limit_s
         while True:
             with contextlib.suppress(OSError, RuntimeError, ValueError):
-                if holds():
-                    return
+                if result := holds():
+                    return result
             if time.monotonic() > end:
                 words = "\n".join(f"--- {n.address}\n{n.log()[-2000:]}" for n in self.nodes)
                 raise TimeoutError(f"{self.name}: not in {limit_s} s: {what}\n{words}")

@@ -52,6 +52,9 @@ public final class Hydrion implements AutoCloseable {
   /** When loading takes longer than this, HTTP does not wait for it: probes want an answer. */
   private static final long HTTP_DELAY_MS = 1000;
 
+  /** A node needs its processor for joining the cluster first. */
+  private static final long NODE_WARM_UP_DELAY_MS = 60_000;
+
   /** How long a server that stops tries to give its slots away. */
   private static final long LEAVE_MILLIS_MAX = 600_000;
 
@@ -231,7 +234,11 @@ public final class Hydrion implements AutoCloseable {
     engine.beginService();
     announcement.run();
     if (isProcess && !Boolean.getBoolean("hydrion.dev")) { // set by the launcher
-      engine.snapshots().warmUp();
+      if (member == null) {
+        engine.snapshots().warmUp();
+      } else {
+        var unused = engine.timers().after(NODE_WARM_UP_DELAY_MS, engine.snapshots()::warmUp);
+      }
     }
     return true;
   }

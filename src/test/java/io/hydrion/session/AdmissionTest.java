@@ -28,6 +28,16 @@ class AdmissionTest {
   }
 
   @Test
+  void protectedMode_refusesNodesOnOtherMachines() {
+    assertThat(admission.nodeSecret(true)).isEmpty();
+    assertThat(admission.nodeSecret(false)).isNull();
+    set("protected-mode", "no");
+    assertThat(admission.nodeSecret(false)).isEmpty();
+    set("requirepass", "pässword");
+    assertThat(admission.nodeSecret(false)).isEqualTo("pässword");
+  }
+
+  @Test
   void protectedMode_refusesOthersWithoutAPassword() {
     assertThat(admit(false)).startsWith("DENIED ");
     assertThat(admit(true)).isNull();

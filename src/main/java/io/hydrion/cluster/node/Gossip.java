@@ -35,6 +35,9 @@ import reactor.core.publisher.Sinks;
 final class Gossip implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Gossip.class);
 
+  /** How often a node compares its whole list of members with that of another one. */
+  static final int SYNC_MILLIS = 15_000;
+
   /** A placeholder address for the seeds, because the library periodically contacts one. */
   private static final String SEEDS = "seeds:1";
 
@@ -96,11 +99,11 @@ final class Gossip implements AutoCloseable {
                 config ->
                     config
                         .seedMembers(SEEDS)
-                        .syncInterval(5000)
+                        .syncInterval(SYNC_MILLIS)
                         .syncTimeout(Integer.MAX_VALUE)
                         .suspicionMult(3))
             .failureDetector(config -> config.pingInterval(pingMillis).pingTimeout(pingMillis / 2))
-            .gossip(config -> config.gossipInterval(200).gossipRepeatMult(2))
+            .gossip(config -> config.gossipInterval(200).gossipFanout(2).gossipRepeatMult(2))
             .handler(cluster -> new Listener());
   }
 

@@ -359,6 +359,7 @@ public final class RaftAuthority implements Authority {
       if (now - announcedNanos > ANNOUNCE_NANOS) {
         announcedNanos = now;
         gossip.update(card());
+        greetMissing();
       }
       if (isLeaving && (!hasSuccessor() || leader() == null)) {
         replaced.complete(null);
@@ -375,6 +376,20 @@ public final class RaftAuthority implements Authority {
   }
 
   // ---- finding a cluster
+
+  /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
+  private void greetMissing() {
+    if (leadership != null) {
+      List<Node> missing =
+          topology.nodes().stream()
+              .filter(node -> !node.id().equals(id) && gossip.find(node.id()) == null)
+              .toList();
+      if (!missing.isEmpty()) {
+        Node node = missing.get(random.nextInt(missing.size()));
+        gossip.greet(node.id(), node.info().host() + ':' + node.info().busPort());
+      }
+    }
+  }
 
   /** Publishes the file of this node, the leader, as the shared cluster file. */
   private void shareFile(Leader leading) {
