@@ -54,6 +54,33 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
+  void misdirectedMigration_losesNoKey() throws IOException {
+    call(first, "SET b 1");
+    assertThat(call(first, "MIGRATE 127.0.0.1 " + second.port() + " b 0 60000 REPLACE"))
+        .contains("MOVED");
+    assertThat(call(join(), "CLUSTER SETSLOT " + slot("b") + " NODE " + id(second)))
+        .startsWith("ERR Send SETSLOT");
+    assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void leavingPrimary_handsItsShardToAReplica_andCanBeReset() throws IOException {
+    Hydrion replica = join();
+    call(first, "CONFIG SET cluster-replicas 0");
+    call(first, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> call(first, "INFO replication").contains("state=online"));
+
+    assertThat(call(first, "CLUSTER LEAVE")).isEqualTo("OK");
+    assertThat(authority.topology().slots(id(replica)).cardinality()).isEqualTo(8192);
+    assertThat(call(first, "CLUSTER RESET")).isEqualTo("OK");
+    assertThat(call(first, "ROLE")).contains("master");
+    assertThat(first.store().size()).isZero();
+    assertThat(authority.topology().nodes()).hasSize(2);
+    assertThat(call(second, "GET b")).isEqualTo("1");
+  }
+
+  @Test
   void nodes_needNoDefaultUser() {
     call(first, "ACL SETUSER app on >pw ~* +@all");
     call(first, "ACL SETUSER default off");

@@ -215,6 +215,23 @@ public final class Cluster implements AutoCloseable {
     return await(authority.propose(change), this::adopt);
   }
 
+  /**
+   * Waits until this node has all changes that the cluster has agreed on so far.
+   *
+   * @return the error reply; null on success
+   */
+  public @Nullable String catchUp() {
+    return change(new Change.Share(Map.of(), Map.of()));
+  }
+
+  /** Returns null if a node owns a slot by now, or else the error reply. Blocks. */
+  public @Nullable String confirmOwner(int slot, String node) {
+    String error = catchUp();
+    return error != null || view.topology().slots(node).get(slot)
+        ? error
+        : "ERR Send SETSLOT to the old or the new owner of hash slot " + slot + " first";
+  }
+
   private static <T> @Nullable String await(CompletableFuture<T> future, Consumer<T> then) {
     try {
       then.accept(future.get(CHANGE_SECONDS_MAX, TimeUnit.SECONDS));
@@ -274,11 +291,14 @@ public final class Cluster implements AutoCloseable {
    * @return the error reply; null on success
    */
   public @Nullable String reset() {
-    if (authority.topology().left().contains(id)) {
-      return null; // it has been removed, and stays so
+    String error = view.hasLeft() ? null : catchUp(); // tools have just removed it elsewhere
+    if (error != null) {
+      return error;
+    } else if (view.hasLeft()) {
+      replication.lead();
+      return null;
     }
     Node self = view.self();
-    String error = null;
     if (self != null && self.isPrimary()) {
       error = change(new Change.Assign(view.topology().slots(id), null, false));
     } else if (self != null) {

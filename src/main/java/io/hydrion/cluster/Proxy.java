@@ -45,6 +45,7 @@ final class Proxy {
           "readonly",
           "readwrite",
           "replconf",
+          "restore-asking", // MIGRATE would get its own key back, and then delete it
           "ssubscribe",
           "subscribe",
           "sunsubscribe",

@@ -115,7 +115,7 @@ public final class SharedState {
       if (!Change.Share.CONFLICT.equals(error)) {
         return error;
       }
-      error = share(Map.of(), Map.of()); // fetches the newest entries
+      error = cluster.catchUp();
       if (error != null) {
         return error;
       }

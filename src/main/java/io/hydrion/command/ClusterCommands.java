@@ -276,7 +276,7 @@ final class ClusterCommands {
     c.sub("RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS, "reset-type=[HARD | SOFT]")
         .complexity("O(N), N = nodes, and keys of a replica")
         .summary("Takes slots and keys away from this node, and makes it a primary.")
-        .run(onNode(ClusterCommands::reset));
+        .run(onNode(this::reset));
     c.sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER, "")
         .complexity("O(1)")
         .summary("Makes sure that the state of the cluster is on disk. Here it always is.")
@@ -584,9 +584,8 @@ final class ClusterCommands {
     return requireNonNull(engine.moves()); // each node has them
   }
 
-  private static void reset(Cluster cluster, Request q, RespWriter out) {
-    Node self = cluster.view().self();
-    boolean isPrimary = self == null || self.isPrimary();
+  private void reset(Cluster cluster, Request q, RespWriter out) {
+    boolean isPrimary = engine.replication().link() == null;
     if (q.argc() > 3 || (q.argc() == 3 && !q.is(2, "hard") && !q.is(2, "soft"))) {
       out.error(Errors.SYNTAX);
     } else if (isPrimary && q.keyspace().size(0) > 0) {
@@ -694,6 +693,12 @@ final class ClusterCommands {
               + " to a different node while I still hold keys for this hash slot.");
     } else if (to.equals(owner) && cluster.view().topology().target(slot) == null) {
       out.ok();
+    } else if (owner != null
+        && !owner.hasFailed()
+        && !to.equals(owner)
+        && !cluster.view().isSelf(owner)
+        && !cluster.view().isSelf(to)) {
+      change(q, out, () -> cluster.confirmOwner(slot, to.id())); // it may still have keys
     } else {
       BitSet slots = new BitSet();
       slots.set(slot);

@@ -88,7 +88,7 @@ public final class Effects {
     isKept =
         !never
             && targets != 0
-            && (collects || hasSource() ? journal.log() != null : journal.isRead());
+            && ((collects || hasSource()) ? journal.log() != null : journal.isRead());
   }
 
   /** Chooses who gets the following effects, as scripts may: bits of {@link Journal#ALL}. */

@@ -88,7 +88,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Lin
               1,
               this::checkAccepted);
         }
-        if (epoch > sentEpoch) {
+        if (epoch != 0 && epoch != sentEpoch) {
           sentEpoch = epoch;
           add(command("REPLCONF", "cluster-epoch", Long.toString(epoch)), 1, this::checkAccepted);
         }

@@ -184,7 +184,7 @@ public final class Placement {
   }
 
   /** How many primaries can have enough replicas. */
-  static int primaryCount(int nodes, int replicas) {
+  public static int primaryCount(int nodes, int replicas) {
     return Math.max(1, nodes / (replicas + 1));
   }
 

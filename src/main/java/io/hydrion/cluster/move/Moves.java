@@ -389,6 +389,14 @@ public final class Moves implements Authority.Service, AutoCloseable {
    * @return the error reply; null on success
    */
   public @Nullable String leave(long millisMax) {
+    Node successor = successor();
+    if (successor != null) {
+      try {
+        new Succession(server).cede(successor.id());
+      } catch (IOException e) {
+        LOG.warn("Node {} does not take over: {}", successor.id(), e.getMessage());
+      }
+    }
     boolean hasHeirs =
         cluster.view().topology().nodes().stream()
             .anyMatch(
@@ -419,6 +427,19 @@ public final class Moves implements Authority.Service, AutoCloseable {
       String unused = cluster.setWeight(weight); // it stays
     }
     return error;
+  }
+
+  /** The replica that keeps this shard alive; null if the remaining nodes make fewer shards. */
+  private @Nullable Node successor() {
+    Topology topology = cluster.view().topology();
+    List<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
+    long shards = alive.stream().filter(node -> topology.hasSlots(node.id())).count();
+    int wanted =
+        Placement.primaryCount(alive.size() - 1, (int) settings.number("cluster-replicas"));
+    return topology.replicas(cluster.id()).stream()
+        .filter(node -> shards <= wanted && !node.hasFailed() && node.info().weight() > 0)
+        .findFirst()
+        .orElse(null);
   }
 
   /** Gives the replicas of this node to those primaries that need them most. */
