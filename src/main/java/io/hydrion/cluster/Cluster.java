@@ -47,6 +47,8 @@ public final class Cluster implements AutoCloseable {
   /** How long forgetting an already forgotten node still succeeds. */
   private static final long FORGOTTEN_MS = 60_000;
 
+  private static final long ANNOUNCE_SECONDS_MAX = 2;
+
   private static final int FORGOTTEN_MAX = 1000;
 
   private static final long RETRY_NANOS = 20_000_000;
@@ -70,6 +72,8 @@ public final class Cluster implements AutoCloseable {
   /** Changed by the thread that hands slots over. Guarded by this. */
   private BitSet held = new BitSet();
 
+  private volatile CompletableFuture<Topology> announcement =
+      CompletableFuture.completedFuture(Topology.EMPTY);
   private volatile View view;
   private volatile boolean isClosed;
 
@@ -129,16 +133,32 @@ public final class Cluster implements AutoCloseable {
     hasJoined = true;
   }
 
+  /** Whether the cluster has yet to accept a change of this node's address or hostname. */
+  public boolean isAnnouncing() {
+    return !announcement.isDone();
+  }
+
+  /** Waits briefly for that. Without a majority, the cluster accepts the change later. */
+  public void awaitAnnouncement() {
+    Topology known = view.topology();
+    adopt(
+        announcement
+            .exceptionally(failure -> known)
+            .completeOnTimeout(known, ANNOUNCE_SECONDS_MAX, TimeUnit.SECONDS)
+            .join());
+  }
+
   private void announce() {
-    authority
-        .propose(new Change.Join(id, Announcement.of(settings)))
-        .whenComplete(
-            (topology, failure) -> {
-              if (failure != null && !isClosed) {
-                LOG.warn(
-                    "The cluster has not accepted this node's address: {}", failure.toString());
-              }
-            });
+    announcement =
+        authority
+            .propose(new Change.Join(id, Announcement.of(settings)))
+            .whenComplete(
+                (topology, failure) -> {
+                  if (failure != null && !isClosed) {
+                    LOG.warn(
+                        "The cluster has not accepted this node's address: {}", failure.toString());
+                  }
+                });
   }
 
   /** The node's name: 40 hexadecimal digits. */
@@ -422,6 +442,7 @@ public final class Cluster implements AutoCloseable {
     shared.adopt();
     proxy.disconnectFailed(old, next);
     takeRole();
+    followLastSlot(old, next);
     redirectWaiting();
     endSubscriptions();
   }
@@ -449,6 +470,28 @@ public final class Cluster implements AutoCloseable {
       replication.follow(leader.info().host(), leader.info().port());
     } else if (self != null) {
       replication.lead();
+    }
+  }
+
+  /** As in Redis, a primary whose last slot has left key by key becomes a replica of its owner. */
+  private void followLastSlot(Topology old, Topology next) {
+    if (!old.hasSlots(id)
+        || next.hasSlots(id)
+        || environment.keyspace().size(0) > 0
+        || !settings.flag("cluster-allow-replica-migration")) {
+      return;
+    }
+    int slot = old.slots(id).nextSetBit(0);
+    Node owner = next.owner(slot);
+    if (owner != null && owner.id().equals(old.moves().get(slot))) {
+      Thread.startVirtualThread(
+          () -> {
+            next.replicas(id).forEach(node -> change(new Change.Replicate(node.id(), owner.id())));
+            String error = change(new Change.Replicate(id, owner.id()));
+            if (error != null) {
+              LOG.warn("This node stays a primary without slots: {}", error);
+            }
+          });
     }
   }
 

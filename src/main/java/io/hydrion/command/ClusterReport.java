@@ -114,8 +114,7 @@ final class ClusterReport {
       assigned += owner == null ? 0 : 1;
       failed += owner != null && owner.hasFailed() ? 1 : 0;
     }
-    long size =
-        topology.nodes().stream().filter(node -> !topology.slots(node.id()).isEmpty()).count();
+    long size = topology.nodes().stream().filter(node -> topology.hasSlots(node.id())).count();
     StringBuilder text = new StringBuilder();
     line(text, "cluster_state", cluster.isUp() ? "ok" : "fail");
     line(text, "cluster_slots_assigned", assigned);

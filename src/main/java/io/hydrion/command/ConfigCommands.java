@@ -3,6 +3,7 @@ package io.hydrion.command;
 import static io.hydrion.execution.Row.row;
 import static io.hydrion.model.Flags.*;
 
+import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.SharedState;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Directive;
@@ -110,14 +111,22 @@ final class ConfigCommands {
       }
     }
     List<String> pairs = arguments(q);
+    Cluster cluster = engine.cluster();
+    boolean wasAnnouncing = cluster != null && cluster.isAnnouncing();
     String error = q.settings().set(pairs, q.session().isLocal(), false);
     SharedState shared = engine.shared();
     Map<String, String> entries =
         shared == null || error != null ? Map.of() : shared.entries(pairs);
-    if (shared == null || entries.isEmpty()) {
-      reply(error, out);
-    } else {
+    if (shared != null && !entries.isEmpty()) {
       ClusterCommands.change(q, out, () -> shared.publish(entries));
+    } else if (error == null
+        && cluster != null
+        && !wasAnnouncing
+        && cluster.isAnnouncing()
+        && q.mayBlock()) {
+      q.await(cluster::awaitAnnouncement, (set, reply) -> reply.ok());
+    } else {
+      reply(error, out);
     }
   }
 

@@ -354,7 +354,7 @@ final class DirectiveTable {
     rows.add(bool("cluster-leave-on-stop", "no").hiddenName());
     rows.add(bool("cluster-allow-reads-when-down", "no"));
     rows.add(bool("cluster-allow-pubsubshard-when-down", "yes"));
-    rows.add(bool("cluster-allow-replica-migration", "yes").stored());
+    rows.add(bool("cluster-allow-replica-migration", "yes"));
     rows.add(textOrNone("cluster-announce-ip"));
     rows.add(text("cluster-config-file", "nodes.conf").immutable().stored());
     rows.add(textOrNone("cluster-announce-hostname", Checks::hostname));

@@ -56,7 +56,7 @@ public final class ServerLog {
             .newAppender("async", "Async")
             .addAttribute("bufferSize", QUEUE_LENGTH)
             .addComponent(builder.newAppenderRef("sink")));
-    if (config.loglevel() == LogLevel.NOTICE) {
+    if (config.loglevel() != LogLevel.DEBUG && config.loglevel() != LogLevel.NOTHING) {
       TALKATIVE.forEach(library -> builder.add(builder.newLogger(library, Level.ERROR)));
     }
     builder.add(

@@ -3,6 +3,7 @@ package io.hydrion.cluster.node;
 import java.util.Collection;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.apache.ratis.server.leader.LogAppender;
 
 /**
  * When each voter was last known to follow this leader. Leases rest on this. Thread-safe.
@@ -16,6 +17,24 @@ final class Acknowledgements {
   private record Acknowledgement(long term, long sentNanos) {}
 
   private final Map<String, Acknowledgement> latest = new ConcurrentHashMap<>();
+
+  private final Map<String, LogAppender> senders = new ConcurrentHashMap<>();
+
+  /** Registers what sends the leader's messages to a voter. */
+  void addSender(LogAppender sender) {
+    senders.put(sender.getFollowerId().toString(), sender);
+  }
+
+  /** Asks all voters for new acknowledgements. */
+  void request() {
+    senders.values().forEach(LogAppender::triggerHeartbeat);
+  }
+
+  /** Forgets a former voter. */
+  void remove(String voter) {
+    senders.remove(voter);
+    latest.remove(voter);
+  }
 
   /** Notes that a voter was in this term when it got a message that was sent at this time. */
   void add(String voter, long term, long sentNanos) {

@@ -33,6 +33,9 @@ import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.server.ServerFactory;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppender;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
@@ -86,6 +89,14 @@ final class BusRpc implements RaftServerRpc {
     @Override
     public RpcType getRpcType() {
       return this;
+    }
+
+    @Override
+    public LogAppender newLogAppender(
+        RaftServer.Division server, LeaderState state, FollowerInfo follower) {
+      LogAppender sender = ServerFactory.super.newLogAppender(server, state, follower);
+      requireNonNull(link).acknowledgements.addSender(sender);
+      return sender;
     }
 
     @Override

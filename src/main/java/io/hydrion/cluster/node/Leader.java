@@ -102,6 +102,7 @@ final class Leader {
   void work() {
     long now = clock.nanos();
     controller.setRules(rules.get());
+    voter.acknowledgements().request();
     if (!isChanging && !isChangingVoters) {
       progressNanos = now;
     } else if (now - progressNanos > STALL_NANOS) {
@@ -222,6 +223,7 @@ final class Leader {
                       } else {
                         LOG.info("The cluster has {} voters", next.size());
                         removed.forEach(ballots::end);
+                        removed.forEach(voter.acknowledgements()::remove);
                       }
                     }));
   }

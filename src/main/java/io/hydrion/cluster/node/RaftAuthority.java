@@ -49,7 +49,7 @@ public final class RaftAuthority implements Authority {
   /** Long leases must not slow down joins and other changes. */
   private static final long TICK_MILLIS_MAX = 150;
 
-  private static final long LEASE_MILLIS_MIN = 100;
+  private static final long LEASE_MILLIS_MIN = 500;
   private static final long LEASE_MILLIS_MAX = 600_000;
   private static final long ANSWER_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
@@ -76,11 +76,16 @@ public final class RaftAuthority implements Authority {
    * The response to a report.
    *
    * @param leader the id of the leader; null: unknown
+   * @param address its bus address, which gossip may not have spread yet
    * @param isLeader whether the leader itself answers; the lease is valid only then
    * @param topology null: the node has the newest one
    */
   private record Answer(
-      @Nullable String leader, boolean isLeader, @Nullable Topology topology, long leaseNanos) {}
+      @Nullable String leader,
+      @Nullable String address,
+      boolean isLeader,
+      @Nullable Topology topology,
+      long leaseNanos) {}
 
   private final Settings settings;
   private final Clock clock;
@@ -134,6 +139,7 @@ public final class RaftAuthority implements Authority {
   private long announcedNanos;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
   private @Nullable String leader;
+  private @Nullable String toldAddress;
 
   private boolean hasRefused;
 
@@ -182,7 +188,7 @@ public final class RaftAuthority implements Authority {
           new Gossip(
               (to, message) -> bus.tell(to, Kind.GOSSIP, message),
               card(),
-              (int) Math.max(100, leaseMillis() / 3));
+              (int) (leaseMillis() / 3));
       isOpen = true;
     } finally {
       if (!isOpen) {
@@ -579,11 +585,11 @@ public final class RaftAuthority implements Authority {
     }
     Leader leading = leadership;
     if (leading == null) {
-      return new Answer(leader(), false, null, 0);
+      return new Answer(leader(), leaderAddress(), false, null, 0);
     }
     long leaseNanos = leading.hear(question.report);
     boolean isBehind = question.report.epoch() < topology.epoch();
-    return new Answer(id, true, isBehind ? topology : null, leaseNanos);
+    return new Answer(id, card().address(), true, isBehind ? topology : null, leaseNanos);
   }
 
   private void answered(long asked, byte @Nullable [] json, @Nullable Throwable failure) {
@@ -596,6 +602,7 @@ public final class RaftAuthority implements Authority {
     try {
       Answer answer = Wire.read(json, Answer.class);
       leader = answer.leader;
+      toldAddress = answer.address;
       if (answer.topology != null) {
         accept(answer.topology); // before the lease: it is for this topology
       }
@@ -675,7 +682,10 @@ public final class RaftAuthority implements Authority {
   /** The bus address of the leader; null when it is unknown, or this node. */
   private @Nullable String leaderAddress() {
     String to = leader();
-    return to == null || to.equals(id) ? null : address(to);
+    if (to == null || to.equals(id)) {
+      return null;
+    }
+    return to.equals(leader) && toldAddress != null ? toldAddress : address(to);
   }
 
   // ---- the end

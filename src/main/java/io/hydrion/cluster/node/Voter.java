@@ -242,6 +242,10 @@ final class Voter implements AutoCloseable {
     return submit(Message.EMPTY).thenAccept(reply -> {});
   }
 
+  Acknowledgements acknowledgements() {
+    return acknowledgements;
+  }
+
   /** See {@link Acknowledgements#ageNanos}. While voters change, both sets need a majority. */
   long confirmationAgeNanos(long term, long nowNanos) {
     RaftConfiguration voters = configuration();

@@ -73,13 +73,9 @@ final class Voting {
               UUID.fromString(of),
               directory,
               start,
-              Math.max(100, leaseMillis.getAsLong() / 3),
+              leaseMillis.getAsLong() / 3,
               new BusRpc.Link(
-                  bus,
-                  addresses,
-                  Math.max(100, leaseMillis.getAsLong() / 2),
-                  clock,
-                  new Acknowledgements()),
+                  bus, addresses, leaseMillis.getAsLong() / 2, clock, new Acknowledgements()),
               next -> {
                 if (of.equals(cluster.get())) {
                   listener.accept(next);
