@@ -370,7 +370,7 @@ final class DirectiveTable {
     rows.add(number("cluster-announce-bus-port", 0, 65535, 0));
     rows.add(number("cluster-announce-port", 0, 65535, 0));
     rows.add(number("cluster-announce-tls-port", 0, 65535, 0).stored());
-    rows.add(number("cluster-node-timeout", 0, LONG_MAX, 1500));
+    rows.add(number("cluster-node-timeout", 0, LONG_MAX, 1000));
     rows.add(text("cluster-file", "").immutable().hiddenName());
     rows.add(text("cluster-file-node", "").immutable().hiddenName());
     rows.add(text("cluster-seeds", "").hiddenName());

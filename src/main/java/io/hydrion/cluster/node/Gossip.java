@@ -38,6 +38,9 @@ final class Gossip implements AutoCloseable {
   /** How often a node compares its whole list of members with that of another one. */
   static final int SYNC_MILLIS = 15_000;
 
+  /** How often a node checks another one. Failovers do not depend on it, but on leases. */
+  private static final int PING_MILLIS = 500;
+
   /** A placeholder address for the seeds, because the library periodically contacts one. */
   private static final String SEEDS = "seeds:1";
 
@@ -78,9 +81,8 @@ final class Gossip implements AutoCloseable {
 
   /**
    * @param network sends a message to an address, where {@link #receive} gets it unless it is lost
-   * @param pingMillis how often a node checks another one
    */
-  Gossip(BiConsumer<String, byte[]> network, Card own, int pingMillis) {
+  Gossip(BiConsumer<String, byte[]> network, Card own) {
     this.network = network;
     this.own = own;
     members =
@@ -102,7 +104,8 @@ final class Gossip implements AutoCloseable {
                         .syncInterval(SYNC_MILLIS)
                         .syncTimeout(Integer.MAX_VALUE)
                         .suspicionMult(3))
-            .failureDetector(config -> config.pingInterval(pingMillis).pingTimeout(pingMillis / 2))
+            .failureDetector(
+                config -> config.pingInterval(PING_MILLIS).pingTimeout(PING_MILLIS / 2))
             .gossip(config -> config.gossipInterval(200).gossipFanout(2).gossipRepeatMult(2))
             .handler(cluster -> new Listener());
   }

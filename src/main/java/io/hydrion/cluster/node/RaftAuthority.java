@@ -76,7 +76,8 @@ public final class RaftAuthority implements Authority {
    * The response to a report.
    *
    * @param leader the id of the leader; null: unknown
-   * @param address its bus address, which gossip may not have spread yet
+   * @param address its bus address, which gossip may not have spread yet; null from the leader
+   *     itself
    * @param isLeader whether the leader itself answers; the lease is valid only then
    * @param topology null: the node has the newest one
    */
@@ -184,11 +185,7 @@ public final class RaftAuthority implements Authority {
       bus.listen(settings.bind(), port);
       hasAnyPort = port == 0;
       this.info = withPort(info);
-      gossip =
-          new Gossip(
-              (to, message) -> bus.tell(to, Kind.GOSSIP, message),
-              card(),
-              (int) (leaseMillis() / 3));
+      gossip = new Gossip((to, message) -> bus.tell(to, Kind.GOSSIP, message), card());
       isOpen = true;
     } finally {
       if (!isOpen) {
@@ -565,8 +562,9 @@ public final class RaftAuthority implements Authority {
     }
     isReporting = true;
     byte[] question = Wire.write(new Question(own, report()));
-    bus.ask(address, Kind.REPORT, question, leaseMillis() / 3)
-        .whenComplete((json, failure) -> loop.execute(() -> answered(now, json, failure)));
+    String to = address;
+    bus.ask(to, Kind.REPORT, question, leaseMillis() / 3)
+        .whenComplete((json, failure) -> loop.execute(() -> answered(to, now, json, failure)));
   }
 
   /** The address of any node of this cluster: it may know the leader. */
@@ -589,10 +587,11 @@ public final class RaftAuthority implements Authority {
     }
     long leaseNanos = leading.hear(question.report);
     boolean isBehind = question.report.epoch() < topology.epoch();
-    return new Answer(id, card().address(), true, isBehind ? topology : null, leaseNanos);
+    return new Answer(id, null, true, isBehind ? topology : null, leaseNanos);
   }
 
-  private void answered(long asked, byte @Nullable [] json, @Nullable Throwable failure) {
+  private void answered(
+      String address, long asked, byte @Nullable [] json, @Nullable Throwable failure) {
     isReporting = false;
     if (json == null) {
       LOG.debug("No answer to a report: {}", String.valueOf(failure));
@@ -602,7 +601,7 @@ public final class RaftAuthority implements Authority {
     try {
       Answer answer = Wire.read(json, Answer.class);
       leader = answer.leader;
-      toldAddress = answer.address;
+      toldAddress = answer.isLeader ? address : answer.address;
       if (answer.topology != null) {
         accept(answer.topology); // before the lease: it is for this topology
       }

@@ -9,6 +9,7 @@ import io.hydrion.cluster.Topology;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -152,5 +153,23 @@ class PlacementTest {
         .contains("node0")
         .extracting(id -> topology.node(id).info().zone())
         .containsExactlyInAnyOrder("zone0", "zone1", "zone2");
+  }
+
+  @Test
+  void oddSlot_staysWithWhicheverNodeHasIt() throws Exception {
+    Topology thirds = Topology.EMPTY;
+    List<String> ids = List.of("c", "b", "a");
+    for (String id : ids) {
+      BitSet slots = new BitSet();
+      for (int slot = ids.indexOf(id); slot < Slots.COUNT; slot += 3) {
+        slots.set(slot);
+      }
+      thirds =
+          thirds
+              .with(new Change.Join(id, new NodeInfo(id, 1, 2, "", "", 1)))
+              .with(new Change.Assign(slots, id, false));
+    }
+
+    assertThat(Placement.surplus(thirds, "c", 1)).isNull();
   }
 }

@@ -22,7 +22,6 @@ import reactor.core.scheduler.Schedulers;
  * library picks its peers with random numbers of its own, so runs differ a little.
  */
 public final class GossipSimulation {
-  private static final int PING_MILLIS = 500; // with the default cluster-node-timeout
   private static final int FRAME_BYTES = 13;
   private static final long PATIENCE_MILLIS = 120_000;
 
@@ -69,7 +68,7 @@ public final class GossipSimulation {
   }
 
   private Gossip start(Card card) {
-    Gossip node = new Gossip((to, message) -> send(card.address(), to, message), card, PING_MILLIS);
+    Gossip node = new Gossip((to, message) -> send(card.address(), to, message), card);
     nodes.put(card.address(), node);
     Thread simulating = Thread.currentThread();
     Schedulers.Snapshot before =
