@@ -354,7 +354,7 @@ final class DirectiveTable {
     rows.add(bool("cluster-leave-on-stop", "no").hiddenName());
     rows.add(bool("cluster-allow-reads-when-down", "no"));
     rows.add(bool("cluster-allow-pubsubshard-when-down", "yes"));
-    rows.add(bool("cluster-allow-replica-migration", "yes").stored());
+    rows.add(bool("cluster-allow-replica-migration", "yes"));
     rows.add(textOrNone("cluster-announce-ip"));
     rows.add(text("cluster-config-file", "nodes.conf").immutable().stored());
     rows.add(textOrNone("cluster-announce-hostname", Checks::hostname));
@@ -370,7 +370,7 @@ final class DirectiveTable {
     rows.add(number("cluster-announce-bus-port", 0, 65535, 0));
     rows.add(number("cluster-announce-port", 0, 65535, 0));
     rows.add(number("cluster-announce-tls-port", 0, 65535, 0).stored());
-    rows.add(number("cluster-node-timeout", 0, LONG_MAX, 1500));
+    rows.add(number("cluster-node-timeout", 0, LONG_MAX, 1000));
     rows.add(text("cluster-file", "").immutable().hiddenName());
     rows.add(text("cluster-file-node", "").immutable().hiddenName());
     rows.add(text("cluster-seeds", "").hiddenName());

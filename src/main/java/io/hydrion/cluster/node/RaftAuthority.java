@@ -49,7 +49,7 @@ public final class RaftAuthority implements Authority {
   /** Long leases must not slow down joins and other changes. */
   private static final long TICK_MILLIS_MAX = 150;
 
-  private static final long LEASE_MILLIS_MIN = 100;
+  private static final long LEASE_MILLIS_MIN = 500;
   private static final long LEASE_MILLIS_MAX = 600_000;
   private static final long ANSWER_MILLIS = 5000;
   private static final long RETRY_MILLIS = 50;
@@ -76,11 +76,17 @@ public final class RaftAuthority implements Authority {
    * The response to a report.
    *
    * @param leader the id of the leader; null: unknown
+   * @param address its bus address, which gossip may not have spread yet; null from the leader
+   *     itself
    * @param isLeader whether the leader itself answers; the lease is valid only then
    * @param topology null: the node has the newest one
    */
   private record Answer(
-      @Nullable String leader, boolean isLeader, @Nullable Topology topology, long leaseNanos) {}
+      @Nullable String leader,
+      @Nullable String address,
+      boolean isLeader,
+      @Nullable Topology topology,
+      long leaseNanos) {}
 
   private final Settings settings;
   private final Clock clock;
@@ -134,6 +140,7 @@ public final class RaftAuthority implements Authority {
   private long announcedNanos;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
   private @Nullable String leader;
+  private @Nullable String toldAddress;
 
   private boolean hasRefused;
 
@@ -178,11 +185,7 @@ public final class RaftAuthority implements Authority {
       bus.listen(settings.bind(), port);
       hasAnyPort = port == 0;
       this.info = withPort(info);
-      gossip =
-          new Gossip(
-              (to, message) -> bus.tell(to, Kind.GOSSIP, message),
-              card(),
-              (int) Math.max(100, leaseMillis() / 3));
+      gossip = new Gossip((to, message) -> bus.tell(to, Kind.GOSSIP, message), card());
       isOpen = true;
     } finally {
       if (!isOpen) {
@@ -559,8 +562,9 @@ public final class RaftAuthority implements Authority {
     }
     isReporting = true;
     byte[] question = Wire.write(new Question(own, report()));
-    bus.ask(address, Kind.REPORT, question, leaseMillis() / 3)
-        .whenComplete((json, failure) -> loop.execute(() -> answered(now, json, failure)));
+    String to = address;
+    bus.ask(to, Kind.REPORT, question, leaseMillis() / 3)
+        .whenComplete((json, failure) -> loop.execute(() -> answered(to, now, json, failure)));
   }
 
   /** The address of any node of this cluster: it may know the leader. */
@@ -579,14 +583,15 @@ public final class RaftAuthority implements Authority {
     }
     Leader leading = leadership;
     if (leading == null) {
-      return new Answer(leader(), false, null, 0);
+      return new Answer(leader(), leaderAddress(), false, null, 0);
     }
     long leaseNanos = leading.hear(question.report);
     boolean isBehind = question.report.epoch() < topology.epoch();
-    return new Answer(id, true, isBehind ? topology : null, leaseNanos);
+    return new Answer(id, null, true, isBehind ? topology : null, leaseNanos);
   }
 
-  private void answered(long asked, byte @Nullable [] json, @Nullable Throwable failure) {
+  private void answered(
+      String address, long asked, byte @Nullable [] json, @Nullable Throwable failure) {
     isReporting = false;
     if (json == null) {
       LOG.debug("No answer to a report: {}", String.valueOf(failure));
@@ -596,6 +601,7 @@ public final class RaftAuthority implements Authority {
     try {
       Answer answer = Wire.read(json, Answer.class);
       leader = answer.leader;
+      toldAddress = answer.isLeader ? address : answer.address;
       if (answer.topology != null) {
         accept(answer.topology); // before the lease: it is for this topology
       }
@@ -675,7 +681,10 @@ public final class RaftAuthority implements Authority {
   /** The bus address of the leader; null when it is unknown, or this node. */
   private @Nullable String leaderAddress() {
     String to = leader();
-    return to == null || to.equals(id) ? null : address(to);
+    if (to == null || to.equals(id)) {
+      return null;
+    }
+    return to.equals(leader) && toldAddress != null ? toldAddress : address(to);
   }
 
   // ---- the end
