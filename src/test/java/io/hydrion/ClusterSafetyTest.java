@@ -73,11 +73,22 @@ class ClusterSafetyTest extends TwoNodes {
 
     assertThat(call(first, "CLUSTER LEAVE")).isEqualTo("OK");
     assertThat(authority.topology().slots(id(replica)).cardinality()).isEqualTo(8192);
+    assertThat(authority.propose(new Change.Forget(id(first)))).as("a repeated FORGET").isCompleted();
     assertThat(call(first, "CLUSTER RESET")).isEqualTo("OK");
     assertThat(call(first, "ROLE")).contains("master");
     assertThat(first.store().size()).isZero();
     assertThat(authority.topology().nodes()).hasSize(2);
     assertThat(call(second, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void keysOfAHalfMovedSlot_canMoveBack() {
+    call(first, "SET b 1");
+    call(second, "CLUSTER SETSLOT " + slot("b") + " IMPORTING " + id(first));
+    assertThat(call(first, "MIGRATE 127.0.0.1 " + second.port() + " b 0 60000")).isEqualTo("OK");
+    assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " b 0 60000")).isEqualTo("OK");
+    call(second, "CLUSTER SETSLOT " + slot("b") + " STABLE");
+    assertThat(call(first, "GET b")).isEqualTo("1");
   }
 
   @Test

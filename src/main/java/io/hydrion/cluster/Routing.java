@@ -99,11 +99,12 @@ final class Routing implements Request.Route {
     }
     Node target = view.topology().target(slot);
     if (target != null && (view.isSelf(owner) || view.isSelf(target))) {
-      if (q.command().name().equals("migrate")) {
+      // Keys may move in either direction: redis-cli --cluster fix brings them back to the owner.
+      if (q.command().name().equals("migrate") || q.command().has(Flags.ASKING)) {
         return Verdict.RUN;
       } else if (view.isSelf(owner)) {
         return missing == 0 ? Verdict.RUN : existing > 0 ? Verdict.TRY_AGAIN : Verdict.ASK;
-      } else if (q.session().isAsking() || q.command().has(Flags.ASKING)) {
+      } else if (q.session().isAsking()) {
         return hasSeveral && missing > 0 ? Verdict.TRY_AGAIN : Verdict.RUN;
       }
     }

@@ -230,7 +230,9 @@ public final class Topology {
     Topology apply(Change change) throws ChangeRefusedException {
       switch (change) {
         case Change.Join join -> join(join.id(), join.info());
-        case Change.Forget forget -> forget(known(forget.id()));
+        case Change.Forget forget -> {
+if (!left.contains(forget.id())) { // tools tell every node, and some have not heard yet
+forget(known(forget.id())); } }
         case Change.Assign assign -> assign(assign);
         case Change.Place place -> {
           for (Map.Entry<String, BitSet> each : place.slots().entrySet()) {
