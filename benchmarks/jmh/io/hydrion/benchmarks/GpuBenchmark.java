@@ -71,6 +71,7 @@ public final class GpuBenchmark {
         plan("SELECT COUNT(*), MAX(s) FROM (SELECT SUM(b) AS s FROM t GROUP BY id)"));
     cases.put("join, 1 M keys", plan("SELECT SUM(v) FROM t JOIN d ON t.id = d.id"));
     cases.put("first 100 of a sort", plan("SELECT a, id FROM t ORDER BY a DESC, id LIMIT 100"));
+    cases.put("whole sort", plan("SELECT a FROM t ORDER BY a"));
     return cases;
   }
 

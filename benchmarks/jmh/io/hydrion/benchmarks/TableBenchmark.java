@@ -35,7 +35,7 @@ import java.util.Locale;
  * compared, rounds interleaved. {@code benchmarks/tables} runs it.
  */
 public final class TableBenchmark {
-  private static final int KEYS = 1_000_000;
+  private static final int PART = 1_000_000;
 
   /** With one thread both engines work on the caller's, whose own clock others can't disturb. */
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
@@ -65,25 +65,28 @@ public final class TableBenchmark {
 
   private final int rows;
   private final int rounds;
+  private final int keys;
   private final Table facts = new Table(FACTS);
   private final Table dimension = new Table(DIMENSION);
 
-  private TableBenchmark(int rows, int rounds) {
+  private TableBenchmark(int rows, int rounds, int keys) {
+    this.keys = keys;
     this.rows = rows;
     this.rounds = rounds;
   }
 
   public static void main(String[] args) throws SQLException {
     String wanted = args.length > 2 ? args[2] : "";
-    new TableBenchmark(Integer.parseInt(args[0]), Integer.parseInt(args[1])).run(wanted);
+    int keys = args.length > 3 ? Integer.parseInt(args[3]) * 1_000_000 : 1_000_000;
+    new TableBenchmark(Integer.parseInt(args[0]), Integer.parseInt(args[1]), keys).run(wanted);
   }
 
   private void fill() {
-    for (int from = 0; from < rows; from += KEYS) {
+    for (int from = 0; from < rows; from += PART) {
       Rows part = new Rows(FACTS);
-      for (long i = from; i < Math.min(rows, from + KEYS); i++) {
+      for (long i = from; i < Math.min(rows, from + PART); i++) {
         long x = i * 48271 % 2147483647;
-        long key = x / 7 % KEYS;
+        long key = x / 7 % keys;
         part.column(0).append(x % 1_000_000);
         part.column(1).append(x % 1000);
         part.column(2).append(x % 16);
@@ -94,8 +97,8 @@ public final class TableBenchmark {
       while (facts.maintain()) {}
     }
     Rows all = new Rows(DIMENSION);
-    for (long i = 0; i < KEYS; i++) {
-      long key = i * 7919 % KEYS;
+    for (long i = 0; i < keys; i++) {
+      long key = i * 7919 % keys;
       all.add(key, key * 4294967311L, key % 100);
     }
     dimension.insert(all);
@@ -118,6 +121,7 @@ public final class TableBenchmark {
     Plan d = new Scan("d", dimension);
     Expression half =
         Expressions.compare(Comparison.LESS, t.column("a"), Expressions.literal(500_000));
+    int millions = keys / 1_000_000;
     String grouped = "SELECT count(*), sum(s) FROM (SELECT sum(b) s FROM t GROUP BY %s)";
     String joined = "SELECT count(*), sum(v) FROM t JOIN d USING (%s)";
     return List.of(
@@ -126,14 +130,20 @@ public final class TableBenchmark {
             sum(new Filter(t, half), "b"),
             "SELECT count(*), sum(b) FROM t WHERE a < 500000"),
         new Case("group by, 16 groups", groups(t, "k16"), String.format(grouped, "k16")),
-        new Case("group by, 1 M groups", groups(t, "dense"), String.format(grouped, "dense")),
-        new Case("group by, 1 M wide keys", groups(t, "sparse"), String.format(grouped, "sparse")),
         new Case(
-            "join, 1 M dense keys",
+            "group by, " + millions + " M groups",
+            groups(t, "dense"),
+            String.format(grouped, "dense")),
+        new Case(
+            "group by, " + millions + " M wide keys",
+            groups(t, "sparse"),
+            String.format(grouped, "sparse")),
+        new Case(
+            "join, " + millions + " M dense keys",
             sum(Join.on(t, d, JoinKind.INNER, List.of("dense"), List.of("dense")), "v"),
             String.format(joined, "dense")),
         new Case(
-            "join, 1 M wide keys",
+            "join, " + millions + " M wide keys",
             sum(Join.on(t, d, JoinKind.INNER, List.of("sparse"), List.of("sparse")), "v"),
             String.format(joined, "sparse")),
         new Case(
@@ -149,10 +159,10 @@ public final class TableBenchmark {
     try (Connection connection = DriverManager.getConnection("jdbc:duckdb:");
         Statement duck = connection.createStatement()) {
       duck.execute("SET threads = 1");
-      duck.execute(String.format(Locale.ROOT, FACTS_SQL, rows, KEYS));
+      duck.execute(String.format(Locale.ROOT, FACTS_SQL, rows, keys));
       duck.execute(
           "CREATE TABLE d AS SELECT k::INT dense, k * 4294967311 sparse, (k % 100)::INT v"
-              + " FROM (SELECT i * 7919 % 1000000 k FROM range(1000000) r(i))");
+              + " FROM (SELECT i * 7919 %% %1$d k FROM range(%1$d) r(i))".formatted(keys));
       System.out.println("| case | Hydrion, M rows/s | DuckDB, M rows/s | ratio | its range |");
       System.out.println("|---|---|---|---|---|");
       for (Case one : cases()) {

@@ -7,24 +7,35 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
+import io.hydrion.table.data.Memory;
 import io.hydrion.table.data.Type;
+import io.hydrion.table.format.ArrowReader;
 import io.hydrion.table.format.ArrowWriter;
+import io.hydrion.table.format.Codec;
+import io.hydrion.table.format.TableLog;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntConsumer;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.commands.ProtocolCommand;
 
 /**
- * Tables as a client sees them, by Jedis over a socket: how fast Arrow is loaded, and how long a
- * query for one row takes. {@code benchmarks/tables --server} runs it.
+ * Tables as a client sees them, by Jedis over a socket: loading Arrow, queries for one row, the
+ * latency of other clients while queries run, and codecs. {@code benchmarks/tables --server} runs
+ * it.
  */
 public final class TableServerBenchmark {
   private static final int QUERIES = 20_000;
+  private static final int CODEC_BYTES = 8_000_000;
+  private static final long WARM_UP_NANOS = 2_000_000_000;
+  private static final long PAUSE_NANOS = 100_000;
 
   private final int rows;
   private final Jedis client;
@@ -42,6 +53,8 @@ public final class TableServerBenchmark {
       TableServerBenchmark benchmark = new TableServerBenchmark(rows, client);
       benchmark.load(rounds);
       benchmark.queries(rounds);
+      benchmark.bystander(server.port(), rounds);
+      benchmark.codecs(rounds);
     }
   }
 
@@ -79,24 +92,98 @@ public final class TableServerBenchmark {
 
   private void load(int rounds) throws IOException {
     byte[] stream = arrow();
+    byte[][] load = {
+      Bytes.utf8("t"), Bytes.utf8("FORMAT"), Bytes.utf8("ARROW"), stream, Bytes.utf8("REPLACE")
+    };
+    rate("SET, for comparison", stream.length, rounds, () -> run("SET", Bytes.utf8("key"), stream));
+    rate("load of Arrow", stream.length, rounds, () -> run("TABLE.LOAD", load));
+    rate(
+        "load of Arrow, without the server",
+        stream.length,
+        rounds,
+        () -> {
+          TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
+          ArrowReader.read(
+              stream, ArrowReader.readSchema(stream), Memory.unlimited(), insertion::add);
+          insertion.finish();
+        });
+  }
+
+  /** ECHO moves the same bytes and computes nothing, which shows what a faster codec could gain. */
+  private void codecs(int rounds) throws IOException {
+    byte[] data = Arrays.copyOf(arrow(), CODEC_BYTES);
+    rate("ECHO, for comparison", data.length, rounds, () -> run("ECHO", data));
+    for (Codec codec : Codec.values()) {
+      byte[] name = Bytes.utf8(codec.name());
+      byte[] encoded = (byte[]) run("CODEC.ENCODE", name, data);
+      rate("encode " + codec, data.length, rounds, () -> run("CODEC.ENCODE", name, data));
+      rate("decode " + codec, data.length, rounds, () -> run("CODEC.DECODE", name, encoded));
+    }
+  }
+
+  private static void rate(String name, int bytes, int rounds, Runnable task) {
+    long warm = System.nanoTime() + WARM_UP_NANOS;
+    while (System.nanoTime() < warm) {
+      task.run();
+    }
     double[] rates = new double[rounds];
-    // The first rounds warm up: they are not counted.
-    for (int round = -20; round < rounds; round++) {
-      run("DEL t");
+    for (int round = 0; round < rounds; round++) {
       long start = System.nanoTime();
-      run("TABLE.LOAD", Bytes.utf8("t"), Bytes.utf8("FORMAT"), Bytes.utf8("ARROW"), stream);
-      if (round >= 0) {
-        rates[round] = (double) stream.length / (System.nanoTime() - start);
-      }
+      task.run();
+      rates[round] = (double) bytes / (System.nanoTime() - start);
     }
     Arrays.sort(rates);
     System.out.printf(
         Locale.ROOT,
-        "load of Arrow, %d MB: %.2f GB/s (%.2f–%.2f)%n",
-        stream.length / 1_000_000,
+        "%s, %d MB: %.2f GB/s (%.2f–%.2f)%n",
+        name,
+        bytes / 1_000_000,
         rates[rounds / 2],
         rates[0],
         rates[rounds - 1]);
+  }
+
+  /**
+   * A client that reads a key in the table's shard, with and without another one that queries
+   * nonstop.
+   */
+  private void bystander(int port, int rounds) {
+    run("SET {t}key value");
+    for (int round = 0; round < rounds; round++) {
+      pacedGets("GET alone");
+      AtomicBoolean isDone = new AtomicBoolean();
+      CompletableFuture<Integer> queries =
+          CompletableFuture.supplyAsync(() -> queryUntil(isDone, port));
+      pacedGets("GET beside queries");
+      isDone.set(true);
+      System.out.println("queries meanwhile: " + queries.join());
+    }
+  }
+
+  private static int queryUntil(AtomicBoolean isDone, int port) {
+    try (Jedis analyst = new Jedis("localhost", port, 60_000)) {
+      int queries = 0;
+      for (; !isDone.get(); queries++) {
+        analyst.sendCommand(
+            () -> Bytes.utf8("TABLE.SQL"),
+            "1",
+            "t",
+            "SELECT c, SUM(b) s FROM t WHERE a < 50000 GROUP BY c ORDER BY s LIMIT 10");
+      }
+      return queries;
+    }
+  }
+
+  /** The pauses keep the client from occupying a core, and spread the requests over time. */
+  private void pacedGets(String name) {
+    long[] times = new long[QUERIES / 2];
+    for (int i = 0; i < times.length; i++) {
+      LockSupport.parkNanos(PAUSE_NANOS);
+      long start = System.nanoTime();
+      client.get("{t}key");
+      times[i] = System.nanoTime() - start;
+    }
+    report(name, times);
   }
 
   private void queries(int rounds) {
@@ -135,12 +222,17 @@ public final class TableServerBenchmark {
       query.accept(i);
       times[i] = System.nanoTime() - start;
     }
+    report(name, times);
+  }
+
+  private static void report(String name, long[] times) {
     Arrays.sort(times);
     System.out.printf(
         Locale.ROOT,
-        "%s: median %.1f µs, 99 %% within %.1f µs%n",
+        "%s: median %.1f µs, p99 %.1f µs, p99.9 %.1f µs%n",
         name,
-        times[QUERIES / 2] / 1e3,
-        times[QUERIES / 100 * 99] / 1e3);
+        times[times.length / 2] / 1e3,
+        times[times.length / 100 * 99] / 1e3,
+        times[times.length / 1000 * 999] / 1e3);
   }
 }

@@ -92,7 +92,7 @@ final class KeyFilter implements Partition.Visitor {
       if (removesExpired) {
         expired.add(e.copyKey());
       }
-    } else if (!isFull() && (!hasType || type.equals(e.type().text()))) {
+    } else if (!isFull() && (!hasType || type.equals(TableAccess.typeName(e)))) {
       found.add(e.keyBytes(), e.keyOffset(), e.keyLength());
     }
   }

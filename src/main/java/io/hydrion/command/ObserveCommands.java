@@ -122,7 +122,7 @@ final class ObserveCommands {
         .keys(2, 2, 1, "RO")
         .complexity("O(N), N = samples")
         .summary("Estimates how many bytes a key and its value use.")
-        .run(ObserveCommands::memoryUsage);
+        .run(this::memoryUsage);
     return c;
   }
 
@@ -256,7 +256,7 @@ final class ObserveCommands {
     out.ok();
   }
 
-  private static void memoryUsage(Request q, RespWriter out) {
+  private void memoryUsage(Request q, RespWriter out) {
     for (int i = 3; i < q.argc(); i++) {
       if (!q.is(i, "samples") || i + 1 >= q.argc()) {
         out.error(Errors.SYNTAX);
@@ -276,7 +276,8 @@ final class ObserveCommands {
       out.nil();
       return;
     }
-    out.integer(q.db().partition(e).bytesOf(e));
+    out.integer(
+        q.db().partition(e).bytesOf(e) + TableAccess.decodedBytes(engine.tables(), q, 2, e));
   }
 
   private void monitor(Request q, RespWriter out) {

@@ -45,13 +45,29 @@ final class TableAccess {
     return code + Bytes.string(message, 0, message.length).replace('\r', ' ').replace('\n', ' ');
   }
 
+  /** The type of an existing key, as TYPE and SCAN name it. */
+  static String typeName(Entry e) {
+    return holdsTable(e) ? "table" : e.type().text();
+  }
+
+  private static boolean holdsTable(Entry e) {
+    return e.isString() && TableLog.isTable(e.bytes(), e.valueOffset(), e.valueLength());
+  }
+
+  /** The size of the decoded copy that queries keep of an existing key; 0 if there is none. */
+  static long decodedBytes(Tables tables, Request q, int key, Entry e) {
+    return holdsTable(e)
+        ? tables.cachedBytes(name(q, key), e.bytes(), e.valueOffset(), e.valueLength())
+        : 0;
+  }
+
   /** Whether an existing key holds a table; if not, the error has been replied. */
   static boolean isTable(RespWriter out, Entry e) {
     if (!e.isString()) {
       out.error(Errors.WRONG_TYPE);
       return false;
     }
-    boolean is = TableLog.isTable(e.bytes(), e.valueOffset(), e.valueLength());
+    boolean is = holdsTable(e);
     if (!is) {
       out.error(NO_TABLE);
     }

@@ -45,10 +45,10 @@ final class TableArguments {
       String name = text(q, at);
       Type type = Type.parse(text(q, at + 1));
       at += 2;
-      // Each row group gets a dictionary where that saves space, with or without this hint.
-      at += at < q.argc() && q.is(at, "dict") ? 1 : 0;
+      boolean hasDictionary = at < q.argc() && q.is(at, "dict");
+      at += hasDictionary ? 1 : 0;
       boolean nullable = at < q.argc() && q.is(at, "null");
-      schema.add(name, type, nullable);
+      schema.add(name, type, nullable, hasDictionary);
       at += nullable ? 1 : 0;
     }
     if (columns > 0 || at < q.argc()) {

@@ -248,7 +248,7 @@ final class TableCommands {
   }
 
   private static void info(RespWriter out, TableVersion table, int bytes) {
-    out.map(6);
+    out.map(7);
     out.bulk("rows");
     out.integer(table.snapshot().rows());
     out.bulk("bytes");
@@ -269,6 +269,10 @@ final class TableCommands {
     indexed.forEach(name -> out.bulk(Bytes.utf8(name)));
     out.bulk("device");
     out.bulk(table.isPinned() ? "GPU" : "AUTO");
+    List<Column> coded = table.schema().columns().stream().filter(Column::hasDictionary).toList();
+    out.bulk("dictionaries");
+    out.array(coded.size());
+    coded.forEach(column -> out.bulk(Bytes.utf8(column.name())));
   }
 
   /** Reads the stages that begin at an argument. */

@@ -185,6 +185,14 @@ public final class Tables implements AutoCloseable {
     return now;
   }
 
+  /** The memory that the cache holds for a key's string. The caller holds the key's lock. */
+  public long cachedBytes(DatabaseKey key, byte[] a, int off, int len) {
+    synchronized (known) {
+      Stored table = known.get(key);
+      return table != null && table.begins(a, off, len) ? table.bytes : 0;
+    }
+  }
+
   private void weigh(Stored table, long bytes) {
     synchronized (known) {
       if (known.get(table.key) == table) {

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
  * A column of a schema.
  *
  * @param id stays the same when the column is renamed or retyped, and is never reused
+ * @param hasDictionary whether its strings get a dictionary even where they rarely repeat
  * @param added the first version of the schema that has it
  * @param initial the value for rows that predate the column, as returned by {@code Vector.get}
  * @param retyped the types it had before, the oldest first
@@ -18,6 +19,7 @@ public record Column(
     String name,
     Type type,
     boolean nullable,
+    boolean hasDictionary,
     int added,
     @Nullable Object initial,
     List<Retyped> retyped) {
@@ -35,6 +37,7 @@ public record Column(
         && name.equals(c.name)
         && type.equals(c.type)
         && nullable == c.nullable
+        && hasDictionary == c.hasDictionary
         && added == c.added
         && Objects.deepEquals(initial, c.initial)
         && retyped.equals(c.retyped);

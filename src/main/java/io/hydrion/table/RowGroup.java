@@ -4,7 +4,6 @@ import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Segment;
 import io.hydrion.table.data.Vector;
@@ -141,15 +140,18 @@ public record RowGroup(
   }
 
   /** The same rows, with any unencoded columns encoded. */
-  RowGroup encoded() {
+  RowGroup encoded(Schema schema) {
+    List<Integer> dictionaries =
+        schema.columns().stream().filter(Column::hasDictionary).map(Column::id).toList();
     List<Segment> encoded = new ArrayList<>();
-    for (Segment segment : segments) {
-      encoded.add(segment instanceof OpenSegment open ? Segment.encode(open.values()) : segment);
+    for (int i = 0; i < segments.size(); i++) {
+      encoded.add(segments.get(i).encoded(dictionaries.contains(columns.get(i))));
     }
     return new RowGroup(firstRow, size, version, columns, encoded, deleted, live);
   }
 
-  RowGroup withDeleted(long[] marks, int left) {
+  /** The same group with another deletion bitmap, which leaves this many rows. */
+  public RowGroup withDeleted(long[] marks, int left) {
     return new RowGroup(firstRow, size, version, columns, segments, marks, left);
   }
 

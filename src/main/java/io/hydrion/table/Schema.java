@@ -58,7 +58,12 @@ public record Schema(int version, int nextId, List<Column> columns) {
     }
 
     public Builder add(String name, Type type, boolean nullable) {
-      columns.add(new Column(columns.size(), name, type, nullable, 1, null, List.of()));
+      return add(name, type, nullable, false);
+    }
+
+    public Builder add(String name, Type type, boolean nullable, boolean hasDictionary) {
+      columns.add(
+          new Column(columns.size(), name, type, nullable, hasDictionary, 1, null, List.of()));
       return this;
     }
 
@@ -91,7 +96,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
       throw TableException.invalid("column '%s' needs a value for the rows that are there", name);
     }
     List<Column> next = new ArrayList<>(columns);
-    next.add(new Column(nextId, name, type, nullable, version + 1, initial, List.of()));
+    next.add(new Column(nextId, name, type, nullable, false, version + 1, initial, List.of()));
     return new Schema(version + 1, nextId + 1, next);
   }
 
@@ -104,7 +109,16 @@ public record Schema(int version, int nextId, List<Column> columns) {
   public Schema rename(String name, String to) {
     Column c = column(name);
     return replace(
-        c, new Column(c.id(), to, c.type(), c.nullable(), c.added(), c.initial(), c.retyped()));
+        c,
+        new Column(
+            c.id(),
+            to,
+            c.type(),
+            c.nullable(),
+            c.hasDictionary(),
+            c.added(),
+            c.initial(),
+            c.retyped()));
   }
 
   public Schema retype(String name, Type type) {
@@ -118,7 +132,16 @@ public record Schema(int version, int nextId, List<Column> columns) {
     List<Column.Retyped> before = new ArrayList<>(c.retyped());
     before.add(new Column.Retyped(version + 1, c.type()));
     return replace(
-        c, new Column(c.id(), c.name(), type, c.nullable(), c.added(), c.initial(), before));
+        c,
+        new Column(
+            c.id(),
+            c.name(),
+            type,
+            c.nullable(),
+            c.hasDictionary(),
+            c.added(),
+            c.initial(),
+            before));
   }
 
   /** Fails if this schema cannot be derived from the earlier one by the changes above. */

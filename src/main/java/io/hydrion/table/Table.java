@@ -350,7 +350,7 @@ public final class Table {
       // The last one may be the open group.
       boolean mayGrow = i == groups.size() - 1 && group.size() < RowGroup.ROWS;
       if (!mayGrow && group.segments().getFirst() instanceof OpenSegment) {
-        return replace(group.encoded());
+        return replace(group.encoded(schema()));
       }
       if (group.live() < SPARSE && dissolve(group.firstRow())) {
         return true;

@@ -353,7 +353,7 @@ public final class TableVersion {
     private void close() {
       RowGroup last = tail.view(schema);
       if (last.live() > 0) {
-        closed.add(last.encoded());
+        closed.add(last.encoded(schema));
       }
       tail = new Tail(schema, last.firstRow() + last.size());
     }

@@ -64,6 +64,40 @@ class TablesTest extends CommandTest {
   }
 
   @Test
+  void typeAndScan_tellTablesFromStrings() {
+    createSales();
+    check("OK", "SET", "text", "x".repeat(100));
+    check("table", "TYPE", "sales");
+    check("string", "TYPE", "text");
+    check(list("0", list("sales")), "SCAN 0 COUNT 100000 TYPE table".split(" "));
+    check(list("0", list("text")), "SCAN 0 COUNT 100000 TYPE string".split(" "));
+  }
+
+  @Test
+  void memoryUsage_includesTheDecodedCopy() {
+    createSales();
+    long stored = (Long) run("MEMORY", "USAGE", "sales");
+    assertThat(stored).isGreaterThan((Long) run("STRLEN", "sales"));
+    rows("TABLE.QUERY", "1", "sales");
+    assertThat((Long) run("MEMORY", "USAGE", "sales")).isGreaterThan(stored);
+  }
+
+  @Test
+  void dict_storesEachTextOnce_evenIfFewRepeat() {
+    String text = "x".repeat(1000);
+    check("OK", "TABLE.CREATE plain SCHEMA 1 b TEXT".split(" "));
+    check("OK", "TABLE.CREATE coded SCHEMA 1 a TEXT DICT".split(" "));
+    check("OK", "TABLE.ALTER coded RENAME a b".split(" "));
+    for (String key : List.of("plain", "coded")) {
+      check(5L, "TABLE.INSERT", key, "ROWS", "5", "a", "b", "c", text, text);
+      check("OK", "TABLE.OPTIMIZE", key);
+    }
+    assertThat((Long) run("STRLEN", "coded")).isLessThan((Long) run("STRLEN", "plain") - 900);
+    assertThat(rows("TABLE.QUERY", "1", "coded")).isEqualTo(rows("TABLE.QUERY", "1", "plain"));
+    assertThat(run("TABLE.INFO", "coded")).asString().endsWith("dictionaries, [b]]");
+  }
+
+  @Test
   void device_isChosenByTheSizeOfTheTable() {
     createSales();
     for (String device : List.of("AUTO", "cpu")) {
@@ -85,7 +119,7 @@ class TablesTest extends CommandTest {
     assertThat((String) run("TABLE.EXPLAIN", "1", "sales"))
         .endsWith("\nCPU: no table has 1000000 rows\n");
     check(
-        "-ERR DEVICE GPU: nothing is grouped, or sorted with a limit",
+        "-ERR DEVICE GPU: no table is grouped or sorted",
         "TABLE.QUERY",
         "1",
         "sales",

@@ -13,6 +13,7 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.ExpressionParser;
 import io.hydrion.table.expression.Expressions;
+import io.hydrion.table.format.TableLog;
 import io.hydrion.table.gpu.GpuEngine;
 import io.hydrion.table.gpu.GpuEngine.Choice;
 import io.hydrion.table.plan.AggregateCall;
@@ -27,6 +28,7 @@ import io.hydrion.table.plan.Plan.Project;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.Plan.Sort;
 import io.hydrion.table.plan.SortKey;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Effort;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -190,9 +192,64 @@ class GpuEngineTest {
                 new SortKey(scan.column("k"), descending, nullsFirst),
                 new SortKey(scan.column("x"), !descending, nullsFirst),
                 new SortKey(scan.column("id"), descending, false));
-        assertSame(new Limit(new Sort(scan, keys), 3, 2000));
+        assertSameOrder(new Limit(new Sort(scan, keys), 3, 2000));
       }
     }
+  }
+
+  private static void assertSameOrder(Plan plan) {
+    assertThat(PlanTest.rows(engine.execute(plan, Query.unlimited(), Choice.GPU)))
+        .isEqualTo(PlanTest.rows(CpuEngine.execute(plan, Query.unlimited())));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2047, 2048, 2049, RowGroup.ROWS + 1})
+  void wholeSort(int rows) {
+    Plan scan = new Scan("t", numbers(rows, i -> i % 50));
+    assertSameOrder(sorted(scan));
+  }
+
+  private static Plan sorted(Plan input) {
+    return new Sort(
+        input,
+        List.of(
+            new SortKey(input.column("k"), true, false), SortKey.ascending(input.column("id"))));
+  }
+
+  @Test
+  void sort_skipsDeletedAndFilteredRows() {
+    Table table = numbers(2 * RowGroup.ROWS + 5000, i -> i % 10);
+    Plan scan = new Scan("t", table);
+    TableUpdates.delete(table, ExpressionParser.parse("x < 100", scan::column), Query.unlimited());
+    Plan sort =
+        sorted(new Filter(scan, ExpressionParser.parse("id < 3000 OR id > 125000", scan::column)));
+    assertSameOrder(sort);
+    assertSameOrder(new Limit(sort, 1001, Long.MAX_VALUE));
+    assertSameOrder(new Limit(sort, Long.MAX_VALUE, 1));
+    assertThat(engine.explain(sort, Query.unlimited(), Choice.GPU)).endsWith("): sort of t");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {10, RowGroup.ROWS + 10})
+  void distinctTexts_areOnTheDeviceOnlyWithADictionary(int rows) {
+    Schema schema =
+        Schema.builder().add("coded", Type.TEXT, false, true).column("plain", Type.TEXT).build();
+    Rows all = new Rows(schema);
+    for (int i = 0; i < rows; i++) {
+      all.add(Bytes.utf8("a" + i), Bytes.utf8("a" + i));
+    }
+    byte[] head = TableLog.create(new TableLog.Definition(schema));
+    byte[] part = TableLog.insertion(all);
+    TableLog.follow(part, head, 0, head.length);
+    Plan scan = new Scan("t", TableLog.read(Bytes.concat(head, part), () -> {}).table());
+    assertSame(count(scan, "coded LIKE '%7'"));
+    assertThat(engine.explain(count(scan, "plain LIKE '%7'"), Query.unlimited(), Choice.GPU))
+        .contains("hardly repeat");
+  }
+
+  private static Plan count(Plan input, String condition) {
+    Plan rows = new Filter(input, ExpressionParser.parse(condition, input::column));
+    return new Aggregate(rows, List.of(), List.of(AggregateCall.count()), List.of("n"));
   }
 
   @Test

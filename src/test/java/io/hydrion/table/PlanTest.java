@@ -78,7 +78,8 @@ class PlanTest {
 
   static Table encoded(Table table) {
     Snapshot now = table.snapshot();
-    List<RowGroup> groups = now.groups().stream().map(RowGroup::encoded).toList();
+    List<RowGroup> groups =
+        now.groups().stream().map(group -> group.encoded(now.schema())).toList();
     return Table.of(new Snapshot(now.schema(), groups));
   }
 

@@ -51,4 +51,12 @@ final class Collector implements Stage.Factory {
   synchronized List<Chunk> chunks() {
     return new ArrayList<>(chunks.values());
   }
+
+  Result result() {
+    List<Result.Page> pages = new ArrayList<>();
+    for (Chunk chunk : chunks()) {
+      pages.add(new Result.Page(chunk.size(), List.of(chunk.vectors())));
+    }
+    return new Result(fields, pages);
+  }
 }

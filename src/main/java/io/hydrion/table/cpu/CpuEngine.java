@@ -56,7 +56,7 @@ public final class CpuEngine {
    *     exceeded, or a schema that has changed
    */
   public static Result execute(Plan plan, Query query) {
-    return new CpuEngine(query).collect(Optimizer.optimize(plan));
+    return new CpuEngine(query).collect(Optimizer.optimize(plan)).result();
   }
 
   /**
@@ -73,17 +73,29 @@ public final class CpuEngine {
       return null;
     }
     query.limitBatches(FEW);
-    return new CpuEngine(query).collect(optimized);
+    return new CpuEngine(query).collect(optimized).result();
   }
 
-  private Result collect(Plan plan) {
+  /**
+   * Computes a plan's rows like {@link #execute} and rearranges them. No page of the result is
+   * larger than a row group.
+   *
+   * @param order for each row of the result, its position among the plan's rows
+   */
+  public static Result executeInOrder(Plan plan, int[] order, Query query) {
+    Collector all = new CpuEngine(query).collect(Optimizer.optimize(plan));
+    Chunk rows = Chunk.concat(all.chunks(), plan.fields(), query.memory());
+    Collector ordered = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
+    Workers.run(
+        query, new OrderedSource(rows.vectors(), order, 0, order.length), ordered, () -> true);
+    rows.release();
+    return ordered.result();
+  }
+
+  private Collector collect(Plan plan) {
     Collector collector = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
     run(plan, collector, () -> true);
-    List<Result.Page> pages = new ArrayList<>();
-    for (Chunk chunk : collector.chunks()) {
-      pages.add(new Result.Page(chunk.size(), List.of(chunk.vectors())));
-    }
-    return new Result(plan.fields(), pages);
+    return collector;
   }
 
   /** Computes a plan's rows and passes them to the stages of the participating threads. */

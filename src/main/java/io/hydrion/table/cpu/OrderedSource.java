@@ -1,12 +1,13 @@
 package io.hydrion.table.cpu;
 
+import io.hydrion.table.RowGroup;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 
 /** Scans in-memory rows in a given order. */
 final class OrderedSource implements Source {
-  private static final int MORSEL = 32 * Scratch.ROWS;
+  private static final int MORSEL = RowGroup.ROWS;
 
   private final Vector[] columns;
   private final int[] order;

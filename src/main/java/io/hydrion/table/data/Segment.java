@@ -24,13 +24,23 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
 
   long memoryBytes();
 
+  /** This segment, encoded as by {@link #encode(Vector, boolean)} if it is still open. */
+  default Segment encoded(boolean needsDictionary) {
+    return this instanceof OpenSegment open ? encode(open.values(), needsDictionary) : this;
+  }
+
   /** Encodes all rows of a vector. */
   static Segment encode(Vector values) {
+    return encode(values, false);
+  }
+
+  /** Encodes all rows of a vector; strings can be given a dictionary even if they rarely repeat. */
+  static Segment encode(Vector values, boolean needsDictionary) {
     long[] nulls = NullBits.of(values);
     return switch (values.type().storage()) {
       case LONG -> LongSegment.of(values, nulls);
       case DOUBLE -> DoubleSegment.of(values, nulls);
-      case BYTES -> StringSegment.of(values, nulls);
+      case BYTES -> StringSegment.of(values, nulls, needsDictionary);
     };
   }
 }

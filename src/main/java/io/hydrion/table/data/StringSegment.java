@@ -21,17 +21,17 @@ record StringSegment(
     implements Segment {
   static final Longs NO_CODES = new Longs.Plain(new long[0]);
 
-  static StringSegment of(Vector from, long[] nulls) {
+  static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
     int n = from.size();
     StringTable distinct = new StringTable(Memory.unlimited());
     long[] codes = new long[n];
-    // A dictionary must save at least half of the strings.
+    // Unless it is required, a dictionary must save at least half of the strings.
     boolean repeats = true;
     long last = 0;
     for (int i = 0; i < n && repeats; i++) {
       last = NullBits.get(nulls, i) ? last : distinct.add(from.pool(), from.entry(i));
       codes[i] = last;
-      repeats = distinct.size() <= n / 2 + 1;
+      repeats = needsDictionary || distinct.size() <= n / 2 + 1;
     }
     Pool pool = repeats ? distinct.pool() : exact(from);
     return of(from.type(), pool.trimmed(), repeats ? Longs.encode(codes, n) : NO_CODES, nulls, n);

@@ -64,7 +64,7 @@ final class Compiler {
           new Arithmetic(call.function(), call.type(), arguments.get(0), arguments.get(1));
       case NEGATE, ABS, FLOOR, CEIL, ROUND, SQRT, EXP, LN, POWER ->
           new MathCall(call.function(), call.type(), arguments);
-      case LOWER, UPPER, TRIM, SUBSTRING, CONCAT, REPLACE ->
+      case LOWER, UPPER, TRIM, SUBSTRING, LEFT, RIGHT, CONCAT, REPLACE ->
           new TextCall(call.function(), arguments);
       case LENGTH -> TextTest.length(arguments.getFirst());
       case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE -> {
@@ -73,6 +73,8 @@ final class Compiler {
             ? new Constant(new Literal(Type.BOOL, null))
             : TextTest.search(arguments.getFirst(), search(call.function(), (byte[]) wanted));
       }
+      case DATE_TRUNC ->
+          new TimeTruncation(TimeTruncation.unit(call.arguments().getFirst()), arguments.getLast());
       case YEAR, QUARTER, MONTH, DAY, DAY_OF_WEEK, HOUR, MINUTE, SECOND, ADD_DAYS, ADD_MONTHS ->
           new TimeCall(call.function(), call.type(), arguments);
     };

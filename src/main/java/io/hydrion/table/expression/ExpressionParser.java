@@ -326,12 +326,18 @@ public final class ExpressionParser {
     if (!is("(")) {
       return columns.get(token);
     }
-    if (word.equals("COALESCE")) {
-      return Expressions.coalesce(arguments());
-    }
+    return switch (word) {
+      case "COALESCE" -> Expressions.coalesce(arguments());
+      case "GREATEST" -> Expressions.greatest(arguments());
+      case "LEAST" -> Expressions.least(arguments());
+      default -> call(function(word), arguments());
+    };
+  }
+
+  private static Function function(String word) {
     for (var function : Function.values()) {
       if (function.name().equals(word)) {
-        return call(function, arguments());
+        return function;
       }
     }
     throw TableException.invalid("there is no function %s", word);

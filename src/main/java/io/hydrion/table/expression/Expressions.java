@@ -39,6 +39,9 @@ public final class Expressions {
   /** The largest expression that may be used twice in another. */
   private static final int REPEATED_MAX = 2000;
 
+  /** GREATEST and LEAST compare each pair of their arguments. */
+  private static final int COMPARED_MAX = 16;
+
   private Expressions() {}
 
   public static Literal literal(long value) {
@@ -182,6 +185,32 @@ public final class Expressions {
     return branches.isEmpty() ? values.getFirst() : choose(branches, values.getLast());
   }
 
+  /** The largest of the values that are not NULL. */
+  public static Expression greatest(List<Expression> values) {
+    return extreme(Comparison.GREATER_OR_EQUAL, values);
+  }
+
+  /** The smallest of the values that are not NULL. */
+  public static Expression least(List<Expression> values) {
+    return extreme(Comparison.LESS_OR_EQUAL, values);
+  }
+
+  /** The first value that wins against all later ones. As a CASE, it runs on both engines. */
+  private static Expression extreme(Comparison wins, List<Expression> values) {
+    if (values.isEmpty() || values.size() > COMPARED_MAX) {
+      throw TableException.invalid("GREATEST and LEAST take 1 to %d arguments", COMPARED_MAX);
+    }
+    List<Branch> branches = new ArrayList<>();
+    for (int i = 0; i < values.size() - 1; i++) {
+      List<Expression> terms = new ArrayList<>();
+      for (Expression later : values.subList(i + 1, values.size())) {
+        terms.add(or(isNull(later), compare(wins, values.get(i), later)));
+      }
+      branches.add(new Branch(and(terms), values.get(i)));
+    }
+    return branches.isEmpty() ? values.getFirst() : repeated(choose(branches, values.getLast()));
+  }
+
   /** The operator {@code ||}: unlike CONCAT, it is NULL if any part is. */
   public static Expression concat(List<Expression> a) {
     List<Branch> unknown = new ArrayList<>();
@@ -304,6 +333,13 @@ public final class Expressions {
             Type.TEXT,
             List.of(text, cast(full.get(1), Type.I64), cast(full.get(2), Type.I64)));
       }
+      case LEFT, RIGHT -> {
+        boolean fits = checked(function, a, 2).getFirst().type().equals(Type.TEXT);
+        yield call(
+            function,
+            Type.TEXT,
+            fits ? List.of(a.get(0), cast(a.get(1), Type.I64)) : refuse(function, a));
+      }
       case CONCAT -> call(function, Type.TEXT, casted(a, Type.TEXT));
       case REPLACE -> call(function, Type.TEXT, texts(function, a, 3));
       case CONTAINS, STARTS_WITH, ENDS_WITH, LIKE -> {
@@ -317,6 +353,7 @@ public final class Expressions {
               function,
               Type.I64,
               isTime(checked(function, a, 1).getFirst().type()) ? a : refuse(function, a));
+      case DATE_TRUNC -> truncation(checked(function, a, 2));
       case ADD_DAYS, ADD_MONTHS -> {
         boolean right =
             isTime(checked(function, a, 2).getFirst().type()) && a.get(1).type().isInteger();
@@ -365,6 +402,12 @@ public final class Expressions {
           left, right, DIGITS);
     }
     return call(Function.MULTIPLY, Type.decimal(DIGITS, scale), a);
+  }
+
+  private static Expression truncation(List<Expression> a) {
+    Literal unit = literal(TimeTruncation.unit(a.getFirst()).name());
+    return call(
+        Function.DATE_TRUNC, Type.TIMESTAMP, List.of(unit, cast(a.getLast(), Type.TIMESTAMP)));
   }
 
   private static Expression round(List<Expression> a) {

@@ -32,6 +32,10 @@ public enum Function {
   LENGTH,
   /** Takes a string, a 1-based start position and a number of characters. */
   SUBSTRING,
+  /** The first n characters of a string; for a negative n, all but the last -n. */
+  LEFT,
+  /** The last n characters of a string; for a negative n, all but the first -n. */
+  RIGHT,
   /** A NULL counts as an empty text. */
   CONCAT,
   /** Takes a string, a search string and its replacement. */
@@ -52,6 +56,10 @@ public enum Function {
   MINUTE,
   /** Whole seconds. */
   SECOND,
+  /**
+   * Takes a constant unit such as 'month' and a time; gives the TIMESTAMP at which that unit began.
+   */
+  DATE_TRUNC,
   /** Takes a date or timestamp and a number of days; the next function is analogous. */
   ADD_DAYS,
   /** Clamps the day: a month after January 31 is the last day of February. */

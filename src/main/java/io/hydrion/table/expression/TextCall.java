@@ -53,6 +53,12 @@ final class TextCall extends Evaluator {
   private void compute(byte[] a, int off, int len, Vector[] values, int row, ColumnBuilder to) {
     switch (function) {
       case SUBSTRING -> substring(a, off, len, values[1].longs()[row], values[2].longs()[row], to);
+      case LEFT, RIGHT -> {
+        int all = Utf8.length(a, off, len);
+        long n = values[1].longs()[row];
+        int kept = Math.clamp(n < 0 ? all + n : n, 0, all);
+        substring(a, off, len, function == Function.LEFT ? 1 : all - kept + 1, kept, to);
+      }
       case TRIM -> {
         int start = off;
         int end = off + len;

@@ -36,6 +36,11 @@ public final class TableCodec {
 
   private static final int NAME_BYTES_MAX = 4 * Schema.NAME_MAX;
 
+  /** The flags of a column. */
+  private static final int NULLABLE = 1;
+
+  private static final int DICTIONARY = 2;
+
   private TableCodec() {}
 
   /** Writes the table's current contents. The table may be modified concurrently. */
@@ -81,7 +86,7 @@ public final class TableCodec {
       out.write(column.id());
       write(column.name(), out);
       write(column.type(), out);
-      out.write(column.nullable() ? 1 : 0);
+      out.write((column.nullable() ? NULLABLE : 0) | (column.hasDictionary() ? DICTIONARY : 0));
       out.write(column.added());
       out.write(column.retyped().size());
       for (Column.Retyped before : column.retyped()) {
@@ -104,7 +109,7 @@ public final class TableCodec {
       int at = group.columns().indexOf(column.id());
       out.write(at < 0 ? 0 : 1);
       if (at >= 0) {
-        SegmentCodec.write(group.segments().get(at), out);
+        SegmentCodec.write(group.segments().get(at).encoded(column.hasDictionary()), out);
       }
     }
   }
@@ -171,7 +176,9 @@ public final class TableCodec {
   private static Column readColumn(int id, int version, ByteReader in) throws IOException {
     String name = readText(in);
     Type type = readType(in);
-    boolean nullable = in.readInt(0, 1) == 1;
+    int flags = in.readInt(0, NULLABLE | DICTIONARY);
+    boolean nullable = (flags & NULLABLE) != 0;
+    boolean hasDictionary = (flags & DICTIONARY) != 0;
     int added = in.readInt(1, version);
     List<Column.Retyped> retyped = new ArrayList<>();
     for (int i = in.readInt(0, Schema.RETYPED_MAX); i > 0; i--) {
@@ -184,9 +191,9 @@ public final class TableCodec {
         throw TableException.format("a column was retyped in a way that is not possible");
       }
     }
-    Column column = new Column(id, name, type, nullable, added, null, retyped);
+    Column column = new Column(id, name, type, nullable, hasDictionary, added, null, retyped);
     Segment initial = SegmentCodec.read(column.typeIn(added), 1, in);
-    return new Column(id, name, type, nullable, added, initial.get(0), retyped);
+    return new Column(id, name, type, nullable, hasDictionary, added, initial.get(0), retyped);
   }
 
   private static RowGroup readGroup(Schema schema, ByteReader in) throws IOException {

@@ -202,7 +202,8 @@ public final class TableLog {
         some.append(values, from, size);
         values = some.view();
       }
-      SegmentCodec.write(Segment.encode(values), out);
+      SegmentCodec.write(
+          Segment.encode(values, rows.schema().columns().get(i).hasDictionary()), out);
     }
   }
 

@@ -27,9 +27,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes plans with a GPU if one is available. The GPU computes aggregations and top-N sorts of
- * large tables. Its result replaces that part of the plan, and the CPU engine does the rest. The
- * device is detected when a query could first use it. Thread-safe.
+ * Executes plans with a GPU if one is available. The GPU computes aggregations and sorts of large
+ * tables. Its result replaces that part of the plan, and the CPU engine does the rest. The device
+ * is detected when a query could first use it. Thread-safe.
  */
 public final class GpuEngine implements AutoCloseable {
   /** Where a query should run. */
@@ -235,7 +235,7 @@ public final class GpuEngine implements AutoCloseable {
     }
 
     String reason() {
-      return refused.isEmpty() ? "nothing is grouped, or sorted with a limit" : refused.getFirst();
+      return refused.isEmpty() ? "no table is grouped or sorted" : refused.getFirst();
     }
 
     /** Replaces the parts of a plan that the device computes with their results. */
@@ -275,13 +275,15 @@ public final class GpuEngine implements AutoCloseable {
                 window.order(),
                 window.calls(),
                 window.names());
-        case Sort sort -> new Sort(replace(sort.input()), sort.keys());
-        case Limit limit -> {
-          Plan first = limit.input() instanceof Sort sort ? first(limit, sort) : null;
-          yield first != null
-              ? first
-              : new Limit(replace(limit.input()), limit.offset(), limit.count());
+        case Sort sort -> {
+          Plan sorted = sort(sort, 0, Long.MAX_VALUE);
+          yield sorted != null ? sorted : sortOnCpu(sort);
         }
+        case Limit limit when limit.input() instanceof Sort sort -> {
+          Plan sorted = sort(sort, limit.offset(), limit.count());
+          yield sorted != null ? sorted : new Limit(sortOnCpu(sort), limit.offset(), limit.count());
+        }
+        case Limit limit -> new Limit(replace(limit.input()), limit.offset(), limit.count());
         case Union union -> new Union(union.inputs().stream().map(this::replace).toList());
         default -> plan;
       };
@@ -309,20 +311,30 @@ public final class GpuEngine implements AutoCloseable {
       }
     }
 
-    private @Nullable Plan first(Limit plan, Sort sort) {
+    private Plan sortOnCpu(Sort sort) {
+      return new Sort(replace(sort.input()), sort.keys());
+    }
+
+    private @Nullable Plan sort(Sort sort, long offset, long count) {
+      if (!Pipeline.isPipeline(sort.input())) {
+        return null; // What lies below has the more useful reason.
+      }
       try {
         if (Pipeline.hasJoin(sort.input())) {
           throw new UnsupportedException("a sort of joined rows");
         }
-        TopRows rows = new TopRows(plan, sort, pipeline(sort.input(), isRehearsal));
-        return onDevice(
-            query,
-            choice,
-            (device, memory) -> {
-              Plan found = isRehearsal ? plan : rows.run(device, memory, query);
-              done.add("GPU (" + device.name() + "): first rows of " + scanned(sort.input()));
-              return found;
-            });
+        SortedRows rows = new SortedRows(sort, pipeline(sort.input(), isRehearsal));
+        int[] numbers =
+            onDevice(
+                query,
+                choice,
+                (device, memory) -> {
+                  int[] found =
+                      isRehearsal ? new int[0] : rows.run(device, memory, offset, count, query);
+                  done.add("GPU (" + device.name() + "): sort of " + scanned(sort.input()));
+                  return found;
+                });
+        return isRehearsal ? sort : rows.fetch(numbers, query);
       } catch (UnsupportedException e) {
         refused.add(e.getMessage());
         return null;

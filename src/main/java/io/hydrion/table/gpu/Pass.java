@@ -246,15 +246,12 @@ final class Pass {
   }
 
   /**
-   * Sorts what has been emitted and returns the first rows.
+   * Sorts what has been emitted (at least one row), and returns the address of the sorted row
+   * numbers.
    *
    * @param keysMax the largest key that there can be
-   * @param limit how many are wanted at most
    */
-  long[] first(Emitted all, long keysMax, long limit) throws DeviceException {
-    if (all.size == 0) {
-      return new long[0];
-    }
+  long sort(Emitted all, long keysMax) throws DeviceException {
     int blocks = blocks(all.size);
     long part = (all.size / blocks / Scratch.ROWS + 1) * Scratch.ROWS;
     long counts = memory.allocate(4L * (1 << DIGIT_BITS) * blocks);
@@ -276,13 +273,6 @@ final class Pass {
       rows = otherRows;
       otherRows = old;
     }
-    int wanted = (int) Math.min(limit, all.size);
-    long[] pairs = new long[(wanted + 1) / 2];
-    device.download(rows, pairs);
-    long[] to = new long[wanted];
-    for (int i = 0; i < wanted; i++) {
-      to[i] = (pairs[i / 2] >>> (32 * (i % 2))) & 0xffff_ffffL;
-    }
-    return to;
+    return rows;
   }
 }

@@ -95,6 +95,11 @@ final class Pipeline implements Program.Sources {
     };
   }
 
+  static boolean isPipeline(Plan plan) {
+    boolean isStep = plan instanceof Filter || plan instanceof Project || plan instanceof Join;
+    return isStep ? isPipeline(plan.inputs().getFirst()) : plan instanceof Scan;
+  }
+
   static boolean hasJoin(Plan plan) {
     return switch (plan) {
       case Join join -> true;
@@ -104,10 +109,12 @@ final class Pipeline implements Program.Sources {
     };
   }
 
-  /** The same plan, a pipeline without joins, over another table with the same columns. */
+  /**
+   * The projections of a pipeline without joins, over rows that have already passed its filters.
+   */
   static Plan withScan(Plan plan, Scan other) {
     return switch (plan) {
-      case Filter filter -> new Filter(withScan(filter.input(), other), filter.condition());
+      case Filter filter -> withScan(filter.input(), other);
       case Project project ->
           new Project(withScan(project.input(), other), project.expressions(), project.names());
       default -> other;
@@ -266,7 +273,7 @@ final class Pipeline implements Program.Sources {
       if (at < 0 || isRetyped) {
         throw new UnsupportedException("rows from before column '%s' was changed", column.name());
       }
-      Layout layout = Layout.of(group.segments().get(at));
+      Layout layout = Layout.of(group.segments().get(at).encoded(column.hasDictionary()));
       if (layout == null) {
         throw new UnsupportedException("texts of column '%s', which hardly repeat", column.name());
       }

@@ -4,6 +4,7 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Snapshot;
 import io.hydrion.table.Table;
+import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Memory;
 import io.hydrion.table.data.OpenSegment;
@@ -49,20 +50,20 @@ final class TableBuilder {
   }
 
   private void endGroup() {
-    List<Integer> ids = schema.columns().stream().map(column -> column.id()).toList();
-    List<Segment> segments =
-        columns.stream().map(column -> (Segment) new OpenSegment(column.view(), 0)).toList();
-    groups.add(
-        new RowGroup(
-            (long) groups.size() * RowGroup.ROWS,
-            size,
-            schema.version(),
-            ids,
-            segments,
-            new long[0],
-            size));
+    add(new Result.Page(size, columns.stream().map(ColumnBuilder::view).toList()));
     columns = builders();
     size = 0;
+  }
+
+  /** Adds up to {@link RowGroup#ROWS} rows without copying them. */
+  void add(Result.Page page) {
+    List<Integer> ids = schema.columns().stream().map(column -> column.id()).toList();
+    List<Segment> segments =
+        page.columns().stream().map(column -> (Segment) new OpenSegment(column, 0)).toList();
+    long first = (long) groups.size() * RowGroup.ROWS;
+    groups.add(
+        new RowGroup(
+            first, page.size(), schema.version(), ids, segments, new long[0], page.size()));
   }
 
   Table build() {

@@ -13,6 +13,7 @@ import org.apache.calcite.sql.SqlCall;
 import org.apache.calcite.sql.SqlDataTypeSpec;
 import org.apache.calcite.sql.SqlFunctionCategory;
 import org.apache.calcite.sql.SqlIdentifier;
+import org.apache.calcite.sql.SqlIntervalQualifier;
 import org.apache.calcite.sql.SqlKind;
 import org.apache.calcite.sql.SqlNode;
 import org.apache.calcite.sql.SqlOperator;
@@ -26,6 +27,7 @@ import org.apache.calcite.sql.type.InferTypes;
 import org.apache.calcite.sql.type.OperandTypes;
 import org.apache.calcite.sql.type.ReturnTypes;
 import org.apache.calcite.sql.type.SqlReturnTypeInference;
+import org.apache.calcite.sql.type.SqlTypeFamily;
 import org.apache.calcite.sql.type.SqlTypeName;
 import org.apache.calcite.sql.type.SqlTypeTransforms;
 import org.apache.calcite.sql.type.SqlTypeUtil;
@@ -57,12 +59,25 @@ final class Operators implements SqlOperatorTable {
 
   private static final SqlOperator REMAINDER = division("%", REMAINDER_TYPE);
 
+  private static final SqlOperator DATE_TRUNC =
+      SqlBasicFunction.create(
+          "DATE_TRUNC",
+          ReturnTypes.TIMESTAMP_NULLABLE,
+          OperandTypes.family(SqlTypeFamily.CHARACTER, SqlTypeFamily.DATETIME));
+
   private static final List<SqlOperator> OWN =
       List.of(
           DIVIDE,
           REMAINDER,
           SqlBasicFunction.create("MOD", REMAINDER_TYPE, OperandTypes.NUMERIC_NUMERIC)
               .withOperandTypeInference(InferTypes.FIRST_KNOWN),
+          DATE_TRUNC,
+          extreme("GREATEST"),
+          extreme("LEAST"),
+          SqlBasicFunction.create(
+              "LEFT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
+          SqlBasicFunction.create(
+              "RIGHT", ReturnTypes.VARCHAR_NULLABLE, OperandTypes.STRING_INTEGER),
           SqlLibraryOperators.CONCAT_FUNCTION_WITH_NULL,
           SqlLibraryOperators.ENDS_WITH,
           SqlLibraryOperators.ILIKE,
@@ -73,6 +88,11 @@ final class Operators implements SqlOperatorTable {
               "SUBSTR",
               ReturnTypes.VARCHAR_NULLABLE,
               OperandTypes.STRING_INTEGER_OPTIONAL_INTEGER));
+
+  private static SqlOperator extreme(String name) {
+    return SqlBasicFunction.create(name, ReturnTypes.LEAST_RESTRICTIVE, OperandTypes.SAME_VARIADIC)
+        .withOperandTypeInference(InferTypes.FIRST_KNOWN);
+  }
 
   private static SqlOperator division(String name, SqlReturnTypeInference type) {
     int precedence = SqlStdOperatorTable.DIVIDE.getLeftPrec();
@@ -114,6 +134,12 @@ final class Operators implements SqlOperatorTable {
       call.setOperator(DIVIDE);
     } else if (call.getOperator().equals(SqlStdOperatorTable.PERCENT_REMAINDER)) {
       call.setOperator(REMAINDER);
+    } else if (call.getOperator().equals(SqlLibraryOperators.DATE_TRUNC)) {
+      call.setOperator(DATE_TRUNC);
+      if (call.operand(1) instanceof SqlIntervalQualifier unit) {
+        // The parser mistakes a column with a name such as "day" for a unit.
+        call.setOperand(1, new SqlIdentifier(unit.getStartUnit().name(), unit.getParserPosition()));
+      }
     } else if (call.getKind() == SqlKind.CAST && call.operand(1) instanceof SqlDataTypeSpec type) {
       SqlTypeName name =
           switch (type.getTypeName().toString().toUpperCase(Locale.ROOT)) {

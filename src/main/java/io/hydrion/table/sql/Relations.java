@@ -11,6 +11,7 @@ import io.hydrion.table.expression.Expression.Literal;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Rewriter;
 import io.hydrion.table.plan.AggregateCall;
+import io.hydrion.table.plan.Field;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.JoinKind;
 import io.hydrion.table.plan.SortKey;
@@ -50,6 +51,9 @@ final class Relations {
   /** The limit on a repeated input's operation count times its number of repetitions. */
   private static final int REPEATED_MAX = 5000;
 
+  /** The levels that EXCEPT ALL or INTERSECT ALL adds to a plan, besides its own. */
+  private static final int SET_OPERATION_DEPTH = 7;
+
   private final Map<String, Plan> tables;
   private final Scalars scalars;
   private int depth;
@@ -81,7 +85,7 @@ final class Relations {
       case Aggregate aggregate -> aggregate(aggregate);
       case Sort sort -> sort(sort);
       case Union union -> union(union);
-      case SetOp other -> throw Scalars.unsupported(other.kind + " ALL");
+      case SetOp other when other.all -> exceptOrIntersectAll(other);
       case Values values -> values(values);
       case Window window -> window(window);
       default -> throw Scalars.unsupported(node.getRelTypeName());
@@ -370,13 +374,61 @@ final class Relations {
   // ---- unions and constants
 
   private Plan union(Union union) {
+    Plan all = new Plan.Union(inputs(union));
+    return union.all ? all : new Plan.Distinct(all);
+  }
+
+  /** Numbers the copies of each row on each side, and then counts the sides that have each copy. */
+  private Plan exceptOrIntersectAll(SetOp operation) {
+    depth += SET_OPERATION_DEPTH;
+    List<Plan> inputs = inputs(operation);
+    depth -= SET_OPERATION_DEPTH;
+    boolean isExcept = operation.kind == SqlKind.EXCEPT;
+    List<Plan> sides =
+        isExcept
+            ? List.of(
+                numbered(inputs.getFirst(), 1),
+                numbered(new Plan.Union(inputs.subList(1, inputs.size())), -1))
+            : inputs.stream().map(input -> numbered(input, 1)).toList();
+    Plan all = new Plan.Union(sides);
+    int width = operation.getRowType().getFieldCount();
+    AggregateCall sum = AggregateCall.of(AggregateCall.Kind.SUM, all.columns().getLast());
+    Plan copies =
+        new Plan.Aggregate(all, all.columns().subList(0, width + 1), List.of(sum), names(all));
+    Expression wanted = Expressions.literal(isExcept ? 1 : inputs.size());
+    Plan kept = new Plan.Filter(copies, Expressions.equal(copies.columns().getLast(), wanted));
+    return new Plan.Project(kept, kept.columns().subList(0, width), names(inputs.getFirst()));
+  }
+
+  /** Adds two columns: the number of each row among its copies, and a constant weight. */
+  private static Plan numbered(Plan input, int weight) {
+    Plan rows =
+        new Plan.Window(
+            input,
+            input.columns(),
+            List.of(),
+            List.of(WindowCall.Rank.ROW_NUMBER),
+            List.of("copy"));
+    List<Expression> columns = new ArrayList<>(rows.columns());
+    columns.add(Expressions.literal(weight));
+    List<String> names = new ArrayList<>(names(rows));
+    names.add("weight");
+    return new Plan.Project(rows, columns, names);
+  }
+
+  private static List<String> names(Plan plan) {
+    return plan.fields().stream().map(Field::name).toList();
+  }
+
+  /** The inputs of a set operation, converted to common types. */
+  private List<Plan> inputs(SetOp operation) {
     List<Plan> inputs = new ArrayList<>();
-    for (RelNode input : union.getInputs()) {
+    for (RelNode input : operation.getInputs()) {
       inputs.add(translate(input));
     }
     // One type for each column, as for the branches of a CASE.
     List<Type> types = new ArrayList<>();
-    for (int i = 0; i < union.getRowType().getFieldCount(); i++) {
+    for (int i = 0; i < operation.getRowType().getFieldCount(); i++) {
       int column = i;
       List<Branch> branches =
           inputs.stream().map(p -> new Branch(Expressions.TRUE, p.column(column))).toList();
@@ -388,10 +440,9 @@ final class Relations {
       for (int i = 0; i < types.size(); i++) {
         columns.add(Expressions.cast(input.column(i), types.get(i)));
       }
-      converted.add(new Plan.Project(input, columns, union.getRowType().getFieldNames()));
+      converted.add(new Plan.Project(input, columns, operation.getRowType().getFieldNames()));
     }
-    Plan all = new Plan.Union(converted);
-    return union.all ? all : new Plan.Distinct(all);
+    return converted;
   }
 
   /** Constant rows are a table of their own. */

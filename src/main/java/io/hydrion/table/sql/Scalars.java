@@ -225,6 +225,11 @@ final class Scalars {
       case "UPPER" -> Expressions.call(Function.UPPER, a);
       case "CHAR_LENGTH", "CHARACTER_LENGTH", "LENGTH" -> Expressions.call(Function.LENGTH, a);
       case "SUBSTRING", "SUBSTR" -> Expressions.call(Function.SUBSTRING, a);
+      case "LEFT" -> Expressions.call(Function.LEFT, a);
+      case "RIGHT" -> Expressions.call(Function.RIGHT, a);
+      case "GREATEST" -> Expressions.greatest(a);
+      case "LEAST" -> Expressions.least(a);
+      case "DATE_TRUNC" -> Expressions.call(Function.DATE_TRUNC, a);
       case "REPLACE" -> Expressions.call(Function.REPLACE, a);
       case "CONCAT" -> Expressions.call(Function.CONCAT, a);
       case "STARTS_WITH" -> Expressions.call(Function.STARTS_WITH, a);
@@ -412,33 +417,11 @@ final class Scalars {
     return Expressions.call(function, from);
   }
 
-  /** The first day of a time's year, quarter, month or week, or the day itself. */
+  /** FLOOR of a time, which keeps its type. */
   private static Expression truncate(Expression time, TimeUnitRange unit) {
-    Expression day = Expressions.cast(Expressions.repeated(time), Type.DATE);
-    Expression months =
-        switch (unit) {
-          case YEAR -> field(Function.MONTH, day);
-          case QUARTER ->
-              Expressions.call(Function.MODULO, field(Function.MONTH, day), Expressions.literal(3));
-          default -> Expressions.literal(0);
-        };
-    Expression days =
-        switch (unit) {
-          case YEAR, QUARTER, MONTH -> field(Function.DAY, day);
-          case WEEK -> field(Function.DAY_OF_WEEK, day);
-          case DAY -> Expressions.literal(0);
-          default -> throw unsupported("FLOOR(... TO " + unit + ")");
-        };
-    Expression first =
-        Expressions.call(Function.ADD_DAYS, day, Expressions.call(Function.NEGATE, days));
-    first = Expressions.call(Function.ADD_MONTHS, first, Expressions.call(Function.NEGATE, months));
-    return Expressions.cast(first, time.type());
-  }
-
-  /** The zero-based month of the year or day of the month. */
-  private static Expression field(Function function, Expression day) {
-    return Expressions.call(
-        Function.SUBTRACT, Expressions.call(function, day), Expressions.literal(1));
+    Expression start =
+        Expressions.call(Function.DATE_TRUNC, Expressions.literal(unit.name()), time);
+    return Expressions.cast(start, time.type());
   }
 
   /** Sums and differences, also of times and intervals. */

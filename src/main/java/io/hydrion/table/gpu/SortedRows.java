@@ -1,0 +1,110 @@
+package io.hydrion.table.gpu;
+
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Schema;
+import io.hydrion.table.Snapshot;
+import io.hydrion.table.Table;
+import io.hydrion.table.cpu.CpuEngine;
+import io.hydrion.table.cpu.Query;
+import io.hydrion.table.gpu.Program.Operation;
+import io.hydrion.table.plan.Plan;
+import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.table.plan.Plan.Sort;
+import io.hydrion.table.plan.SortKey;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Sorts the rows of a table. The device filters and sorts them and returns only their numbers; the
+ * CPU engine then fetches their values.
+ */
+final class SortedRows {
+  private static final int GROUP_WORDS = RowGroup.ROWS / Long.SIZE;
+
+  private final Sort sort;
+  private final Pipeline pipeline;
+  private final Program program;
+  private final long keys;
+
+  SortedRows(Sort sort, Pipeline pipeline) throws UnsupportedException {
+    this.sort = sort;
+    this.pipeline = pipeline;
+    if (sort.fields().isEmpty() || sort.fields().size() > Schema.COLUMNS_MAX) {
+      throw new UnsupportedException("a sort of %d columns", sort.fields().size());
+    }
+    if (pipeline.rowGroups().size() > Integer.MAX_VALUE / RowGroup.ROWS) {
+      throw new UnsupportedException("a sort of too many row groups");
+    }
+    program = new Program(pipeline, pipeline.rows());
+    pipeline.compile(program);
+    List<SortKey> by = new ArrayList<>();
+    for (SortKey key : sort.keys()) {
+      by.add(new SortKey(pipeline.resolve(key.value()), key.descending(), key.nullsFirst()));
+    }
+    keys = program.sortKey(by);
+    program.emit(Operation.EMIT, 0, 0);
+  }
+
+  /** The numbers of a range of the sorted rows. */
+  int[] run(Device device, DeviceMemory memory, long offset, long count, Query query)
+      throws DeviceException, UnsupportedException {
+    Pass pass = new Pass(device, memory, pipeline, program);
+    Pass.Emitted all = pass.emit();
+    int size = (int) Math.clamp(all.size() - offset, 0, count);
+    if (size == 0) {
+      return new int[0];
+    }
+    query.memory().take(8L * size);
+    // Downloads are made of longs, each of which holds two numbers.
+    long[] pairs = new long[(size + 1) / 2];
+    device.download(pass.sort(all, keys - 1) + Integer.BYTES * offset, pairs);
+    int[] rows = new int[size];
+    Arrays.setAll(rows, i -> (int) (pairs[i / 2] >>> (Integer.SIZE * (i % 2))));
+    return rows;
+  }
+
+  /** A plan that returns the rows with these numbers, in this order. Overwrites the numbers. */
+  Plan fetch(int[] rows, Query query) {
+    int words = pipeline.rowGroups().size() * GROUP_WORDS;
+    query.memory().take(20L * words);
+    long[] wanted = new long[words];
+    for (int row : rows) {
+      wanted[row / Long.SIZE] |= 1L << row;
+    }
+    int[] before = new int[words + 1];
+    for (int i = 0; i < words; i++) {
+      before[i + 1] = before[i] + Long.bitCount(wanted[i]);
+    }
+    // Encoded columns are read fastest in stored order, so each number becomes a position in that
+    // order.
+    for (int i = 0; i < rows.length; i++) {
+      int word = rows[i] / Long.SIZE;
+      rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));
+    }
+    Plan stored = Pipeline.withScan(sort.input(), scanOf(wanted, before));
+    TableBuilder sorted = new TableBuilder(sort.fields(), query.memory());
+    CpuEngine.executeInOrder(stored, rows, query).pages().forEach(sorted::add);
+    return new Scan("sorted", sorted.build());
+  }
+
+  /**
+   * Scans only the rows that are set in a bitmap.
+   *
+   * @param before for each word of the bitmap, how many bits are set in the words before it
+   */
+  private Scan scanOf(long[] wanted, int[] before) {
+    List<RowGroup> groups = new ArrayList<>();
+    for (int i = 0; i < pipeline.rowGroups().size(); i++) {
+      int first = i * GROUP_WORDS;
+      int live = before[first + GROUP_WORDS] - before[first];
+      if (live > 0) {
+        long[] others = new long[GROUP_WORDS];
+        Arrays.setAll(others, word -> ~wanted[first + word]);
+        groups.add(pipeline.rowGroups().get(i).withDeleted(others, live));
+      }
+    }
+    Scan scan = pipeline.scan();
+    return new Scan(scan.name(), Table.of(new Snapshot(scan.schema(), groups)));
+  }
+}
