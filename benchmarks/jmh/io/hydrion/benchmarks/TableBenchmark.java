@@ -195,7 +195,7 @@ public final class TableBenchmark {
     }
     System.out.printf(
         Locale.ROOT,
-        "| %s | %.0f | %.0f | %.2f | %.2f–%.2f |%n",
+        "| %s | %.1f | %.1f | %.2f | %.2f–%.2f |%n",
         one.name,
         median(ours),
         median(theirs),

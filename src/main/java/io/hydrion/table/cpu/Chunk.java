@@ -27,11 +27,19 @@ final class Chunk {
     size += batch.size();
   }
 
-  void append(Chunk other) {
+  void append(Vector[] values, int from, int n) {
     for (int i = 0; i < columns.size(); i++) {
-      columns.get(i).append(other.columns.get(i).view());
+      columns.get(i).append(values[i], from, n);
     }
-    size += other.size;
+    size += n;
+  }
+
+  long memoryBytes() {
+    long bytes = 0;
+    for (ColumnBuilder column : columns) {
+      bytes += column.memoryBytes();
+    }
+    return bytes;
   }
 
   int size() {
@@ -65,6 +73,7 @@ final class Chunk {
   /** Gives its memory back to the query; the chunk must not be used any more. */
   void release() {
     columns.forEach(ColumnBuilder::release);
+    columns.clear();
   }
 
   /** Concatenates all rows into one chunk and releases the other chunks. */
@@ -74,7 +83,7 @@ final class Chunk {
     }
     Chunk all = new Chunk(fields, memory);
     for (Chunk chunk : chunks) {
-      all.append(chunk);
+      all.append(chunk.vectors(), 0, chunk.size);
       chunk.release();
     }
     return all;

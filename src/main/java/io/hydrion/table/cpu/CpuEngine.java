@@ -182,7 +182,14 @@ public final class CpuEngine {
     List<Expression> known =
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
     Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
-    BuildSide build = new BuildSide(materialize(rows), types, query);
+    Chunk all = materialize(rows);
+    if (demand.equals(Workers.Demand.UNORDERED) && PartitionedJoin.pays(join, all)) {
+      PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
+      run(join.left(), partitioned, demand);
+      partitioned.finish();
+      return;
+    }
+    BuildSide build = new BuildSide(all, types, query);
     run(join.left(), worker -> new Probe(join, build, query, to.create(worker)), demand);
     build.release();
   }
@@ -197,7 +204,7 @@ public final class CpuEngine {
           chunks.add(chunk);
           return chunk::append;
         },
-        () -> true);
+        Workers.Demand.UNORDERED);
     return Chunk.concat(new ArrayList<>(chunks), plan.fields(), query.memory());
   }
 
@@ -210,7 +217,7 @@ public final class CpuEngine {
           all.add(groups);
           return groups;
         },
-        () -> true);
+        Workers.Demand.UNORDERED);
     if (all.isEmpty()) {
       all.add(new Groups(aggregate, new Worker(query)));
     }
@@ -260,7 +267,7 @@ public final class CpuEngine {
           all.add(rows);
           return rows;
         },
-        () -> true);
+        Workers.Demand.UNORDERED);
     if (all.isEmpty()) {
       return null;
     }

@@ -5,7 +5,7 @@ import io.hydrion.table.data.Vector;
 
 /** Partitions keys, consistently across threads. */
 final class KeyHash {
-  private static final long FACTOR = 0x9e3779b97f4a7c15L;
+  static final long FACTOR = 0x9e3779b97f4a7c15L;
 
   private KeyHash() {}
 

@@ -80,13 +80,11 @@ final class LongSum extends Accumulator {
     if (nulls == null) {
       for (int i = 0; i < n; i++) {
         magnitude |= from[i] ^ from[i] >> 63;
+        sum += from[i];
       }
     }
     // Summing this many rows adds fewer than 12 bits.
     if (nulls == null && magnitude >>> 51 == 0) {
-      for (int i = 0; i < n; i++) {
-        sum += from[i];
-      }
       plus(to, 0, sum, 1);
       return;
     }

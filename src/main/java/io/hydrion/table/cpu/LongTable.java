@@ -17,7 +17,7 @@ final class LongTable {
    */
   private static final int DIRECT_SMALL = 1 << 16;
 
-  private static final int DIRECT_PER_KEY = 8;
+  static final int DIRECT_PER_KEY = 8;
 
   /** The maximum length of the direct array. */
   private static final int DIRECT_MAX = 1 << 28;

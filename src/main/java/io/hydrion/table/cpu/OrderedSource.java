@@ -45,11 +45,4 @@ final class OrderedSource implements Source {
       worker.scratch.release(mark);
     }
   }
-
-  /** Runs all morsels on one thread. */
-  void runAll(Worker worker, Stage stage) {
-    for (int morsel = 0; morsel < morsels(); morsel++) {
-      run(morsel, worker, stage);
-    }
-  }
 }

@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 final class Workers {
   /** Whether another morsel is needed; checked before each one. */
   interface Demand {
+    /** The demand of a stage that needs all rows, and accepts them in any order. */
+    Demand UNORDERED = () -> true;
+
     boolean needsMore();
   }
 

@@ -69,9 +69,10 @@ record DoubleSegment(
     double low = Double.NaN;
     double high = Double.NEGATIVE_INFINITY;
     for (int i = 0; i < size; i++) {
-      if (!NullBits.get(nulls, i)) {
+      double value = values.value(i);
+      boolean isInside = value > low && value < high;
+      if (!isInside && !NullBits.get(nulls, i)) {
         // In the order of Double.compare, which has -0.0 below 0.0 and NaN on top.
-        double value = values.value(i);
         low = Double.compare(value, low) < 0 ? value : low;
         high = Double.compare(value, high) > 0 ? value : high;
       }

@@ -134,6 +134,14 @@ public sealed interface Longs
     return new Indexed(Arrays.copyOf(table, known), codes);
   }
 
+  /**
+   * A mask of the lowest bits that C2 cannot reduce to a constant. With a constant it uses unsigned
+   * loads, which it does not vectorise, and widening takes three times as long.
+   */
+  private static long mask(int bits, int nonNegative) {
+    return ((1L << bits) - 1) | (nonNegative >> 31);
+  }
+
   /** Values as they are. */
   record Plain(long[] values) implements Longs {
     @Override
@@ -166,8 +174,9 @@ public sealed interface Longs
 
     @Override
     public void read(int from, int n, long[] to) {
+      long mask = mask(Byte.SIZE, from);
       for (int i = 0; i < n; i++) {
-        to[i] = (distances[from + i] & 0xff) + base;
+        to[i] = (distances[from + i] & mask) + base;
       }
     }
 
@@ -191,8 +200,9 @@ public sealed interface Longs
 
     @Override
     public void read(int from, int n, long[] to) {
+      long mask = mask(Short.SIZE, from);
       for (int i = 0; i < n; i++) {
-        to[i] = distances[from + i] + base;
+        to[i] = ((short) distances[from + i] & mask) + base;
       }
     }
 
@@ -216,8 +226,9 @@ public sealed interface Longs
 
     @Override
     public void read(int from, int n, long[] to) {
+      long mask = mask(Integer.SIZE, from);
       for (int i = 0; i < n; i++) {
-        to[i] = (distances[from + i] & 0xffff_ffffL) + base;
+        to[i] = (distances[from + i] & mask) + base;
       }
     }
 

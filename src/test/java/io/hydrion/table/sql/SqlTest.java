@@ -154,7 +154,8 @@ class SqlTest {
         "SELECT LEFT(name, 2), RIGHT(name, 3), LEFT(name, 0), RIGHT(name, 99) FROM people",
         "SELECT LEFT(name, task - 5), RIGHT(name, person - 5) FROM people, tasks",
         "SELECT GREATEST(boss, rank), LEAST(boss, rank, pay), GREATEST(score, 1, id) FROM people",
-        "SELECT GREATEST(name, 'C'), LEAST(born, seen), LEAST(id), LEAST(NULL, boss) FROM people",
+        "SELECT GREATEST(name, 'C'), LEAST(born, CAST(seen AS DATE)), LEAST(id), LEAST(NULL, boss)"
+            + " FROM people",
         "SELECT GREATEST('a', 'bcd'), LEAST('a', 'bcd'), LEAST(boss, pay) IS NULL FROM people",
         "SELECT id FROM people LEFT JOIN tasks ON id = person WHERE GREATEST(task, id) > 2",
         "SELECT DATE_TRUNC('year', seen), DATE_TRUNC('QUARTER', p.seen) FROM people p",
@@ -169,6 +170,8 @@ class SqlTest {
         "SELECT kind, hours FROM tasks INTERSECT ALL SELECT 'b', boss FROM people",
         "SELECT COUNT(*) FROM (SELECT kind FROM tasks EXCEPT ALL SELECT kind FROM nothing)",
         "SELECT boss FROM people INTERSECT ALL SELECT person FROM tasks INTERSECT SELECT 1",
+        "WITH t(x) AS (VALUES (-9223372036854775807), (-1), (0), (1), (9223372036854775807)) SELECT"
+            + " a.x, b.x, a.x < b.x, a.x <= b.x, a.x = b.x, a.x <> b.x FROM t a, t b",
         "SELECT rank FROM people UNION ALL SELECT score FROM people",
         "VALUES (1, 'a'), (2, 'bcd'), (3, NULL)",
         "SELECT 1 + 1, 'it''s', NULL, TRUE, 1.25, 1e3, DATE '2024-02-29'",

@@ -1,0 +1,75 @@
+package io.hydrion.table.cpu;
+
+import io.hydrion.table.data.Doubles;
+import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.Vector;
+import io.hydrion.table.expression.Batch;
+import io.hydrion.table.expression.Evaluator;
+import io.hydrion.table.expression.Expression;
+import io.hydrion.table.plan.Field;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * Buffers rows in partitions, by the top bits of a numeric key's hash. For one thread at a time.
+ */
+final class Partitions implements Stage {
+  private static final int BITS = 7;
+  static final int COUNT = 1 << BITS;
+
+  private final List<Field> fields;
+  private final Evaluator key;
+  private final Memory memory;
+  private final Chunk[] parts = new Chunk[COUNT];
+
+  Partitions(List<Field> fields, Expression key, Memory memory) {
+    this.fields = fields;
+    this.key = Evaluator.of(key);
+    this.memory = memory;
+    Arrays.setAll(parts, part -> new Chunk(fields, memory));
+  }
+
+  /** A row whose key is NULL may go to any partition. */
+  @Override
+  public void accept(Batch batch) {
+    Scratch scratch = batch.scratch();
+    int n = batch.size();
+    long[] keys = Doubles.order(key.evaluate(batch), scratch);
+    int[] places = new int[COUNT + 1];
+    for (int i = 0; i < n; i++) {
+      places[partOf(keys[i]) + 1]++;
+    }
+    for (int part = 0; part < COUNT; part++) {
+      places[part + 1] += places[part];
+    }
+    int[] order = scratch.ints();
+    for (int i = 0; i < n; i++) {
+      order[places[partOf(keys[i])]++] = i;
+    }
+    Vector[] columns = new Vector[fields.size()];
+    Arrays.setAll(columns, i -> batch.column(i).gather(order, n, false, scratch));
+    int from = 0;
+    for (int part = 0; part < COUNT; part++) {
+      parts[part].append(columns, from, places[part] - from);
+      from = places[part];
+    }
+  }
+
+  private static int partOf(long key) {
+    return (int) ((key * KeyHash.FACTOR) >>> (Long.SIZE - BITS));
+  }
+
+  long memoryBytes(int part) {
+    return parts[part].memoryBytes();
+  }
+
+  /**
+   * Empties a partition and returns its rows. Threads may take different partitions concurrently.
+   */
+  Chunk take(int part) {
+    Chunk rows = parts[part];
+    parts[part] = new Chunk(fields, memory);
+    return rows;
+  }
+}
