@@ -80,12 +80,23 @@ final class Workers {
       for (; morsel >= 0; morsel = take()) {
         worker.morsel = morsel;
         source.run(morsel, worker, stage);
+        offerCore();
       }
     } catch (RuntimeException | Error e) {
       synchronized (this) {
         failure = failure == null ? e : failure;
         done = true;
       }
+    }
+  }
+
+  /**
+   * A parallel query occupies all cores; without this, an event loop waits for a whole time slice.
+   */
+  @SuppressWarnings("ThreadPriorityCheck") // Only latency depends on it: see decision 93.
+  private void offerCore() {
+    if (query.threads() > 1) {
+      Thread.yield();
     }
   }
 
