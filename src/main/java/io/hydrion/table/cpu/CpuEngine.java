@@ -56,7 +56,7 @@ public final class CpuEngine {
    *     exceeded, or a schema that has changed
    */
   public static Result execute(Plan plan, Query query) {
-    return new CpuEngine(query).collect(Optimizer.optimize(plan));
+    return new CpuEngine(query).collect(Optimizer.optimize(plan)).result();
   }
 
   /**
@@ -73,17 +73,29 @@ public final class CpuEngine {
       return null;
     }
     query.limitBatches(FEW);
-    return new CpuEngine(query).collect(optimized);
+    return new CpuEngine(query).collect(optimized).result();
   }
 
-  private Result collect(Plan plan) {
+  /**
+   * Computes a plan's rows like {@link #execute} and rearranges them. No page of the result is
+   * larger than a row group.
+   *
+   * @param order for each row of the result, its position among the plan's rows
+   */
+  public static Result executeInOrder(Plan plan, int[] order, Query query) {
+    Collector all = new CpuEngine(query).collect(Optimizer.optimize(plan));
+    Chunk rows = Chunk.concat(all.chunks(), plan.fields(), query.memory());
+    Collector ordered = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
+    Workers.run(
+        query, new OrderedSource(rows.vectors(), order, 0, order.length), ordered, () -> true);
+    rows.release();
+    return ordered.result();
+  }
+
+  private Collector collect(Plan plan) {
     Collector collector = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
     run(plan, collector, () -> true);
-    List<Result.Page> pages = new ArrayList<>();
-    for (Chunk chunk : collector.chunks()) {
-      pages.add(new Result.Page(chunk.size(), List.of(chunk.vectors())));
-    }
-    return new Result(plan.fields(), pages);
+    return collector;
   }
 
   /** Computes a plan's rows and passes them to the stages of the participating threads. */
@@ -170,7 +182,14 @@ public final class CpuEngine {
     List<Expression> known =
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
     Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
-    BuildSide build = new BuildSide(materialize(rows), types, query);
+    Chunk all = materialize(rows);
+    if (demand.equals(Workers.Demand.UNORDERED) && PartitionedJoin.pays(join, all)) {
+      PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
+      run(join.left(), partitioned, demand);
+      partitioned.finish();
+      return;
+    }
+    BuildSide build = new BuildSide(all, types, query);
     run(join.left(), worker -> new Probe(join, build, query, to.create(worker)), demand);
     build.release();
   }
@@ -185,7 +204,7 @@ public final class CpuEngine {
           chunks.add(chunk);
           return chunk::append;
         },
-        () -> true);
+        Workers.Demand.UNORDERED);
     return Chunk.concat(new ArrayList<>(chunks), plan.fields(), query.memory());
   }
 
@@ -198,7 +217,7 @@ public final class CpuEngine {
           all.add(groups);
           return groups;
         },
-        () -> true);
+        Workers.Demand.UNORDERED);
     if (all.isEmpty()) {
       all.add(new Groups(aggregate, new Worker(query)));
     }
@@ -248,7 +267,7 @@ public final class CpuEngine {
           all.add(rows);
           return rows;
         },
-        () -> true);
+        Workers.Demand.UNORDERED);
     if (all.isEmpty()) {
       return null;
     }

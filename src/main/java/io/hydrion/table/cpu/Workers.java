@@ -11,6 +11,9 @@ import org.jspecify.annotations.Nullable;
 final class Workers {
   /** Whether another morsel is needed; checked before each one. */
   interface Demand {
+    /** The demand of a stage that needs all rows, and accepts them in any order. */
+    Demand UNORDERED = () -> true;
+
     boolean needsMore();
   }
 
@@ -77,12 +80,23 @@ final class Workers {
       for (; morsel >= 0; morsel = take()) {
         worker.morsel = morsel;
         source.run(morsel, worker, stage);
+        offerCore();
       }
     } catch (RuntimeException | Error e) {
       synchronized (this) {
         failure = failure == null ? e : failure;
         done = true;
       }
+    }
+  }
+
+  /**
+   * A parallel query occupies all cores; without this, an event loop waits for a whole time slice.
+   */
+  @SuppressWarnings("ThreadPriorityCheck") // Only latency depends on it: see decision 93.
+  private void offerCore() {
+    if (query.threads() > 1) {
+      Thread.yield();
     }
   }
 

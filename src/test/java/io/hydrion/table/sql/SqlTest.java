@@ -151,6 +151,27 @@ class SqlTest {
         "SELECT boss FROM people UNION SELECT person FROM tasks",
         "SELECT id FROM people INTERSECT SELECT person FROM tasks",
         "SELECT id FROM people EXCEPT SELECT person FROM tasks",
+        "SELECT LEFT(name, 2), RIGHT(name, 3), LEFT(name, 0), RIGHT(name, 99) FROM people",
+        "SELECT LEFT(name, task - 5), RIGHT(name, person - 5) FROM people, tasks",
+        "SELECT GREATEST(boss, rank), LEAST(boss, rank, pay), GREATEST(score, 1, id) FROM people",
+        "SELECT GREATEST(name, 'C'), LEAST(born, CAST(seen AS DATE)), LEAST(id), LEAST(NULL, boss)"
+            + " FROM people",
+        "SELECT GREATEST('a', 'bcd'), LEAST('a', 'bcd'), LEAST(boss, pay) IS NULL FROM people",
+        "SELECT id FROM people LEFT JOIN tasks ON id = person WHERE GREATEST(task, id) > 2",
+        "SELECT DATE_TRUNC('year', seen), DATE_TRUNC('QUARTER', p.seen) FROM people p",
+        "SELECT DATE_TRUNC('week', born), DATE_TRUNC('day', seen) FROM people",
+        "SELECT DATE_TRUNC('hour', seen), DATE_TRUNC('second', seen) FROM people",
+        "SELECT DATE_TRUNC('minute', TIMESTAMP '1969-12-31 23:58:30.5')",
+        "SELECT DATE_TRUNC('month', day), COUNT(*) FROM (SELECT born AS day FROM people) GROUP BY"
+            + " DATE_TRUNC('month', day)",
+        "SELECT person FROM tasks EXCEPT ALL SELECT id FROM people",
+        "SELECT boss FROM people EXCEPT ALL SELECT person FROM tasks EXCEPT ALL SELECT 2",
+        "SELECT boss FROM people INTERSECT ALL SELECT person FROM tasks",
+        "SELECT kind, hours FROM tasks INTERSECT ALL SELECT 'b', boss FROM people",
+        "SELECT COUNT(*) FROM (SELECT kind FROM tasks EXCEPT ALL SELECT kind FROM nothing)",
+        "SELECT boss FROM people INTERSECT ALL SELECT person FROM tasks INTERSECT SELECT 1",
+        "WITH t(x) AS (VALUES (-9223372036854775807), (-1), (0), (1), (9223372036854775807)) SELECT"
+            + " a.x, b.x, a.x < b.x, a.x <= b.x, a.x = b.x, a.x <> b.x FROM t a, t b",
         "SELECT rank FROM people UNION ALL SELECT score FROM people",
         "VALUES (1, 'a'), (2, 'bcd'), (3, NULL)",
         "SELECT 1 + 1, 'it''s', NULL, TRUE, 1.25, 1e3, DATE '2024-02-29'",
@@ -275,6 +296,11 @@ class SqlTest {
         "SELECT " + "NULLIF(".repeat(30) + "boss" + ", 1)".repeat(30) + " FROM people",
         "too complex"
       },
+      {
+        "SELECT " + "LEAST(".repeat(30) + "boss" + ", id)".repeat(30) + " FROM people",
+        "too complex"
+      },
+      {"SELECT id FROM people" + " EXCEPT ALL SELECT 1".repeat(40), "deeper than 250"},
       {doubling.toString(), "too complex"},
       {"SELECT id" + " + id".repeat(1000) + " FROM people", "deeper than 250"},
       {"SELECT 1 FROM people GROUP BY CUBE(" + "id, ".repeat(30) + "id)", "256 ways"},
@@ -369,6 +395,9 @@ class SqlTest {
         "SELECT x FROM people, LATERAL (SELECT MAX(task) x FROM tasks WHERE person = id LIMIT 1)",
         "last step"
       },
+      {"SELECT DATE_TRUNC('age', born) FROM people", "the unit must be"},
+      {"SELECT DATE_TRUNC(name, born) FROM people", "the unit must be"},
+      {"SELECT LEAST(id" + ", id".repeat(16) + ") FROM people", "1 to 16 arguments"},
       {"DELETE FROM people", "only queries"},
       {"SELECT name + 1 FROM people WHERE (SELECT id FROM people) = 1", "single row"},
       {"SELECT SUM(born) FROM people", "SUM"},
