@@ -959,13 +959,15 @@
               <execution>
                 <id>default-testCompile</id>
                 <configuration>
-                  <!-- Two classes are shared with the tests. -->
+                  <!-- Some classes are shared with the tests. -->
                   <compileSourceRoots>
                     <compileSourceRoot>${project.basedir}/${test.sources}</compileSourceRoot>
                     <compileSourceRoot>${project.basedir}/src/test/java</compileSourceRoot>
                   </compileSourceRoots>
                   <testIncludes>
                     <testInclude>io/hydrion/benchmarks/*</testInclude>
+                    <testInclude>io/hydrion/cluster/node/GossipSimulation.java</testInclude>
+                    <testInclude>io/hydrion/cluster/node/VirtualTime.java</testInclude>
                     <testInclude>io/hydrion/table/sql/Duck.java</testInclude>
                     <testInclude>io/hydrion/table/sql/Tpch.java</testInclude>
                   </testIncludes>
