@@ -73,7 +73,9 @@ class ClusterSafetyTest extends TwoNodes {
 
     assertThat(call(first, "CLUSTER LEAVE")).isEqualTo("OK");
     assertThat(authority.topology().slots(id(replica)).cardinality()).isEqualTo(8192);
-    assertThat(authority.propose(new Change.Forget(id(first)))).as("a repeated FORGET").isCompleted();
+    assertThat(authority.propose(new Change.Forget(id(first))))
+        .as("a repeated FORGET")
+        .isCompleted();
     assertThat(call(first, "CLUSTER RESET")).isEqualTo("OK");
     assertThat(call(first, "ROLE")).contains("master");
     assertThat(first.store().size()).isZero();
