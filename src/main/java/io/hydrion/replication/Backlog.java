@@ -4,7 +4,10 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.util.Heap;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +30,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    */
   private static final Logger LOG = LogManager.getLogger(Backlog.class);
 
-  /** Bytes are kept in blocks of this size, which are never overwritten. */
+  /** Bytes are kept in blocks of this size. */
   static final int BLOCK = 64 * 1024;
 
   /** How many bytes beyond repl-backlog-size stay in memory. */
@@ -39,6 +42,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    */
   static final int UNACKNOWLEDGED_MAX = 256 * BLOCK;
 
+  private static final int FREE_BLOCKS_MAX = 256;
   private static final long CLEAN_MILLIS = 1000;
 
   /** The point in the stream from which a replica still needs data. */
@@ -73,14 +77,18 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     }
   }
 
-  /** A range of bytes that do not change any more. */
-  record Piece(byte[] bytes, int from, int length) {}
-
   private final Runnable onBytes;
 
   /** By the offset of their first byte, divided by {@link #BLOCK}. */
   @GuardedBy("this")
   private final Map<Long, byte[]> blocks = new HashMap<>();
+
+  /**
+   * Blocks for reuse. Many live long enough to reach the old generation, where garbage would pile
+   * up for as long as the server is busy.
+   */
+  @GuardedBy("this")
+  private final Deque<byte[]> free = new ArrayDeque<>();
 
   @GuardedBy("this")
   private final List<Position> positions = new ArrayList<>();
@@ -165,18 +173,26 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     onBytes.run();
   }
 
-  /** Starts a block, and checks the limits: doing so forevery record would slow writers down. */
+  /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
   @GuardedBy("this")
   private byte[] addBlock() {
     giveUpSlow();
     trim();
-    byte[] block = new byte[BLOCK];
+    byte[] block = free.isEmpty() ? new byte[BLOCK] : free.pop();
     blocks.put(end / BLOCK, block);
     last = block;
     if (isTooLong()) {
       work();
     }
     return block;
+  }
+
+  @GuardedBy("this")
+  private void removeBlock(long number) {
+    byte[] block = blocks.remove(number);
+    if (block != null && free.size() < FREE_BLOCKS_MAX) {
+      free.push(block);
+    }
   }
 
   /** Whether memory can take another block; otherwise the disk is not used, or too slow. */
@@ -222,7 +238,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       needed = Math.min(needed, position.offset - (diskLimit > 0 ? inFlight : 0));
     }
     for (long block = first / BLOCK; block < needed / BLOCK; block++) {
-      blocks.remove(block);
+      removeBlock(block);
     }
     first = Math.max(first, needed);
   }
@@ -278,8 +294,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     position.waits = false;
   }
 
-  /** Returns the next bytes and advances the position past them; null when there are none yet. */
-  synchronized @Nullable Piece read(Position position) {
+  /** Copies the next bytes and advances the position past them; null when there are none yet. */
+  synchronized byte @Nullable [] read(Position position) {
     long from = position.offset;
     if (from == end || position.isLost) {
       return null;
@@ -294,7 +310,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     int at = (int) (from % BLOCK);
     int n = (int) Math.min(end - from, BLOCK - at);
     position.offset = from + n;
-    return new Piece(block, at, n);
+    return Arrays.copyOfRange(block, at, at + n);
   }
 
   /** How many bytes of the stream a position has not reached. */
@@ -400,9 +416,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     if (reader != null) {
       load(reader, number, overflow.read(number));
     } else if (block != null) {
-      overflow.add(number, block);
+      overflow.add(number, block); // if it is reused meanwhile, nobody will read this copy
       synchronized (this) {
-        blocks.remove(number);
+        removeBlock(number);
         onDisk = number + 1;
       }
     }

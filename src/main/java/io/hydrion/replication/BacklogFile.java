@@ -38,9 +38,9 @@ record BacklogFile(Disk disk, Path path) {
         byte[] head = head(id, at.offset());
         crc.update(head, 0, head.length);
         out.write(head, 0, head.length);
-        for (Backlog.Piece piece; (piece = backlog.read(at)) != null; ) {
-          crc.update(piece.bytes(), piece.from(), piece.length());
-          out.write(piece.bytes(), piece.from(), piece.length());
+        for (byte[] piece; (piece = backlog.read(at)) != null; ) {
+          crc.update(piece, 0, piece.length);
+          out.write(piece, 0, piece.length);
         }
       } finally {
         backlog.close(at);

@@ -1,10 +1,8 @@
 package io.hydrion.replication;
 
-import io.hydrion.replication.Backlog.Piece;
 import io.hydrion.replication.Backlog.Position;
 import io.hydrion.session.Outlet;
 import io.hydrion.session.Session;
-import io.hydrion.util.Bytes;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -283,15 +281,15 @@ public final class Replica {
     }
     Outlet outlet = session.outlet();
     while (outlet.pendingBytes() < PENDING_MAX) {
-      Piece piece = from.read(at);
+      byte[] piece = from.read(at);
       if (piece == null || isDisconnected) {
         if (at.isLost()) {
           outlet.close(false);
         }
         return;
       }
-      outlet.send(Bytes.copy(piece.bytes(), piece.from(), piece.length()));
-      onSent.accept(piece.length());
+      outlet.send(piece);
+      onSent.accept(piece.length);
     }
     outlet.whenDrained(this::wake);
   }

@@ -1,8 +1,6 @@
 package io.hydrion.replication;
 
-import io.hydrion.replication.Backlog.Piece;
 import io.hydrion.replication.Backlog.Position;
-import io.hydrion.util.Bytes;
 import java.io.Closeable;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -28,11 +26,11 @@ public final class Tail implements Closeable {
    * @throws IOException when they are not kept any more
    */
   public byte @Nullable [] read() throws IOException {
-    Piece piece = backlog.read(position);
+    byte[] piece = backlog.read(position);
     if (position.isLost()) {
       throw new IOException("too many changes to keep them");
     }
-    return piece == null ? null : Bytes.copy(piece.bytes(), piece.from(), piece.length());
+    return piece;
   }
 
   /** How many bytes have not been read. */

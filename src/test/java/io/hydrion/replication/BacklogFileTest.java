@@ -53,9 +53,9 @@ class BacklogFileTest {
     assertThat(read.length()).isEqualTo(n);
     Backlog.Position at = read.open(BEGIN);
     int done = 0;
-    for (Backlog.Piece piece; (piece = read.read(at)) != null; done += piece.length()) {
-      for (int i = 0; i < piece.length(); i++) {
-        assertThat(piece.bytes()[piece.from() + i]).isEqualTo(bytes[done + i]);
+    for (byte[] piece; (piece = read.read(at)) != null; done += piece.length) {
+      for (int i = 0; i < piece.length; i++) {
+        assertThat(piece[i]).isEqualTo(bytes[done + i]);
       }
     }
     assertThat(done).isEqualTo(n);

@@ -3,8 +3,10 @@ package io.hydrion.replication;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.sun.management.ThreadMXBean;
 import io.hydrion.util.FileDisk;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -60,18 +62,18 @@ class BacklogTest {
 
   private void assertRead(Backlog.Position position, int from) throws InterruptedException {
     for (int at = from; at < LENGTH; ) {
-      Backlog.Piece piece = backlog.read(position);
+      byte[] piece = backlog.read(position);
       if (piece == null) {
         assertThat(position.isLost()).isFalse();
         told.acquire();
         continue;
       }
-      for (int i = 0; i < piece.length(); i++) {
-        if (piece.bytes()[piece.from() + i] != bytes[at + i]) {
+      for (int i = 0; i < piece.length; i++) {
+        if (piece[i] != bytes[at + i]) {
           throw new AssertionError("another byte at " + (at + i));
         }
       }
-      at += piece.length();
+      at += piece.length;
     }
     assertThat(backlog.behind(position)).isZero();
   }
@@ -133,5 +135,24 @@ class BacklogTest {
     assertThat(position.isLost()).isTrue();
     assertThat(backlog.isWorking()).isFalse();
     Files.createDirectory(directory);
+  }
+
+  @Test
+  void steadyStream_allocatesNoNewBlocks() {
+    var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    byte[] block = new byte[Backlog.BLOCK];
+    try (Backlog steady =
+        new Backlog(
+            () -> {},
+            () -> {
+              throw new AssertionError("nobody is behind");
+            })) {
+      steady.resize(4L * block.length);
+      long before = threads.getCurrentThreadAllocatedBytes();
+      for (long i = 1; i <= 1000; i++) {
+        steady.take(block, 0, block.length, i * block.length);
+      }
+      assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(200L * block.length);
+    }
   }
 }
