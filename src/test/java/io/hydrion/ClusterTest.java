@@ -53,6 +53,7 @@ class ClusterTest {
   static void start() throws Exception {
     for (int i = 0; i < NODES; i++) {
       Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
+      config.set("cluster-rebalance", "no"); // it would move slots while the tests check them
       SERVERS.add(Hydrion.start(config.set("cluster-enabled", "yes").build(), AUTHORITY));
     }
     for (int i = 0; i < NODES; i++) {
