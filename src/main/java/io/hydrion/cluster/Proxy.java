@@ -261,11 +261,12 @@ final class Proxy {
     }
     RespWriter command = new RespWriter();
     q.writeTo(command);
+    byte[] bytes = command.toBytes();
     Caller caller = Caller.of(q.session());
     View view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
-        current.link(caller, node.info(), false).send(caller, 0, command.toBytes(), 1, reply -> {});
+        current.link(caller, node.info(), false).send(caller, 0, bytes, 1, reply -> {});
       }
     }
   }
