@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -195,5 +198,34 @@ class ClusterProxyTest extends TwoNodes {
       client.clusterReplicate(id(first));
       assertThat(increment(client, "b")).containsExactly(1L);
     }
+  }
+
+  @Test
+  void clientUnblock_endsAWaitOnAnotherNode() {
+    try (Jedis client = connect(first)) {
+      String unblock = "CLIENT UNBLOCK " + client.clientId();
+      for (String reason : List.of("TIMEOUT", "ERROR")) {
+        var reply = CompletableFuture.supplyAsync(() -> call(client, "BLPOP a 0"));
+        await().atMost(PATIENCE).until(() -> call(first, unblock + " " + reason).equals("1"));
+        assertThat(reply.join()).startsWith(reason.equals("ERROR") ? "UNBLOCKED" : "null");
+        assertThat(call(first, unblock)).isEqualTo("0");
+      }
+    }
+  }
+
+  @Test
+  void proxyPort_leavesTheMainPortToClusterClients() throws IOException {
+    int port;
+    try (ServerSocket free = new ServerSocket(0)) {
+      port = free.getLocalPort();
+    }
+    Hydrion third = join(Map.of("cluster-proxy-port", Integer.toString(port)));
+    try (Jedis plain = new Jedis("127.0.0.1", port, 60_000)) {
+      plain.set("a", "1");
+      plain.set("b", "2");
+      assertThat(plain.keys("*")).containsExactlyInAnyOrder("a", "b");
+    }
+    assertThat(call(third, "DBSIZE")).isEqualTo("0");
+    assertThat(call(third, "GET a")).startsWith("MOVED");
   }
 }

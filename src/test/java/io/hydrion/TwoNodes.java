@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,6 +39,10 @@ abstract class TwoNodes {
   }
 
   Hydrion join() throws IOException {
+    return join(Map.of());
+  }
+
+  Hydrion join(Map<String, String> directives) throws IOException {
     Config.Builder config =
         Config.builder()
             .port(0)
@@ -47,7 +52,8 @@ abstract class TwoNodes {
             .set("cluster-enabled", "yes")
             .set("cluster-secret", "s3cret")
             .set("cluster-rebalance", "no");
-    servers.add(Hydrion.start(configure(config).build(), authority));
+    directives.forEach(configure(config)::set);
+    servers.add(Hydrion.start(config.build(), authority));
     return servers.getLast();
   }
 

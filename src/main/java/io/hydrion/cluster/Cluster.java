@@ -127,6 +127,9 @@ public final class Cluster implements AutoCloseable {
         "port");
     settings.follow(this::refresh, "cluster-require-full-coverage");
     settings.follow(() -> proxy.setOn(settings.flag("cluster-proxy")), "cluster-proxy");
+    if (settings.number("cluster-proxy-port") != 0) {
+      settings.follow(() -> proxy.exclude(settings.port()), "port");
+    }
     settings.follow(
         () -> proxy.setMaySplit(settings.flag("cluster-split-commands")), "cluster-split-commands");
     adopt(authority.topology());

@@ -20,6 +20,9 @@ public interface Courier {
     void send(
         Caller caller, long epoch, byte[] commands, int count, Consumer<byte @Nullable []> then);
 
+    /** The connection's CLIENT ID on the other node; 0 until it is established. */
+    long clientId();
+
     boolean isClosed();
   }
 

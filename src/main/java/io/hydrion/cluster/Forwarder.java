@@ -2,10 +2,12 @@ package io.hydrion.cluster;
 
 import io.hydrion.execution.Timers;
 import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -24,8 +26,8 @@ final class Forwarder implements Session.Forwarding {
   private static final int ATTEMPTS_MAX = 100;
   private static final long RETRY_MS = 20;
 
-  private static final byte[] ASKING = Bytes.of("*1\r\n$6\r\nASKING\r\n");
-  private static final byte[] UNWATCH = Bytes.of("*1\r\n$7\r\nUNWATCH\r\n");
+  private static final byte[] ASKING = RespWriter.command("ASKING");
+  private static final byte[] UNWATCH = RespWriter.command("UNWATCH");
   private static final byte[] UNREACHABLE =
       Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
 
@@ -52,11 +54,14 @@ final class Forwarder implements Session.Forwarding {
 
   private record Watch(Courier.Link link, int slot) {}
 
+  private record Wait(Courier.Link link, NodeInfo node) {}
+
   private final Session session;
   private final Courier courier;
   private final Supplier<Topology> newest;
   private final Timers timers;
   private volatile @Nullable Watch watch;
+  private volatile @Nullable Wait wait;
   private volatile boolean hasWritten;
   private volatile boolean isClosed;
 
@@ -135,6 +140,9 @@ final class Forwarder implements Session.Forwarding {
       return;
     }
     Courier.Link link = courier.link(call.caller, to.info(), call.kind != Kind.BRIEF);
+    if (call.kind == Kind.BLOCKING) {
+      wait = new Wait(link, to.info());
+    }
     if (isClosed) {
       close(); // a blocking command must not take an element for nobody
     }
@@ -147,15 +155,15 @@ final class Forwarder implements Session.Forwarding {
           if (call.kind == Kind.WATCH && reply != null && reply[0] == '+') {
             watched(new Watch(link, call.slot));
           }
+          if (call.kind == Kind.BLOCKING) {
+            wait = null;
+          }
           take(call, reply);
         });
   }
 
   private static boolean isRedirection(byte[] reply) {
-    return reply[0] == '-'
-        && (Replies.hasCode(reply, "MOVED")
-            || Replies.hasCode(reply, "ASK")
-            || Replies.hasCode(reply, "TRYAGAIN"));
+    return reply[0] == '-' && Proxy.isRedirection(Bytes.string(reply).substring(1));
   }
 
   private void take(Call call, byte @Nullable [] received) {
@@ -196,9 +204,9 @@ final class Forwarder implements Session.Forwarding {
   }
 
   /** Sends a command to a node, whatever its slots. The client must wait for the reply. */
-  void ask(Caller caller, Node node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
+  void ask(Caller caller, NodeInfo node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
     courier
-        .link(caller, node.info(), mayBlock)
+        .link(caller, node, mayBlock)
         .send(caller, 0, command, 1, reply -> then.accept(reply == null ? UNREACHABLE : reply));
   }
 
@@ -246,10 +254,27 @@ final class Forwarder implements Session.Forwarding {
   public void unwatch() {
     Watch current = watch;
     watch = null;
-    if (current != null) { // whatever the client's permissions are
-      Caller node = new Caller(session.outlet(), false, "", null, Session.Acks.DEFAULT);
-      current.link.send(node, 0, UNWATCH, 1, reply -> {});
+    if (current != null) {
+      current.link.send(asNode(), 0, UNWATCH, 1, reply -> {});
     }
+  }
+
+  @Override
+  public CompletableFuture<byte[]> unblock(boolean withError) {
+    Wait current = wait;
+    if (current == null) {
+      return CompletableFuture.completedFuture(Bytes.of(":0\r\n"));
+    }
+    String id = Long.toString(current.link.clientId());
+    byte[] command = RespWriter.command("CLIENT", "UNBLOCK", id, withError ? "ERROR" : "TIMEOUT");
+    CompletableFuture<byte[]> reply = new CompletableFuture<>();
+    ask(asNode(), current.node, false, command, reply::complete);
+    return reply;
+  }
+
+  /** The caller for commands that must run whatever the client's permissions are. */
+  private Caller asNode() {
+    return new Caller(session.outlet(), false, "", null, Session.Acks.DEFAULT);
   }
 
   @Override

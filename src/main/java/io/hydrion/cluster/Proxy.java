@@ -55,6 +55,10 @@ final class Proxy {
   private final Timers timers;
   private volatile boolean isOn;
   private volatile boolean maySplit;
+
+  /** How the address of the port for cluster clients ends; null: it serves all clients. */
+  private volatile @Nullable String directPort;
+
   private final @Nullable Courier courier;
 
   Proxy(Cluster cluster, Timers timers, @Nullable Courier courier) {
@@ -67,13 +71,23 @@ final class Proxy {
     isOn = value;
   }
 
+  /** Stops forwarding for the clients of one TCP port. */
+  void exclude(int port) {
+    directPort = ":" + port;
+  }
+
   void setMaySplit(boolean value) {
     maySplit = value;
   }
 
   /** Whether a client relies on the nodes to route its commands. */
   boolean serves(Session s) {
-    return isOn && courier != null && !s.knowsCluster() && s.peer() == Session.Peer.CLIENT;
+    String direct = directPort;
+    return isOn
+        && courier != null
+        && !s.knowsCluster()
+        && s.peer() == Session.Peer.CLIENT
+        && (direct == null || !s.localAddress().endsWith(direct));
   }
 
   /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */
@@ -82,7 +96,7 @@ final class Proxy {
         || (serves(q.session()) && isRedirection(refusal));
   }
 
-  private static boolean isRedirection(String refusal) {
+  static boolean isRedirection(String refusal) {
     return refusal.startsWith("MOVED ")
         || refusal.startsWith("ASK ")
         || refusal.startsWith("TRYAGAIN ");

@@ -110,7 +110,8 @@ final class Spread {
       List<Node> nodes = CODE.containsKey(name) ? runningCode(view, q) : primaries(topology);
       Gathering gathering = new Gathering(nodes.size(), List.of(), byNode, then);
       for (int i = 0; i < nodes.size(); i++) {
-        forwarder.ask(caller, nodes.get(i), WAITS.contains(name), command, gathering.part(i));
+        forwarder.ask(
+            caller, nodes.get(i).info(), WAITS.contains(name), command, gathering.part(i));
       }
     } else if (byKey != null) {
       Map<Integer, List<Integer>> bySlot = new TreeMap<>();

@@ -4,6 +4,7 @@ import static io.hydrion.execution.Row.row;
 import static io.hydrion.model.Flags.*;
 
 import io.hydrion.engine.Engine;
+import io.hydrion.execution.Blocking;
 import io.hydrion.execution.ClientLine;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
@@ -14,6 +15,7 @@ import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /** CLIENT: manages connections. */
@@ -520,13 +522,28 @@ final class ClientCommands {
       out.error(Errors.NOT_INTEGER);
     } else {
       Session s = engine.sessions().find(q.longAt(2));
-      out.integer(
-          s != null && engine.execution().blocking().unblock(q.worker(), s, withError) ? 1 : 0);
+      Session.Forwarding forwarding = s == null ? null : s.forwarding();
+      if (s != null && engine.execution().blocking().unblock(q.worker(), s, withError)) {
+        out.integer(1);
+      } else if (forwarding != null && q.mayRunAside()) {
+        replyLater(q.session(), forwarding.unblock(withError));
+      } else {
+        out.integer(0);
+      }
     }
   }
 
   private void unpause(Request q, RespWriter out) {
-    engine.pause().end();
-    out.ok();
+    CompletableFuture<Void> resumed = engine.pause().unpause();
+    if (resumed.isDone() || !q.mayRunAside()) {
+      out.ok();
+    } else {
+      replyLater(q.session(), resumed.thenApply(done -> Bytes.of("+OK\r\n")));
+    }
+  }
+
+  private static void replyLater(Session s, CompletableFuture<byte[]> reply) {
+    s.setHalt(Session.Halt.BLOCKED);
+    var unused = reply.thenAccept(bytes -> Blocking.release(s, bytes, 0, null));
   }
 }

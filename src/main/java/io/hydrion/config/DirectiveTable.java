@@ -349,6 +349,7 @@ final class DirectiveTable {
     rows.add(bool("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover").stored());
     rows.add(bool("cluster-enabled", "no").immutable());
     rows.add(bool("cluster-proxy", "yes"));
+    rows.add(number("cluster-proxy-port", 0, 65535, 0).immutable().hiddenName());
     rows.add(bool("cluster-split-commands", "no").hiddenName());
     rows.add(bool("cluster-rebalance", "yes").hiddenName());
     rows.add(bool("cluster-leave-on-stop", "no").hiddenName());

@@ -6,6 +6,7 @@ import io.hydrion.util.Clock;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
@@ -100,6 +101,21 @@ public final class Pause {
     }
     postponed.clear();
     notifyAll();
+  }
+
+  /**
+   * Ends the pause for CLIENT UNPAUSE. Redis runs the postponed commands before the caller's next
+   * one; here they run on their own threads, so the caller has to wait.
+   *
+   * @return completes when each postponed client has had its turn
+   */
+  public synchronized CompletableFuture<Void> unpause() {
+    List<Session> resumed = List.copyOf(postponed);
+    end();
+    return CompletableFuture.allOf(
+        resumed.stream()
+            .map(session -> CompletableFuture.runAsync(() -> {}, session.outlet()::execute))
+            .toArray(CompletableFuture<?>[]::new));
   }
 
   /**

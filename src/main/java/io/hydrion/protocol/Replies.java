@@ -27,29 +27,46 @@ public final class Replies {
 
   /** The offset after the reply at an offset; -1 when it is incomplete. */
   public static int end(byte[] a, int from, int end) {
-    int at = from;
-    for (long open = 1; open > 0; open--) {
-      int lineEnd = Bytes.indexOf(a, at, end, '\r');
-      if (lineEnd < 0) {
-        return -1;
+    return new Scanner().end(a, from, end);
+  }
+
+  /** Finds the ends of replies that arrive in pieces, without reading their elements twice. */
+  public static final class Scanner {
+    private int scanned;
+    private long open = 1;
+
+    /**
+     * The offset after the reply at an offset; -1 when it is incomplete. In that case the next call
+     * must be for the same reply, which may have moved.
+     */
+    public int end(byte[] a, int from, int end) {
+      for (; open > 0; open--) {
+        int at = from + scanned;
+        int lineEnd = Bytes.indexOf(a, at, end, '\r');
+        if (lineEnd < 0) {
+          return -1;
+        }
+        long more =
+            switch (a[at]) {
+              case '*', '~', '>' -> Math.max(0, length(a, at, lineEnd));
+              case '%' -> 2 * length(a, at, lineEnd);
+              case '|' -> 2 * length(a, at, lineEnd) + 1; // the reply that it belongs to follows
+              default -> 0;
+            };
+        boolean isText = a[at] == '$' || a[at] == '=' || a[at] == '!';
+        long textLength = isText ? length(a, at, lineEnd) : -1;
+        long next = lineEnd + 2 + (textLength < 0 ? 0 : textLength + 2);
+        if (next > end) {
+          return -1;
+        }
+        scanned = (int) next - from;
+        open += more;
       }
-      long more =
-          switch (a[at]) {
-            case '*', '~', '>' -> Math.max(0, length(a, at, lineEnd));
-            case '%' -> 2 * length(a, at, lineEnd);
-            case '|' -> 2 * length(a, at, lineEnd) + 1; // the reply that it belongs to follows
-            default -> 0;
-          };
-      boolean isText = a[at] == '$' || a[at] == '=' || a[at] == '!';
-      long textLength = isText ? length(a, at, lineEnd) : -1;
-      long next = lineEnd + 2 + (textLength < 0 ? 0 : textLength + 2);
-      if (next > end) {
-        return -1;
-      }
-      at = (int) next;
-      open += more;
+      int after = from + scanned;
+      scanned = 0;
+      open = 1;
+      return after;
     }
-    return at;
   }
 
   private static long length(byte[] a, int at, int lineEnd) {

@@ -403,4 +403,14 @@ public final class RespWriter {
     raw(text);
     raw(NEWLINE);
   }
+
+  /** Encodes a command for another server. */
+  public static byte[] command(String... words) {
+    RespWriter out = new RespWriter();
+    out.array(words.length);
+    for (String word : words) {
+      out.bulk(word);
+    }
+    return out.toBytes();
+  }
 }

@@ -1,5 +1,7 @@
 package io.hydrion.server;
 
+import static io.hydrion.protocol.RespWriter.command;
+
 import io.hydrion.access.Rights;
 import io.hydrion.access.Users;
 import io.hydrion.cluster.Caller;
@@ -7,7 +9,6 @@ import io.hydrion.cluster.Courier;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.Replies;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
@@ -59,8 +60,10 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Lin
   private Session.Acks acks = Session.Acks.DEFAULT;
 
   private volatile boolean isClosed;
+  private volatile long clientId;
 
   // Belong to the event loop.
+  private final Replies.Scanner scanner = new Replies.Scanner();
   private byte[] input = new byte[4096];
   private int end;
   private int skipped;
@@ -68,6 +71,11 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Lin
   NodeLink(boolean isResp3, Settings settings) {
     this.isResp3 = isResp3;
     this.settings = settings;
+  }
+
+  @Override
+  public long clientId() {
+    return clientId;
   }
 
   @Override
@@ -110,15 +118,6 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Lin
     return command("REPLCONF", "cluster-node", user, permissions, acks.name());
   }
 
-  private static byte[] command(String... words) {
-    RespWriter out = new RespWriter();
-    out.array(words.length);
-    for (String word : words) {
-      out.bulk(word);
-    }
-    return out.toBytes();
-  }
-
   /** Only the event loop writes: its own writes would overtake those of other threads. */
   private void planFlush() {
     Channel open = channel;
@@ -146,10 +145,19 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Lin
         return;
       }
       channel = ctx.channel();
+      expected.addFirst(new Expected(0, 0, this::takeClientId));
       expected.addFirst(new Expected(1, 0, this::checkAccepted));
     }
     ctx.writeAndFlush(
-        Unpooled.wrappedBuffer(hello(), actFor("", "", Session.Acks.DEFAULT)), ctx.voidPromise());
+        Unpooled.wrappedBuffer(
+            hello(), actFor("", "", Session.Acks.DEFAULT), command("CLIENT", "ID")),
+        ctx.voidPromise());
+  }
+
+  private void takeClientId(byte @Nullable [] reply) {
+    if (reply != null && reply[0] == ':') {
+      clientId = Bytes.parseLong(reply, 1, reply.length - 3);
+    }
   }
 
   private byte[] hello() {
@@ -188,7 +196,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements Courier.Lin
     in.release();
     end += n;
     int at = 0;
-    for (int next; at < end && (next = Replies.end(input, at, end)) > 0; at = next) {
+    for (int next; at < end && (next = scanner.end(input, at, end)) > 0; at = next) {
       take(at, next);
     }
     System.arraycopy(input, at, input, 0, end - at);

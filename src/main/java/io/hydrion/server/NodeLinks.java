@@ -3,15 +3,19 @@ package io.hydrion.server;
 import io.hydrion.cluster.Caller;
 import io.hydrion.cluster.Courier;
 import io.hydrion.cluster.NodeInfo;
+import io.hydrion.cluster.Tls;
 import io.hydrion.config.Settings;
 import io.hydrion.session.Outlet;
 import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Connections to the RESP ports of other nodes, made when first needed. The clients of an event
@@ -25,6 +29,7 @@ final class NodeLinks implements Courier {
 
   private final Transports transport;
   private final Settings settings;
+  private final @Nullable Tls tls;
   private final Map<Key, NodeLink> shared = new ConcurrentHashMap<>();
 
   /** The connections of clients that block or watch keys. */
@@ -34,7 +39,8 @@ final class NodeLinks implements Courier {
 
   private record Key(EventLoop loop, String host, int port, boolean isResp3) {}
 
-  NodeLinks(EventLoopGroup loops, Transports transport, Settings settings) {
+  NodeLinks(EventLoopGroup loops, Transports transport, Settings settings, @Nullable Tls tls) {
+    this.tls = tls;
     otherClientsLoop = (EventLoop) loops.iterator().next();
     this.transport = transport;
     this.settings = settings;
@@ -63,7 +69,16 @@ final class NodeLinks implements Courier {
         .channel(transport.channel())
         .option(ChannelOption.TCP_NODELAY, true)
         .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS_MAX)
-        .handler(link)
+        .handler(
+            new ChannelInitializer<Channel>() {
+              @Override
+              protected void initChannel(Channel channel) {
+                if (tls != null) {
+                  channel.pipeline().addLast(tls.handler(channel.alloc(), false));
+                }
+                channel.pipeline().addLast(link);
+              }
+            })
         .connect(key.host, key.port)
         .addListener(
             (ChannelFutureListener)

@@ -2,6 +2,7 @@ package io.hydrion.server;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.cluster.Tls;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
@@ -11,6 +12,7 @@ import io.hydrion.session.Session;
 import io.hydrion.util.Addresses;
 import io.hydrion.util.ListenAddress;
 import io.hydrion.util.OsErrors;
+import io.hydrion.util.SocketNetwork;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -67,6 +69,7 @@ public final class RespServer implements AutoCloseable {
   private @Nullable Channel unixListener;
   private @Nullable Path unixSocket;
   private volatile int port;
+  private volatile @Nullable Tls tls;
 
   /** Creates the event loops; {@link #listen} starts accepting connections. */
   public RespServer(Engine engine) {
@@ -106,6 +109,10 @@ public final class RespServer implements AutoCloseable {
 
   /** Accepts connections on all configured addresses, the port and the Unix socket. */
   public void listen(Config config) throws IOException {
+    tls = settings.clusterEnabled() ? Tls.of(settings) : null;
+    if (tls != null) {
+      engine.setNetwork(new SocketNetwork(tls.sockets()));
+    }
     int wanted = config.port();
     if (wanted != 0 || config.ephemeralPort()) {
       listen(config.bind(), wanted);
@@ -118,7 +125,7 @@ public final class RespServer implements AutoCloseable {
     }
     settings.update("port", Integer.toString(port));
     if (settings.clusterEnabled()) {
-      engine.setCourier(new NodeLinks(loops, transport, settings));
+      engine.setCourier(new NodeLinks(loops, transport, settings, tls));
     }
     settings.onChange("bind", s -> relisten("Failed to bind to specified addresses."));
     settings.onChange("port", s -> relisten("Unable to listen on this port. Check server logs."));
@@ -127,8 +134,15 @@ public final class RespServer implements AutoCloseable {
 
   private synchronized void listen(List<String> hosts, int wanted) throws IOException {
     port = 0;
+    int proxyPort = settings.clusterEnabled() ? (int) settings.number("cluster-proxy-port") : 0;
     for (String host : hosts) {
       listen(ListenAddress.of(host), port != 0 ? port : wanted);
+      if (!listeners.isEmpty()) {
+        port = ((InetSocketAddress) listeners.getFirst().localAddress()).getPort();
+        if (proxyPort != 0) {
+          listen(ListenAddress.of(host), proxyPort);
+        }
+      }
     }
     if (listeners.isEmpty() && !hosts.isEmpty()) {
       throw new IOException("Failed listening on port " + wanted + " (TCP), aborting.");
@@ -169,9 +183,7 @@ public final class RespServer implements AutoCloseable {
   private void listen(ListenAddress address, int wantedPort) throws IOException {
     InetSocketAddress socket = new InetSocketAddress(address.host(), wantedPort);
     try {
-      Channel channel = bind(transport.serverChannel(), socket, true);
-      listeners.add(channel);
-      port = ((InetSocketAddress) channel.localAddress()).getPort();
+      listeners.add(bind(transport.serverChannel(), socket, true));
     } catch (IOException e) {
       String message =
           "Could not create server TCP listening socket "
@@ -269,6 +281,8 @@ public final class RespServer implements AutoCloseable {
                         .addLast(Connection.begin(engine, context, channel, addresses)));
     if (refusal != null) {
       refuse(channel, refusal);
+    } else if (tls != null) {
+      channel.pipeline().addFirst(new TlsDetector(tls));
     }
   }
 

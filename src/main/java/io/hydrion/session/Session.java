@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +77,9 @@ public final class Session {
   public interface Forwarding {
     /** Ends the client's watches there. */
     void unwatch();
+
+    /** Runs CLIENT UNBLOCK where the client waits; completes with the reply. */
+    CompletableFuture<byte[]> unblock(boolean withError);
 
     /** Ends its waits there, because it has disconnected. */
     void close();

@@ -10,10 +10,24 @@ import java.net.SocketAddress;
 import java.net.UnknownHostException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
 
 /** The real network: blocking TCP sockets, used by virtual threads. */
 public final class SocketNetwork implements Network {
   private static final int PORT_MAX = 65_535;
+
+  private final @Nullable SSLSocketFactory tls;
+
+  /** Makes plain connections. */
+  public SocketNetwork() {
+    tls = null;
+  }
+
+  /** Makes encrypted connections. */
+  public SocketNetwork(SSLSocketFactory tls) {
+    this.tls = tls;
+  }
 
   @Override
   public Link connect(String host, int port, int timeoutMillis) throws IOException {
@@ -31,7 +45,8 @@ public final class SocketNetwork implements Network {
       socket.connect(new InetSocketAddress(host, port), timeoutMillis);
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(timeoutMillis);
-      return new SocketLink(socket, timeoutMillis);
+      Socket data = tls == null ? socket : tls.createSocket(socket, host, port, true);
+      return new SocketLink(socket, data, timeoutMillis);
     } catch (IOException | RuntimeException e) {
       socket.close();
       throw e;
@@ -47,10 +62,11 @@ public final class SocketNetwork implements Network {
     private final OutputStream out;
     private final int timeoutMillis;
 
-    SocketLink(Socket socket, int timeoutMillis) throws IOException {
+    /** Closes {@code socket}, never {@code data}: closing a TLS socket waits for a stuck write. */
+    SocketLink(Socket socket, Socket data, int timeoutMillis) throws IOException {
       this.socket = socket;
-      in = socket.getInputStream();
-      out = socket.getOutputStream();
+      in = data.getInputStream();
+      out = data.getOutputStream();
       this.timeoutMillis = timeoutMillis;
     }
 

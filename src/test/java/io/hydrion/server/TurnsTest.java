@@ -10,6 +10,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
 
 /** What a client asks for in one go is done in turns, between which others have theirs. */
 class TurnsTest {
@@ -194,6 +195,28 @@ class TurnsTest {
       assertThat(other.ask("CLIENT KILL TYPE normal SKIPME yes")).isEqualTo(":1");
       assertThat(wire.isClosed()).isTrue();
       assertThat(other.ask("EXISTS done")).isEqualTo(":0");
+    }
+  }
+
+  @Test
+  void unpause_repliesAfterThePostponedCommandsOfOtherThreads() throws Exception {
+    Config config = Config.builder().port(0).bind("127.0.0.1").set("io-threads", "2").build();
+    try (Hydrion threaded = Hydrion.start(config);
+        Wire admin = new Wire(threaded.port());
+        Wire writer = new Wire(threaded.port());
+        Jedis observer = new Jedis("127.0.0.1", threaded.port(), 60_000)) {
+      for (int i = 1; i <= 20; i++) {
+        assertThat(admin.ask("CLIENT PAUSE 100000 WRITE")).isEqualTo("+OK");
+        writer.send("RPUSH list x\r\n");
+        await()
+            .atMost(Duration.ofMinutes(1))
+            .pollInterval(Duration.ofMillis(1))
+            .until(() -> observer.info("clients").contains("blocked_clients:1"));
+        admin.send("CLIENT UNPAUSE\r\nLLEN list\r\n");
+        assertThat(admin.line()).isEqualTo("+OK");
+        assertThat(admin.line()).isEqualTo(":" + i);
+        assertThat(writer.line()).isEqualTo(":" + i);
+      }
     }
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.cluster.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.cluster.Tls;
 import io.hydrion.util.ListenAddress;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.Certificates;
+import io.hydrion.cluster.Tls;
 import io.hydrion.cluster.node.Bus.Kind;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
@@ -11,11 +13,8 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.KeyStore;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -120,46 +119,8 @@ class BusTest {
 
   /** A certificate that is its own authority. */
   private Tls tls(String name) throws Exception {
-    Path store = directory.resolve(name + ".p12");
-    Process keytool =
-        new ProcessBuilder(
-                Path.of(System.getProperty("java.home"), "bin", "keytool").toString(),
-                "-genkeypair",
-                "-alias",
-                "node",
-                "-keyalg",
-                "EC",
-                "-dname",
-                "CN=" + name,
-                "-ext",
-                "bc:c",
-                "-storetype",
-                "PKCS12",
-                "-keystore",
-                store.toString(),
-                "-storepass",
-                "password")
-            .redirectErrorStream(true)
-            .start();
-    String said = text(keytool.getInputStream().readAllBytes());
-    assertThat(keytool.waitFor()).as(said).isZero();
-    KeyStore keys = KeyStore.getInstance(store.toFile(), "password".toCharArray());
-    String certificate =
-        pem(name + ".crt", "CERTIFICATE", keys.getCertificate("node").getEncoded());
-    byte[] key = keys.getKey("node", "password".toCharArray()).getEncoded();
-    return Tls.of(
-        new Settings(
-            Config.builder()
-                .set("tls-cluster", "yes")
-                .set("tls-cert-file", certificate)
-                .set("tls-key-file", pem(name + ".key", "PRIVATE KEY", key))
-                .set("tls-ca-cert-file", certificate)
-                .build()));
-  }
-
-  private String pem(String file, String type, byte[] content) throws IOException {
-    String text = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content);
-    String whole = "-----BEGIN " + type + "-----\n" + text + "\n-----END " + type + "-----\n";
-    return Files.writeString(directory.resolve(file), whole).toString();
+    Config.Builder config = Config.builder();
+    new Certificates(directory).directives(name).forEach(config::set);
+    return Tls.of(new Settings(config.build()));
   }
 }

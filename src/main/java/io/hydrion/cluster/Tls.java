@@ -1,23 +1,26 @@
-package io.hydrion.cluster.node;
+package io.hydrion.cluster;
 
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslProvider;
 import java.io.File;
 import java.io.IOException;
+import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Encrypts the connections between nodes; both ends present a certificate from the same authority.
  */
-record Tls(SslContext accepting, SslContext connecting) {
+public record Tls(SslContext accepting, SslContext connecting) {
 
   /** Creates the contexts from the settings; null if encryption is off. */
-  static @Nullable Tls of(Settings settings) throws IOException {
+  public static @Nullable Tls of(Settings settings) throws IOException {
     if (!settings.flag("tls-cluster")) {
       return null;
     }
@@ -27,10 +30,12 @@ record Tls(SslContext accepting, SslContext connecting) {
     String password = settings.textOrNull("tls-key-file-pass");
     return new Tls(
         SslContextBuilder.forServer(certificate, key, password)
+            .sslProvider(SslProvider.JDK)
             .trustManager(authority)
             .clientAuth(ClientAuth.REQUIRE)
             .build(),
         SslContextBuilder.forClient()
+            .sslProvider(SslProvider.JDK)
             .keyManager(certificate, key, password)
             .trustManager(authority)
             .endpointIdentificationAlgorithm(
@@ -46,7 +51,13 @@ record Tls(SslContext accepting, SslContext connecting) {
     return settings.resolve(path).toFile();
   }
 
-  SslHandler handler(ByteBufAllocator allocator, boolean accepts) {
+  /** Encrypts blocking connections to other nodes. */
+  public SSLSocketFactory sockets() {
+    return ((JdkSslContext) connecting).context().getSocketFactory();
+  }
+
+  /** Encrypts one channel, which this node has either accepted or opened. */
+  public SslHandler handler(ByteBufAllocator allocator, boolean accepts) {
     return (accepts ? accepting : connecting).newHandler(allocator);
   }
 }
