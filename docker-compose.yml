@@ -1,7 +1,8 @@
-# docker compose up -d --wait && redis-cli ping
+# docker compose up -d --wait && redis-cli -u "redis://$(docker compose port hydrion 6379)" ping
 # docker compose up -d --wait --scale hydrion=6
 #
-# One server or many: they find each other. Any of them serves any client, the first one on port 6379.
+# One server or many: they find each other. Any of them serves any client. Docker picks their ports
+# from the ranges below, not always from the start: `docker compose ps` shows them.
 # CLUSTER=no starts a server that is no cluster, with databases and commands over any keys.
 services:
   hydrion:
