@@ -24,7 +24,7 @@ services:
       interval: 5s
       timeout: 3s
       retries: 3
-      start_period: 30s
+      start_period: 120s
       start_interval: 1s
     stop_grace_period: 30s
     restart: unless-stopped
