@@ -2,9 +2,9 @@ package io.hydrion;
 
 import io.hydrion.cluster.Announcement;
 import io.hydrion.cluster.Cluster;
-import io.hydrion.cluster.NodeInfo;
+import io.hydrion.cluster.node.Participant;
+import io.hydrion.cluster.node.Participant.Progress;
 import io.hydrion.cluster.node.RaftAuthority;
-import io.hydrion.cluster.node.RaftAuthority.Progress;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
@@ -47,22 +47,26 @@ final class ClusterMember implements AutoCloseable {
           "cluster-secret",
           "cluster-secret is needed when ACL rules restrict the default user or set its password");
     }
-    NodeInfo info = Announcement.of(settings);
     boolean isAnywhere = config.ephemeralPort() && settings.number("cluster-port") == 0;
     Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
+    Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
     try {
       RaftAuthority authority =
           new RaftAuthority(
-              info,
               isAnywhere ? 0 : Announcement.busPort(settings),
-              settings,
-              engine.admission()::nodeSecret,
-              engine.clock(),
-              engine.random(),
-              disk,
-              temporary == null ? settings.resolve(DIRECTORY) : temporary,
-              () -> progress(engine));
-      authority.awaitOwnCluster();
+              port ->
+                  new Participant(
+                      isAnywhere
+                          ? Announcement.of(settings).withBusPort(0)
+                          : Announcement.of(settings),
+                      port,
+                      settings,
+                      engine.admission()::nodeSecret,
+                      engine.clock(),
+                      engine.random(),
+                      disk,
+                      directory,
+                      () -> progress(engine)));
       engine.joinCluster(authority.id(), authority);
       return new ClusterMember(authority, temporary);
     } catch (NoClassDefFoundError e) {

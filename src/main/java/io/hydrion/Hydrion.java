@@ -401,7 +401,7 @@ public final class Hydrion implements AutoCloseable {
   boolean requestStop(Set<ShutdownOption> options) {
     Moves moves = engine.moves();
     if (moves != null && settings().flag("cluster-leave-on-stop") && !isStopRequested()) {
-      String error = moves.leave(LEAVE_MILLIS_MAX);
+      String error = moves.leave(LEAVE_MILLIS_MAX, true);
       if (error != null) {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }

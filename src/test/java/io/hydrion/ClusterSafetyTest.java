@@ -94,6 +94,25 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @Test
+  void replica_needsNoMasterauth() throws IOException {
+    Hydrion replica = join();
+    String primary = id(first);
+    call(first, "SET b 1");
+    call(first, "CONFIG SET requirepass pw");
+    try (Jedis admin = connect(replica)) {
+      admin.auth("pw");
+      admin.clusterReplicate(primary);
+    }
+    await().atMost(PATIENCE).until(() -> replica.store().size() == 1);
+  }
+
+  @Test
+  void noFailover_isAnnounced() {
+    call(first, "CONFIG SET cluster-replica-no-failover yes");
+    assertThat(call(second, "CLUSTER NODES")).containsOnlyOnce("master,nofailover");
+  }
+
+  @Test
   void nodes_needNoDefaultUser() {
     call(first, "ACL SETUSER app on >pw ~* +@all");
     call(first, "ACL SETUSER default off");

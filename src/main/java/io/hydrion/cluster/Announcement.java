@@ -17,7 +17,8 @@ public final class Announcement {
         portOr("cluster-announce-bus-port", settings, busPort(settings)),
         settings.text("cluster-announce-hostname"),
         settings.text("cluster-zone"),
-        (int) settings.number("cluster-weight"));
+        (int) settings.number("cluster-weight"),
+        settings.flag("cluster-replica-no-failover"));
   }
 
   /** The port on which this node listens for others. */

@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -15,8 +17,8 @@ public interface Authority extends AutoCloseable {
    * Proposes a change.
    *
    * @return a future that completes with the resulting topology as soon as this node has applied
-   *     it; fails with {@link ChangeRefusedException}, or with an {@link java.io.IOException} when
-   *     no majority answers in time
+   *     it; fails with {@link ChangeRefusedException}, or with an {@link IOException} when no
+   *     majority answers in time
    */
   CompletableFuture<Topology> propose(Change change);
 
@@ -32,9 +34,11 @@ public interface Authority extends AutoCloseable {
   CompletableFuture<Topology> learn(String node);
 
   /** Handles requests from other nodes; must not block. */
-  @FunctionalInterface
   interface Service {
     CompletableFuture<byte[]> answer(byte[] question);
+
+    /** The replication offset of this node. */
+    long offset();
   }
 
   /** Sets the handler for requests from other nodes. */
@@ -43,7 +47,7 @@ public interface Authority extends AutoCloseable {
   /**
    * Asks another node.
    *
-   * @return fails with an {@link java.io.IOException} when it cannot answer, or not in time
+   * @return fails with an {@link IOException} when it cannot answer, or not in time
    */
   CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis);
 
@@ -52,6 +56,33 @@ public interface Authority extends AutoCloseable {
 
   /** Whether a majority has confirmed recently that this node may serve its slots. */
   boolean hasMajority();
+
+  /** The replication offset that another node had recently; 0: unknown. */
+  long offset(String node);
+
+  /**
+   * An open connection to another node.
+   *
+   * @param isOutgoing whether this node has opened it
+   * @param createdMillis when it was opened, in ms since the epoch
+   * @param unsentBytes how much waits to be sent
+   */
+  record Link(String node, boolean isOutgoing, long createdMillis, long unsentBytes) {}
+
+  List<Link> links();
+
+  /** Sets whether this node, which is about to leave, joins again at its next start. */
+  void planReturn(boolean returns) throws IOException;
+
+  /** Completes when the cluster no longer needs this node, which it has removed. */
+  CompletableFuture<Void> released();
+
+  /**
+   * Forgets the cluster and starts over. Blocks.
+   *
+   * @param nextId may be the current id only if the node has been {@link #released}
+   */
+  void reset(String id, String nextId) throws IOException;
 
   @Override
   void close();

@@ -14,6 +14,15 @@ public sealed interface Change {
   record Forget(String id) implements Change {}
 
   /**
+   * Like {@link Forget}, for an empty primary: the given slots lose their owner, and its replicas
+   * become primaries.
+   */
+  record Withdraw(String id, BitSet slots) implements Change {}
+
+  /** Removes a node that {@link Topology#isReplaced}. If it turns up after all, it joins again. */
+  record Prune(String id) implements Change {}
+
+  /**
    * Gives slots to a primary.
    *
    * @param to null: nobody serves them

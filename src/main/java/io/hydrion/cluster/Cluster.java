@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.apache.logging.log4j.LogManager;
@@ -53,7 +54,6 @@ public final class Cluster implements AutoCloseable {
 
   private static final long RETRY_NANOS = 20_000_000;
 
-  private final String id;
   private final Authority authority;
   private final Environment environment;
   private final Settings settings;
@@ -67,6 +67,7 @@ public final class Cluster implements AutoCloseable {
   private final SharedFile file;
   private final InSync inSync;
   private final SharedState shared;
+  private final AtomicBoolean isResetting = new AtomicBoolean();
   private final Map<String, Long> forgotten = new LinkedHashMap<>();
 
   /** Changed by the thread that hands slots over. Guarded by this. */
@@ -74,6 +75,7 @@ public final class Cluster implements AutoCloseable {
 
   private volatile CompletableFuture<Topology> announcement =
       CompletableFuture.completedFuture(Topology.EMPTY);
+  private volatile String id;
   private volatile View view;
   private volatile boolean isClosed;
 
@@ -124,6 +126,7 @@ public final class Cluster implements AutoCloseable {
         "cluster-announce-hostname",
         "cluster-announce-port",
         "cluster-announce-bus-port",
+        "cluster-replica-no-failover",
         "port");
     settings.follow(this::refresh, "cluster-require-full-coverage");
     settings.follow(() -> proxy.setOn(settings.flag("cluster-proxy")), "cluster-proxy");
@@ -306,25 +309,61 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Makes this node a primary without slots.
+   * Takes this node out of its cluster, and makes it a lone primary without slots.
+   *
+   * @param checked the view in which the caller has found it to be a replica, or empty
+   * @param isHard whether it gets a new id; only then can it go without a majority
+   * @return the error reply; null on success
+   */
+  public @Nullable String reset(View checked, boolean isHard) {
+    if (!isResetting.compareAndSet(false, true)) {
+      return "ERR This node is being reset already";
+    }
+    try {
+      String error = checked.hasLeft() ? awaitRelease() : withdraw(checked);
+      if (error != null && (!isHard || reachesMajority())) {
+        return error;
+      }
+      String nextId = isHard ? Node.randomId(environment.random()) : id;
+      authority.reset(id, nextId);
+      id = nextId;
+      adopt(authority.topology());
+      replication.lead();
+      return checked.hasLeft() ? null : change(new Change.Join(id, Announcement.of(settings)));
+    } catch (IOException e) {
+      return "ERR " + e.getMessage();
+    } finally {
+      isResetting.set(false);
+    }
+  }
+
+  private boolean reachesMajority() {
+    return authority.hasMajority() || catchUp() == null;
+  }
+
+  private @Nullable String withdraw(View checked) {
+    Node self = checked.self();
+    Topology topology = checked.topology();
+    if (!hasMajority() && !topology.replicas(id).isEmpty()) {
+      return DOWN; // it may have restarted without the keys that its replicas still have
+    }
+    String error =
+        change(
+            self != null && self.isPrimary()
+                ? new Change.Withdraw(id, topology.slots(id))
+                : new Change.Forget(id));
+    return error == null ? awaitRelease() : error;
+  }
+
+  /**
+   * Waits until this node, which has been removed, can stop without harm to the cluster.
    *
    * @return the error reply; null on success
    */
-  public @Nullable String reset() {
-    String error = view.hasLeft() ? null : catchUp(); // tools have just removed it elsewhere
-    if (error != null) {
-      return error;
-    } else if (view.hasLeft()) {
-      replication.lead();
-      return null;
-    }
-    Node self = view.self();
-    if (self != null && self.isPrimary()) {
-      error = change(new Change.Assign(view.topology().slots(id), null, false));
-    } else if (self != null) {
-      error = change(new Change.Replicate(id, null));
-    }
-    return error == null ? change(new Change.Join(id, Announcement.of(settings))) : error;
+  public @Nullable String awaitRelease() {
+    return await(authority.released(), done -> {}) == null
+        ? null
+        : "ERR This node has been removed, but the cluster may still need its vote";
   }
 
   /**
@@ -439,7 +478,7 @@ public final class Cluster implements AutoCloseable {
       }
       before = view;
       Topology newest = authority.topology();
-      next = newest.epoch() > known.epoch() ? newest : known;
+      next = newest.epoch() > 0 ? newest : known; // which may be of a former cluster
       view = new View(next, id, settings, held);
       inSync.adopt(view);
     }

@@ -66,5 +66,35 @@ public final class LocalAuthority implements Authority {
   }
 
   @Override
+  public long offset(String node) {
+    Service service = services.get(node);
+    return service == null ? 0 : service.offset();
+  }
+
+  /** Empty: the nodes call each other directly. */
+  @Override
+  public List<Link> links() {
+    return List.of();
+  }
+
+  /** Does nothing: every node joins when it starts. */
+  @Override
+  public void planReturn(boolean returns) {}
+
+  @Override
+  public CompletableFuture<Void> released() {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** Only renames the node: it has no other cluster to go to. */
+  @Override
+  public void reset(String id, String nextId) {
+    Service service = services.remove(id);
+    if (service != null) {
+      services.put(nextId, service);
+    }
+  }
+
+  @Override
   public void close() {}
 }

@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import java.util.HexFormat;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +20,14 @@ public record Node(
     boolean isInSync,
     boolean hasFailed,
     long configEpoch) {
+
+  private static final int ID_BYTES = 20;
+
+  public static String randomId(RandomGenerator random) {
+    byte[] id = new byte[ID_BYTES];
+    random.nextBytes(id);
+    return HexFormat.of().formatHex(id);
+  }
 
   public boolean isPrimary() {
     return primary == null;

@@ -10,6 +10,32 @@ package io.hydrion.cluster;
  * @param zone its failure domain, such as a data center; empty: unknown
  * @param weight its capacity, which determines its share of the slots; 0: it gets none
  *     automatically
+ * @param refusesFailover whether, as a replica, it takes over only when an operator says so
  */
 public record NodeInfo(
-    String host, int port, int busPort, String hostname, String zone, int weight) {}
+    String host,
+    int port,
+    int busPort,
+    String hostname,
+    String zone,
+    int weight,
+    boolean refusesFailover) {
+
+  /** A node that may take over. */
+  public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
+    this(host, port, busPort, hostname, zone, weight, false);
+  }
+
+  public NodeInfo withBusPort(int value) {
+    return new NodeInfo(host, port, value, hostname, zone, weight, refusesFailover);
+  }
+
+  public NodeInfo withWeight(int value) {
+    return new NodeInfo(host, port, busPort, hostname, zone, value, refusesFailover);
+  }
+
+  /** Where other nodes reach it, as {@code host:port}. */
+  public String busAddress() {
+    return host + ':' + busPort;
+  }
+}

@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -194,6 +195,30 @@ public final class Topology {
     return nodes.values().stream().filter(node -> id.equals(node.primary())).toList();
   }
 
+  /** Whether another node has the address of a failed one, whose data the cluster does not need. */
+  public boolean isReplaced(String id) {
+    Node old = nodes.get(id);
+    if (old == null
+        || !old.hasFailed()
+        || hasSlots(id)
+        || moves.containsValue(id)
+        || !replicas(id).isEmpty()) {
+      return false;
+    }
+    Node primary = old.primary() == null ? null : nodes.get(old.primary());
+    if (primary != null && primary.hasFailed()) {
+      return false;
+    }
+    // A primary knows its replicas by address, so the new one can make the old one seem in sync.
+    return nodes.values().stream()
+        .filter(node -> !node.hasFailed() && node.info().port() == old.info().port())
+        .filter(node -> node.info().host().equals(old.info().host()))
+        .anyMatch(
+            node ->
+                !old.isInSync()
+                    || (node.isInSync() && Objects.equals(node.primary(), old.primary())));
+  }
+
   /**
    * The topology after a change.
    *
@@ -205,6 +230,7 @@ public final class Topology {
 
   /** The next topology, under construction. */
   private static final class Draft {
+    private final Topology before;
     private final long epoch;
     private final Map<String, Node> nodes;
     private final @Nullable String[] owners;
@@ -216,6 +242,7 @@ public final class Topology {
     private @Nullable String file;
 
     Draft(Topology from) {
+      before = from;
       epoch = from.epoch + 1;
       nodes = new TreeMap<>(from.nodes);
       owners = from.owners.clone();
@@ -235,6 +262,8 @@ public final class Topology {
             forget(known(forget.id()));
           }
         }
+        case Change.Withdraw withdraw -> withdraw(withdraw.id(), withdraw.slots());
+        case Change.Prune prune -> prune(prune.id());
         case Change.Assign assign -> assign(assign);
         case Change.Place place -> {
           for (Map.Entry<String, BitSet> each : place.slots().entrySet()) {
@@ -334,6 +363,24 @@ public final class Topology {
         left.removeFirst();
       }
       moves.values().removeIf(node.id()::equals);
+    }
+
+    private void withdraw(String id, BitSet slots) throws ChangeRefusedException {
+      if (!left.contains(id)) {
+        BitSet own = before.slots(id);
+        own.and(slots);
+        assign(new Change.Assign(own, null, false));
+        before.replicas(id).forEach(replica -> put(replica.asPrimary(epoch)));
+        forget(knownPrimary(id));
+      }
+    }
+
+    private void prune(String id) throws ChangeRefusedException {
+      if (!before.isReplaced(id)) {
+        throw new ChangeRefusedException("ERR Node " + id + " has not been replaced");
+      }
+      nodes.remove(id);
+      copies.remove(id);
     }
 
     private void assign(Change.Assign change) throws ChangeRefusedException {

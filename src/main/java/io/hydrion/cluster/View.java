@@ -60,7 +60,7 @@ public final class View {
   }
 
   /** Whether the node has left the cluster. It may still tell clients where to go. */
-  boolean hasLeft() {
+  public boolean hasLeft() {
     return hasLeft;
   }
 

@@ -8,6 +8,7 @@ import io.hydrion.cluster.Change;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.Topology;
+import io.hydrion.cluster.View;
 import io.hydrion.cluster.move.Moves;
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Effects;
@@ -248,7 +249,10 @@ final class ClusterCommands {
     c.sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER, "")
         .complexity("O(N), N = keys")
         .summary("Gives all slots of this node to others, and removes it from the cluster.")
-        .run(onNode((cluster, q, out) -> change(q, out, () -> moves().leave(Long.MAX_VALUE / 2))));
+        .run(
+            onNode(
+                (cluster, q, out) ->
+                    change(q, out, () -> moves().leave(Long.MAX_VALUE / 2, false))));
     c.sub(
             "MEET",
             -4,
@@ -275,7 +279,7 @@ final class ClusterCommands {
         .run(onNode(ClusterCommands::replicate));
     c.sub("RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS, "reset-type=[HARD | SOFT]")
         .complexity("O(N), N = nodes, and keys of a replica")
-        .summary("Takes slots and keys away from this node, and makes it a primary.")
+        .summary("Takes this node out of its cluster, as a primary without slots or keys.")
         .run(onNode(this::reset));
     c.sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER, "")
         .complexity("O(1)")
@@ -585,7 +589,10 @@ final class ClusterCommands {
   }
 
   private void reset(Cluster cluster, Request q, RespWriter out) {
-    boolean isPrimary = engine.replication().link() == null;
+    View view = cluster.view();
+    boolean isHard = q.argc() == 3 && q.is(2, "hard");
+    Node self = view.self();
+    boolean isPrimary = engine.replication().link() == null || (self != null && self.isPrimary());
     if (q.argc() > 3 || (q.argc() == 3 && !q.is(2, "hard") && !q.is(2, "soft"))) {
       out.error(Errors.SYNTAX);
     } else if (isPrimary && q.keyspace().size(0) > 0) {
@@ -594,9 +601,9 @@ final class ClusterCommands {
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       Handler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
       if (q.mayBlock()) {
-        q.await(() -> error.complete(cluster.reset()), then);
+        q.await(() -> error.complete(cluster.reset(view, isHard)), then);
       } else {
-        error.complete(cluster.reset());
+        error.complete(cluster.reset(view, isHard));
         then.handle(q, out);
       }
     }

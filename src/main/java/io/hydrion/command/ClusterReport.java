@@ -1,5 +1,6 @@
 package io.hydrion.command;
 
+import io.hydrion.cluster.Authority;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.Endpoint;
 import io.hydrion.cluster.Node;
@@ -87,7 +88,7 @@ final class ClusterReport {
         REPLICATE <node-id>
             Makes this node a replica of another one.
         RESET [HARD|SOFT]
-            Takes slots and keys away from this node, and makes it a primary.
+            Takes this node out of its cluster, without slots or keys. HARD gives it a new id.
         SAVECONFIG
             Makes sure that the state of the cluster is on disk.
         SET-CONFIG-EPOCH <epoch>
@@ -186,7 +187,8 @@ final class ClusterReport {
     }
     line.append(isSelf ? " myself," : " ")
         .append(node.isPrimary() ? "master" : "slave")
-        .append(node.hasFailed() ? ",fail " : " ")
+        .append(node.hasFailed() ? ",fail" : "")
+        .append(info.refusesFailover() ? ",nofailover " : " ")
         .append(primary == null ? "-" : primary.id())
         .append(" 0 0 ")
         .append(primary == null ? node.configEpoch() : primary.configEpoch())
@@ -306,11 +308,11 @@ final class ClusterReport {
       nodes.addAll(topology.replicas(primary.id()));
       out.bulk("nodes");
       out.array(nodes.size());
-      nodes.forEach(node -> describe(cluster.view(), node, out));
+      nodes.forEach(node -> describe(cluster, node, out));
     }
   }
 
-  private void describe(View view, Node node, RespWriter out) {
+  private void describe(Cluster cluster, Node node, RespWriter out) {
     NodeInfo info = node.info();
     boolean hasHostname = !info.hostname().isEmpty();
     out.map(hasHostname ? 8 : 7);
@@ -329,7 +331,10 @@ final class ClusterReport {
     out.bulk("role");
     out.bulk(node.isPrimary() ? "master" : "replica");
     out.bulk("replication-offset");
-    out.integer(view.isSelf(node) ? engine.replication().history().offset() : 0);
+    out.integer(
+        cluster.view().isSelf(node)
+            ? engine.replication().history().offset()
+            : cluster.authority().offset(node.id()));
     out.bulk("health");
     out.bulk(health(node));
   }
@@ -341,7 +346,29 @@ final class ClusterReport {
   }
 
   void links(Cluster cluster, Request q, RespWriter out) {
-    out.array(0);
+    View view = cluster.view();
+    List<Authority.Link> links =
+        cluster.authority().links().stream()
+            .filter(
+                link ->
+                    view.topology().node(link.node()) != null && !link.node().equals(cluster.id()))
+            .toList();
+    out.array(links.size());
+    for (Authority.Link link : links) {
+      out.map(6);
+      out.bulk("direction");
+      out.bulk(link.isOutgoing() ? "to" : "from");
+      out.bulk("node");
+      out.bulk(link.node());
+      out.bulk("create-time");
+      out.integer(link.createdMillis());
+      out.bulk("events");
+      out.bulk(link.unsentBytes() > 0 ? "rw" : "r");
+      out.bulk("send-buffer-allocated");
+      out.integer(link.unsentBytes());
+      out.bulk("send-buffer-used");
+      out.integer(link.unsentBytes());
+    }
   }
 
   void myShardId(Cluster cluster, Request q, RespWriter out) {

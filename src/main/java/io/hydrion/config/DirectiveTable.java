@@ -346,7 +346,7 @@ final class DirectiveTable {
 
   private static void cluster(List<Directive> rows) {
     rows.add(bool("cluster-require-full-coverage", "yes"));
-    rows.add(bool("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover").stored());
+    rows.add(bool("cluster-replica-no-failover", "no").alias("cluster-slave-no-failover"));
     rows.add(bool("cluster-enabled", "no").immutable());
     rows.add(bool("cluster-proxy", "yes"));
     rows.add(bool("cluster-split-commands", "no").hiddenName());

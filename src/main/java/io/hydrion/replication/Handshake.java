@@ -1,5 +1,6 @@
 package io.hydrion.replication;
 
+import io.hydrion.access.Users;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.RespClient;
@@ -72,11 +73,12 @@ final class Handshake {
   }
 
   private void authenticate() throws IOException {
-    String password = settings.textOrNull("masterauth");
+    String nodePassword = Users.nodePassword(settings);
+    String password = nodePassword == null ? settings.textOrNull("masterauth") : nodePassword;
     if (password == null) {
       return;
     }
-    String user = settings.textOrNull("masteruser");
+    String user = nodePassword == null ? settings.textOrNull("masteruser") : Users.NODE;
     String secret = ConfigText.toByteString(password);
     String reply =
         user == null ? ask("AUTH", secret) : ask("AUTH", ConfigText.toByteString(user), secret);

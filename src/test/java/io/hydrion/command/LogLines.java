@@ -10,11 +10,11 @@ import org.apache.logging.log4j.core.appender.AbstractAppender;
 import org.apache.logging.log4j.core.config.Property;
 
 /** What one class writes to the server's log, from the beginning until the closing. */
-final class LogLines extends AbstractAppender implements AutoCloseable {
+public final class LogLines extends AbstractAppender implements AutoCloseable {
   private final List<String> lines = new CopyOnWriteArrayList<>();
   private final Logger logger;
 
-  LogLines(String className) {
+  public LogLines(String className) {
     super("lines", null, null, true, Property.EMPTY_ARRAY);
     logger = (Logger) LogManager.getLogger(className);
     start();
@@ -22,7 +22,7 @@ final class LogLines extends AbstractAppender implements AutoCloseable {
     logger.setLevel(Level.INFO); // after what gives it a configuration of its own
   }
 
-  List<String> lines() {
+  public List<String> lines() {
     return lines;
   }
 

@@ -6,6 +6,7 @@ import io.hydrion.cluster.Topology;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -38,6 +39,9 @@ public final class Controller {
 
   /** For how many leases a voter may be silent before another one takes its place. */
   private static final int VOTER_LEASES = 10;
+
+  /** For how many leases a node must be silent before a new one at its address replaces it. */
+  private static final int REPLACED_LEASES = 10;
 
   /**
    * The operator's settings.
@@ -139,6 +143,9 @@ public final class Controller {
       return false;
     }
     Node next = successor(node, topology, nowNanos);
+    if (next == null) { // a replica that refuses to take over must not be emptied either
+      next = longest(node, topology, nowNanos, Node::isInSync);
+    }
     return next != null && offset(next.id()) > offset(node.id());
   }
 
@@ -192,8 +199,8 @@ public final class Controller {
       Node node = report == null ? null : topology.node(report.id());
       boolean isOut = node == null && report != null && topology.left().contains(report.id());
       if (report != null
-          && !report.isLeaving()
-          && (!isOut || report.epoch() == 0) // it has restarted
+          && !isSilent(report.id(), nowNanos, 1)
+          && !isOut
           && (node == null || !node.info().equals(report.info()))) {
         changes.add(new Change.Join(report.id(), report.info()));
       }
@@ -224,12 +231,28 @@ public final class Controller {
         changes.add(new Change.Failed(node.id(), isSilent));
       } else if (node.isPrimary() && !isSilent) {
         updateReplicas(node, topology, changes);
+      } else if (isSilent(node.id(), nowNanos, REPLACED_LEASES)
+          && topology.isReplaced(node.id())
+          && (node.primary() == null || serves(node.primary(), nowNanos))) {
+        changes.add(new Change.Prune(node.id()));
       }
     }
     if (changes.isEmpty()) {
       place(topology, nowNanos, changes);
     }
     return changes;
+  }
+
+  private boolean serves(String id, long nowNanos) {
+    Report report = seen(id).report;
+    return report != null && report.hasLease() && !isSilent(id, nowNanos, 1);
+  }
+
+  /** The replication offsets that the nodes have last reported, by id. */
+  public Map<String, Long> offsets(Topology topology) {
+    Map<String, Long> offsets = new HashMap<>();
+    topology.nodes().forEach(node -> offsets.put(node.id(), Math.max(0, offset(node.id()))));
+    return offsets;
   }
 
   /** States which replicas are in sync, as their primary says. */
@@ -255,7 +278,11 @@ public final class Controller {
 
   /** The most up-to-date in-sync replica; null if none is available. */
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
-    return longest(primary, topology, nowNanos, Node::isInSync);
+    return longest(
+        primary,
+        topology,
+        nowNanos,
+        replica -> replica.isInSync() && !replica.info().refusesFailover());
   }
 
   /**
@@ -264,7 +291,11 @@ public final class Controller {
    */
   private @Nullable Node lateSuccessor(Node primary, Topology topology, long nowNanos) {
     return rules.mayLose && isSilent(primary.id(), nowNanos, LOSS_LEASES)
-        ? longest(primary, topology, nowNanos, replica -> offset(replica.id()) > 0)
+        ? longest(
+            primary,
+            topology,
+            nowNanos,
+            replica -> offset(replica.id()) > 0 && !replica.info().refusesFailover())
         : null;
   }
 
@@ -373,12 +404,23 @@ public final class Controller {
         return next;
       }
     }
-    for (String id : current) {
-      if (!wanted.contains(id) && current.size() > count) { // otherwise nobody can replace it
-        next.remove(id);
-        return next;
-      }
-    }
+    current.stream()
+        .filter(id -> !wanted.contains(id))
+        .filter(id -> current.size() > count || topology.node(id) == null)
+        .filter(id -> hasMajorityWithout(id, current, nowNanos))
+        .min(Comparator.comparing(self::equals))
+        .ifPresent(next::remove);
     return next;
+  }
+
+  private boolean hasMajorityWithout(String voter, Set<String> voters, long nowNanos) {
+    long alive =
+        voters.stream().filter(id -> !id.equals(voter) && !isSilent(id, nowNanos, 1)).count();
+    return alive > (voters.size() - 1) / 2;
+  }
+
+  /** The voter that has reported last. */
+  public String nextLeader(Set<String> voters, long nowNanos) {
+    return Collections.min(voters, Comparator.comparingLong(id -> nowNanos - seen(id).heardNanos));
   }
 }

@@ -139,6 +139,11 @@ public final class Moves implements Authority.Service, AutoCloseable {
         .ask(node, new Message(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
   }
 
+  @Override
+  public long offset() {
+    return server.replication().history().offset();
+  }
+
   // ---- incoming slots
 
   @Override
@@ -247,7 +252,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
     }
     if (cluster.isDismissed() && !isLeaving && !isClosed && cluster.view().self() != null) {
       isLeaving = true;
-      Thread.startVirtualThread(this::leaveForGood);
+      Thread.startVirtualThread(this::leaveAsDismissed);
     }
     if (thread == null && plan() != null) {
       begin();
@@ -374,8 +379,8 @@ public final class Moves implements Authority.Service, AutoCloseable {
     }
   }
 
-  private void leaveForGood() {
-    String error = leave(LEAVE_MILLIS_MAX);
+  private void leaveAsDismissed() {
+    String error = leave(LEAVE_MILLIS_MAX, true);
     if (error != null) {
       LOG.error("This node has been removed from the cluster's file, and cannot leave: {}", error);
     }
@@ -386,9 +391,18 @@ public final class Moves implements Authority.Service, AutoCloseable {
    * Gives all slots to other nodes, and leaves the cluster.
    *
    * @param millisMax how long that may take
+   * @param returns whether the node joins again at its next start
    * @return the error reply; null on success
    */
-  public @Nullable String leave(long millisMax) {
+  public @Nullable String leave(long millisMax, boolean returns) {
+    if (cluster.view().hasLeft()) {
+      return cluster.awaitRelease();
+    }
+    try {
+      server.authority().planReturn(returns);
+    } catch (IOException e) {
+      return "ERR " + e.getMessage();
+    }
     Node successor = successor();
     if (successor != null) {
       try {
@@ -423,7 +437,10 @@ public final class Moves implements Authority.Service, AutoCloseable {
     if (error == null) {
       error = cluster.change(new Change.Forget(cluster.id()));
     }
-    if (error != null && weight > 0) {
+    if (error == null) {
+      settings.update("cluster-weight", Integer.toString(weight)); // it may be added again
+      return cluster.awaitRelease();
+    } else if (weight > 0) {
       String unused = cluster.setWeight(weight); // it stays
     }
     return error;
@@ -438,6 +455,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
         Placement.primaryCount(alive.size() - 1, (int) settings.number("cluster-replicas"));
     return topology.replicas(cluster.id()).stream()
         .filter(node -> shards <= wanted && !node.hasFailed() && node.info().weight() > 0)
+        .filter(node -> !node.info().refusesFailover())
         .findFirst()
         .orElse(null);
   }

@@ -2,6 +2,8 @@ package io.hydrion.cluster.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.cluster.Authority.Link;
+import io.hydrion.util.Clock;
 import io.hydrion.util.ListenAddress;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
@@ -10,6 +12,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.SimpleChannelInboundHandler;
@@ -21,7 +24,9 @@ import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -59,6 +64,8 @@ final class Bus implements AutoCloseable {
    */
   private static final int TIMEOUTS_MAX = 10;
 
+  private static final long WARNING_MILLIS = 60_000;
+
   /** What a message is about. */
   enum Kind {
     ANSWER(0),
@@ -71,7 +78,10 @@ final class Bus implements AutoCloseable {
     HELLO(7),
     TOPOLOGY(8),
     NODE(9),
-    HOME(10);
+    HOME(10),
+    MEET(11),
+    /** The id of the sender: the first message in each direction. */
+    NAME(12);
 
     private final int id;
 
@@ -95,16 +105,26 @@ final class Bus implements AutoCloseable {
     CompletableFuture<byte[]> answer(byte[] question);
   }
 
+  private record Peer(String id, boolean isOutgoing, long sinceMillis) {}
+
+  private final byte[] name;
+  private final Clock clock;
   private final Trust trust;
   private final @Nullable Tls tls;
   private final MultiThreadIoEventLoopGroup loops;
   private final Map<Kind, Service> services = new ConcurrentHashMap<>();
   private final Map<String, Connection> connections = new ConcurrentHashMap<>();
+  private final Map<Channel, Peer> peers = new ConcurrentHashMap<>();
   private volatile Predicate<String> reachable = address -> true;
   private volatile @Nullable Channel listener;
   private volatile boolean isClosed;
 
-  Bus(Trust trust, @Nullable Tls tls) {
+  /** Confined to the event loop. */
+  private long nextWarningMillis = Long.MIN_VALUE;
+
+  Bus(String id, Trust trust, @Nullable Tls tls, Clock clock) {
+    name = id.getBytes(UTF_8);
+    this.clock = clock;
     this.trust = trust;
     this.tls = tls;
     loops =
@@ -196,11 +216,46 @@ final class Bus implements AutoCloseable {
           pipeline.addLast(tls.handler(channel.alloc(), accepts));
         }
         pipeline.addLast(
-            new Handshake(trust, accepts),
+            new Handshake(trust, accepts, Bus.this::warnOfRefusal),
             new LengthFieldBasedFrameDecoder(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
             last.get());
       }
     };
+  }
+
+  private void warnOfRefusal(SocketAddress other) {
+    long now = clock.monotonicMillis();
+    if (now >= nextWarningMillis && !isClosed) {
+      nextWarningMillis = now + WARNING_MILLIS;
+      LOG.warn(
+          "Authentication with node {} failed: check cluster-secret on both nodes, or, without one,"
+              + " requirepass and protected-mode. This is logged at most once a minute.",
+          other);
+    }
+  }
+
+  /** Notes who is at the other end; false if that is known already. */
+  private boolean identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
+    Peer peer = new Peer(new String(body(frame), UTF_8), isOutgoing, clock.millis());
+    boolean isNew = peers.putIfAbsent(channel, peer) == null;
+    if (isNew) {
+      channel.closeFuture().addListener(closed -> peers.remove(channel));
+    }
+    return isNew;
+  }
+
+  List<Link> links() {
+    List<Link> links = new ArrayList<>();
+    peers.forEach(
+        (channel, peer) -> {
+          ChannelOutboundBuffer unsent = channel.unsafe().outboundBuffer();
+          if (unsent != null) {
+            links.add(
+                new Link(
+                    peer.id, peer.isOutgoing, peer.sinceMillis, unsent.totalPendingWriteBytes()));
+          }
+        });
+    return links;
   }
 
   private static ByteBuf frame(Channel channel, Kind kind, long number, byte[] body) {
@@ -226,6 +281,10 @@ final class Bus implements AutoCloseable {
       protected void channelRead0(ChannelHandlerContext context, ByteBuf frame) {
         Kind kind = Kind.of(frame.readByte());
         long number = frame.readLong();
+        if (kind == Kind.NAME && identify(context.channel(), frame, false)) {
+          context.writeAndFlush(frame(context.channel(), Kind.NAME, 0, name));
+          return;
+        }
         Service service = kind == null ? null : services.get(kind);
         CompletableFuture<byte[]> answer =
             service == null
@@ -347,6 +406,7 @@ final class Bus implements AutoCloseable {
         context.fireUserEventTriggered(event);
         return;
       }
+      context.write(frame(context.channel(), Kind.NAME, 0, name));
       synchronized (this) {
         channel = context.channel();
         if (early != null) {
@@ -362,6 +422,9 @@ final class Bus implements AutoCloseable {
       Kind kind = Kind.of(frame.readByte());
       timeouts.set(0);
       CompletableFuture<byte[]> answer = asked.remove(frame.readLong());
+      if (kind == Kind.NAME) {
+        identify(context.channel(), frame, true);
+      }
       if (answer == null || !reachable.test(address)) {
         return; // too late
       }

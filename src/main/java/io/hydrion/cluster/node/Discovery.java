@@ -7,7 +7,6 @@ import io.hydrion.cluster.node.Bus.Kind;
 import io.hydrion.cluster.node.Gossip.Card;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.ConfigException;
-import io.hydrion.config.Settings;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -38,7 +37,7 @@ final class Discovery {
 
   private final String id;
   private final @Nullable ClusterFile file;
-  private final Settings settings;
+  private final Membership membership;
   private final Bus bus;
   private final Gossip gossip;
   private final Seeds seeds;
@@ -56,7 +55,7 @@ final class Discovery {
   Discovery(
       String id,
       @Nullable ClusterFile file,
-      Settings settings,
+      Membership membership,
       Bus bus,
       Gossip gossip,
       Seeds seeds,
@@ -65,7 +64,7 @@ final class Discovery {
       Runnable founder) {
     this.id = id;
     this.file = file;
-    this.settings = settings;
+    this.membership = membership;
     this.bus = bus;
     this.gossip = gossip;
     this.seeds = seeds;
@@ -96,7 +95,7 @@ final class Discovery {
       knownSinceNanos = now;
     }
     boolean isQuiet = now - knownSinceNanos > QUIET_NANOS || seeds.areAllListedReached();
-    boolean mayFound = !Seeds.areIn(settings) || (isFirst && isQuiet && seeds.areMostReached());
+    boolean mayFound = !membership.usesSeeds() || (isFirst && isQuiet && seeds.areMostReached());
     if (mayFound) {
       isFounding = true;
       foundedNanos = now;

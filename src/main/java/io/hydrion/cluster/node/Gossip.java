@@ -57,10 +57,12 @@ final class Gossip implements AutoCloseable {
    *
    * @param cluster the id of its cluster; null: it looks for one
    * @param founds whether it may found a cluster together with others
+   * @param isDetached see {@link Membership#isDetached}
    */
-  record Card(String id, NodeInfo info, @Nullable String cluster, boolean founds) {
+  record Card(
+      String id, NodeInfo info, @Nullable String cluster, boolean founds, boolean isDetached) {
     String address() {
-      return info.host() + ':' + info.busPort();
+      return info.busAddress();
     }
   }
 
@@ -313,6 +315,7 @@ final class Gossip implements AutoCloseable {
   /** Tells the other nodes that this one is leaving. */
   @Override
   public void close() {
+    transport.firstList.tryEmitEmpty(); // a lone node is still starting
     members.shutdown();
     try {
       members.onShutdown().block(Duration.ofSeconds(1));

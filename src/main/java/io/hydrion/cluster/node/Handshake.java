@@ -9,11 +9,13 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.SslHandler;
+import java.net.SocketAddress;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
@@ -38,14 +40,17 @@ final class Handshake extends ByteToMessageDecoder {
 
   private final Trust trust;
   private final boolean accepts;
+  private final Consumer<SocketAddress> onRefusal;
   private final byte[] own = new byte[NONCE];
   private final byte[] other = new byte[NONCE];
   private boolean hasProved;
 
   /**
    * @param accepts whether the other end has connected to this one
+   * @param onRefusal is told the other address when either end refuses the other
    */
-  Handshake(Trust trust, boolean accepts) {
+  Handshake(Trust trust, boolean accepts, Consumer<SocketAddress> onRefusal) {
+    this.onRefusal = onRefusal;
     this.trust = trust;
     this.accepts = accepts;
     RANDOM.nextBytes(own);
@@ -79,6 +84,14 @@ final class Handshake extends ByteToMessageDecoder {
       challenge(context);
     }
     context.fireChannelActive();
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext context) throws Exception {
+    if (!accepts && hasProved) {
+      onRefusal.accept(context.channel().remoteAddress());
+    }
+    super.channelInactive(context);
   }
 
   private void challenge(ChannelHandlerContext context) {
@@ -125,7 +138,8 @@ final class Handshake extends ByteToMessageDecoder {
     context.pipeline().remove(context.handler());
   }
 
-  private static void refuse(ChannelHandlerContext context, ByteBuf in) {
+  private void refuse(ChannelHandlerContext context, ByteBuf in) {
+    onRefusal.accept(context.channel().remoteAddress());
     in.skipBytes(in.readableBytes());
     context.close();
   }

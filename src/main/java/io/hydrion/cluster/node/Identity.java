@@ -1,10 +1,11 @@
 package io.hydrion.cluster.node;
 
+import io.hydrion.cluster.Node;
 import io.hydrion.util.Disk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.HexFormat;
+import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -13,20 +14,23 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id 40 hexadecimal digits
  * @param cluster the id of the cluster that it belongs to; null: it has not found one yet
+ * @param returns whether it joins that cluster again if it finds itself removed
+ * @param former the clusters that it has been removed from, oldest first
  */
-record Identity(String id, @Nullable String cluster) {
+record Identity(String id, @Nullable String cluster, boolean returns, List<String> former) {
   private static final String NAME = "node.json";
   private static final int BYTES_MAX = 4096;
-  private static final int ID_BYTES = 20;
+
+  Identity {
+    former = former == null ? List.of() : List.copyOf(former); // a file may omit it
+  }
 
   /** Reads it from a directory, or saves a new one there. */
   static Identity loadOrCreate(Disk disk, Path directory, RandomGenerator random)
       throws IOException {
     Identity identity = load(disk, directory);
     if (identity == null) {
-      byte[] id = new byte[ID_BYTES];
-      random.nextBytes(id);
-      identity = new Identity(HexFormat.of().formatHex(id), null);
+      identity = new Identity(Node.randomId(random), null, false, List.of());
       identity.save(disk, directory);
     }
     return identity;

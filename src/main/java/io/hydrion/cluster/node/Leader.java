@@ -9,6 +9,7 @@ import io.hydrion.util.Clock;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
@@ -98,6 +99,23 @@ final class Leader {
     return controller.hear(report, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
   }
 
+  /** Whether a node has been removed, and the cluster can do without its vote. */
+  boolean hasReleased(String node) {
+    Topology current = topology.get();
+    if (!current.left().contains(node)
+        || isChangingVoters
+        || !leads(voter)
+        || voter.confirmationAgeNanos(term, clock.nanos()) > rules.get().leaseNanos()) {
+      return false;
+    }
+    Set<String> voters = voter.voters();
+    return !voters.contains(node) || (voters.size() == 1 && current.nodes().isEmpty());
+  }
+
+  Map<String, Long> offsets() {
+    return controller.offsets(topology.get());
+  }
+
   /** Runs pending work; called several times per lease. */
   void work() {
     long now = clock.nanos();
@@ -114,7 +132,8 @@ final class Leader {
       isChanging = true;
       change(controller.decide(topology.get(), now), 0);
     }
-    if (!isChangingVoters && topology.get().node(id) != null) {
+    if (!isChangingVoters
+        && (topology.get().node(id) != null || topology.get().left().contains(id))) {
       changeVoters(now);
     }
   }
@@ -203,6 +222,13 @@ final class Leader {
       return;
     }
     isChangingVoters = true;
+    if (!next.contains(id)) { // the next leader removes this voter
+      voter
+          .transferLeadership(controller.nextLeader(next, now))
+          .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)
+          .whenComplete((done, failure) -> loop.execute(() -> isChangingVoters = false));
+      return;
+    }
     Set<String> added = new HashSet<>(next);
     added.removeAll(voters);
     Set<String> removed = new HashSet<>(voters);

@@ -22,7 +22,7 @@ final class Merger {
    *
    * @param cluster null: it is looking for one, or moving into one
    */
-  record Home(@Nullable String cluster, Topology topology) {}
+  record Home(@Nullable String cluster, Topology topology, boolean isDetached) {}
 
   private final String id;
   private final Bus bus;
@@ -93,10 +93,14 @@ final class Merger {
   private boolean isLarger(Home theirs, String own) {
     int size = theirs.topology.nodes().size();
     int ownSize = home.get().topology.nodes().size();
-    return theirs.cluster != null
-        && !own.equals(theirs.cluster)
-        && size > 0
-        && (size != ownSize ? size > ownSize : own.compareTo(theirs.cluster) > 0);
+    if (theirs.cluster == null || own.equals(theirs.cluster) || size == 0) {
+      return false;
+    } else if (size != ownSize) {
+      return size > ownSize;
+    } else if (size == 1 && theirs.isDetached != home.get().isDetached) {
+      return !theirs.isDetached; // the node that was removed comes back
+    }
+    return own.compareTo(theirs.cluster) > 0;
   }
 
   /** Completes when this node and another one are in one cluster, or after some seconds. */
@@ -129,7 +133,7 @@ final class Merger {
     var unused =
         bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
             .thenApply(json -> Wire.readUnchecked(json, Home.class))
-            .exceptionally(failure -> new Home(null, Topology.EMPTY))
+            .exceptionally(failure -> new Home(null, Topology.EMPTY, false))
             .thenAcceptAsync(then, loop);
   }
 }

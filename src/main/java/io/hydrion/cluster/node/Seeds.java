@@ -41,6 +41,7 @@ final class Seeds {
   private final Bus bus;
   private final Gossip gossip;
   private final Settings settings;
+  private final Membership membership;
   private final RandomGenerator random;
   private final Executor loop;
 
@@ -52,7 +53,14 @@ final class Seeds {
   /**
    * @param loop the thread that uses this object
    */
-  Seeds(Bus bus, Gossip gossip, Settings settings, RandomGenerator random, Executor loop) {
+  Seeds(
+      Bus bus,
+      Gossip gossip,
+      Settings settings,
+      Membership membership,
+      RandomGenerator random,
+      Executor loop) {
+    this.membership = membership;
     this.bus = bus;
     this.gossip = gossip;
     this.settings = settings;
@@ -60,15 +68,12 @@ final class Seeds {
     this.loop = loop;
   }
 
-  static boolean areIn(Settings settings) {
-    return !settings.text("cluster-seeds").isBlank();
-  }
-
   /** Looks the seeds up until the thread is interrupted. Name servers may be slow. */
   void watch() {
     while (!Thread.currentThread().isInterrupted()) {
       try {
-        Set<String> found = lookUp(settings.text("cluster-seeds"));
+        Set<String> found =
+            membership.usesSeeds() ? lookUp(settings.text("cluster-seeds")) : Set.of();
         loop.execute(() -> greet(found));
       } catch (RuntimeException e) {
         LOG.warn("Cannot look up cluster-seeds: {}", e.toString());
@@ -129,7 +134,7 @@ final class Seeds {
   private void greeted(String address, byte @Nullable [] json) {
     try {
       Card card = json == null ? null : Wire.read(json, Card.class);
-      if (card == null) {
+      if (card == null || card.isDetached()) {
         reached.remove(address);
       } else {
         reached.put(address, card);

@@ -31,6 +31,7 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
@@ -50,6 +51,8 @@ final class Voter implements AutoCloseable {
 
   /** After how many changes a snapshot replaces them. */
   private static final long CHANGES_MAX = 1000;
+
+  private static final long TRANSFER_MILLIS = 2000;
 
   private final RaftPeerId id;
   private final RaftGroupId group;
@@ -291,6 +294,25 @@ final class Voter implements AutoCloseable {
       return server
           .setConfigurationAsync(
               new SetConfigurationRequest(client, id, group, calls.incrementAndGet(), arguments))
+          .thenCompose(Voter::content)
+          .thenAccept(reply -> {});
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /** Lets another voter lead, without the pause of an election timeout. */
+  CompletableFuture<Void> transferLeadership(String node) {
+    try {
+      return server
+          .transferLeadershipAsync(
+              new TransferLeadershipRequest(
+                  client,
+                  id,
+                  group,
+                  calls.incrementAndGet(),
+                  RaftPeerId.valueOf(node),
+                  TRANSFER_MILLIS))
           .thenCompose(Voter::content)
           .thenAccept(reply -> {});
     } catch (IOException e) {

@@ -1,14 +1,17 @@
 package io.hydrion.cluster.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.cluster.Change;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.NodeInfo;
 import io.hydrion.cluster.Topology;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -21,6 +24,7 @@ class ControllerTest {
       new Controller(new Controller.Rules(LEASE, 1, true, true, true), 0);
   private final List<String> alive = new ArrayList<>();
   private final Set<String> following = new HashSet<>();
+  private final Map<String, NodeInfo> infos = new HashMap<>();
   private Topology topology = Topology.EMPTY;
   private long now;
 
@@ -40,7 +44,7 @@ class ControllerTest {
                 .map(Node::id)
                 .filter(following::contains)
                 .collect(Collectors.toSet());
-        NodeInfo info = new NodeInfo(id, 1, 2, "", "", 1);
+        NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
         controller.hear(
             new Report(id, info, topology.epoch(), true, 100, inSync, false, false),
             topology,
@@ -88,6 +92,99 @@ class ControllerTest {
     topology = topology.with(new Change.Join(replica, new NodeInfo(replica, 1, 2, "", "", 1)));
     run(5);
     assertThat(topology.node(replica)).isNotNull();
+  }
+
+  /** Forms a cluster of one primary, and returns its replica, which is in sync. */
+  private Node startPair() throws Exception {
+    start(0, 2);
+    following.addAll(alive);
+    run(5);
+    return topology.replicas(topology.owner(0).id()).getFirst();
+  }
+
+  private void wipe(Node node) {
+    alive.remove(node.id());
+    alive.add("new");
+    infos.put("new", node.info());
+  }
+
+  @Test
+  void wipedNode_isForgottenOnceItsDataIsNotNeeded_butMayReturn() throws Exception {
+    Node old = startPair();
+    wipe(old);
+    run(15);
+    assertThat(topology.node(old.id())).as("the only replica in sync").isNotNull();
+    assertThatThrownBy(() -> topology.with(new Change.Prune(old.id())))
+        .hasMessageContaining("not been replaced");
+
+    following.add("new");
+    run(2);
+    assertThat(topology.node(old.id())).isNull();
+
+    alive.add(old.id());
+    infos.put(old.id(), new NodeInfo("elsewhere", 1, 2, "", "", 1));
+    run(1);
+    assertThat(topology.node(old.id())).isNotNull();
+  }
+
+  @Test
+  void failedNode_staysWhileNobodyHasItsAddress_orItsPrimaryIsDown() throws Exception {
+    Node old = startPair();
+    following.clear();
+    alive.remove(old.id());
+    run(15);
+    alive.clear();
+    run(2);
+    wipe(old);
+    run(15);
+    assertThat(topology.node(old.id())).isNotNull();
+
+    alive.add(old.primary());
+    run(2);
+    assertThat(topology.node(old.id())).isNull();
+  }
+
+  @Test
+  void wipedPrimary_staysWhileItHasSlots() throws Exception {
+    start(0, 1);
+    run(5);
+    wipe(topology.owner(0));
+    infos.put("new", new NodeInfo("node0", 1, 2, "", "", 1, true)); // all nodes here claim data
+    run(15);
+    assertThat(topology.node("node0")).isNotNull();
+  }
+
+  @Test
+  void replicaWithNoFailover_neitherTakesOver_norIsEmptied() throws Exception {
+    Node replica = startPair();
+    Node primary = topology.owner(0);
+    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 2, "", "", 1, true));
+    alive.remove(primary.id());
+    run(10);
+    assertThat(topology.hasSlots(primary.id())).isTrue();
+    Report empty =
+        new Report(primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
+    assertThat(controller.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
+
+    infos.clear();
+    run(2);
+    assertThat(topology.hasSlots(replica.id())).isTrue();
+  }
+
+  @Test
+  void removedVoter_staysUntilTheOthersHaveAMajority() throws Exception {
+    start(0, 3);
+    run(5);
+    Set<String> voters = Set.copyOf(alive);
+    String leader = topology.owner(0).id();
+    String removed = topology.replicas(leader).getFirst().id();
+    alive.retainAll(Set.of(leader, removed));
+    topology = topology.with(new Change.Forget(removed));
+    run(2);
+
+    voters = controller.voters(topology, voters, leader, now);
+    assertThat(voters).containsExactlyInAnyOrder(leader, removed);
+    assertThat(controller.voters(topology, voters, leader, now)).containsExactly(leader);
   }
 
   @Test

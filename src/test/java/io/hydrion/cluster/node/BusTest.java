@@ -3,8 +3,12 @@ package io.hydrion.cluster.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
+import io.hydrion.cluster.Authority.Link;
 import io.hydrion.cluster.node.Bus.Kind;
+import io.hydrion.command.LogLines;
+import io.hydrion.command.ManualClock;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import java.io.IOException;
@@ -14,6 +18,7 @@ import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -29,6 +34,7 @@ class BusTest {
 
   @TempDir private Path directory;
   private final List<Bus> open = new ArrayList<>();
+  private final ManualClock clock = new ManualClock();
   private final AtomicInteger answered = new AtomicInteger();
 
   @AfterEach
@@ -37,7 +43,7 @@ class BusTest {
   }
 
   private Bus bus(String secret, Tls tls) throws IOException {
-    Bus bus = new Bus(isLocal -> secret, tls);
+    Bus bus = new Bus("node" + open.size(), isLocal -> secret, tls, clock);
     open.add(bus);
     bus.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
     bus.serve(
@@ -79,6 +85,38 @@ class BusTest {
           .hasCauseInstanceOf(IOException.class);
     }
     assertThat(answered).hasValue(0);
+  }
+
+  @Test
+  void wrongSecret_isLoggedAtBothEnds_onceAMinute() throws Exception {
+    Bus a = bus("one", null);
+    Bus b = bus("another", null);
+    try (LogLines log = new LogLines(Bus.class.getName())) {
+      for (int minute = 1; minute <= 2; minute++) {
+        for (int i = 0; i < 5; i++) {
+          assertThatThrownBy(ask(a, b, Kind.HELLO, "")::get).hasCauseInstanceOf(IOException.class);
+        }
+        assertThat(log.lines())
+            .filteredOn(line -> line.contains("cluster-secret"))
+            .hasSize(2 * minute);
+        clock.advanceMillis(60_000);
+      }
+    }
+  }
+
+  @Test
+  void links_areListedWhileTheyAreOpen() throws Exception {
+    Bus a = bus("secret", null);
+    Bus b = bus("secret", null);
+    ask(a, b, Kind.HELLO, "").get();
+
+    assertThat(a.links()).containsExactly(new Link("node1", true, clock.millis(), 0));
+    assertThat(b.links())
+        .singleElement()
+        .returns("node0", Link::node)
+        .returns(false, Link::isOutgoing);
+    a.close();
+    await().atMost(Duration.ofMillis(TIMEOUT_MILLIS)).until(() -> b.links().isEmpty());
   }
 
   @Test

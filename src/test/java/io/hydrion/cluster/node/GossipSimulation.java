@@ -64,7 +64,7 @@ public final class GossipSimulation {
   private static Card card(int number) {
     String host = "10.0." + number / 250 + "." + (1 + number % 250);
     NodeInfo info = new NodeInfo(host, 6379, 16379, "", "", 1);
-    return new Card("%040x".formatted(number), info, new UUID(0, 0).toString(), false);
+    return new Card("%040x".formatted(number), info, new UUID(0, 0).toString(), false, false);
   }
 
   private Gossip start(Card card) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.node.Bus.Kind;
 import io.hydrion.config.Config;
+import io.hydrion.util.Clock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,7 @@ class TrustTest {
   }
 
   private static boolean answers(Hydrion server, String host, String secret) {
-    try (Bus bus = new Bus(isLocal -> secret, null)) {
+    try (Bus bus = new Bus("other", isLocal -> secret, null, Clock.system())) {
       return bus.ask(host + ':' + server.clusterPort(), Kind.TOPOLOGY, new byte[0], 20_000)
           .handle((answer, failure) -> failure == null)
           .join();

@@ -35,7 +35,7 @@ class VotingTest {
   }
 
   private Voting node(String id) throws IOException {
-    Bus bus = new Bus(isLocal -> "", null);
+    Bus bus = new Bus(id, isLocal -> "", null, clock);
     buses.put(id, bus);
     bus.listen(List.of("127.0.0.1"), 0);
     Voting voting =

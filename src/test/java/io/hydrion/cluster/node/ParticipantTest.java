@@ -30,12 +30,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes with real sockets and files, but without data. */
-class RaftAuthorityTest {
+class ParticipantTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 
   @TempDir private Path directory;
-  private final List<RaftAuthority> nodes = new ArrayList<>();
-  private final Map<RaftAuthority, Settings> settings = new HashMap<>();
+  private final List<Participant> nodes = new ArrayList<>();
+  private final Map<Participant, Settings> settings = new HashMap<>();
   private final AtomicLong ports = new AtomicLong(1);
 
   @AfterEach
@@ -48,7 +48,7 @@ class RaftAuthorityTest {
     }
   }
 
-  private RaftAuthority start(String name, String seeds) throws IOException {
+  private Participant start(String name, String seeds) throws IOException {
     Settings own =
         new Settings(
             Config.builder()
@@ -57,9 +57,9 @@ class RaftAuthorityTest {
                 .set("cluster-node-timeout", "4000")
                 .build());
     // All replicas are in sync: there is no data.
-    RaftAuthority[] self = new RaftAuthority[1];
-    RaftAuthority node =
-        new RaftAuthority(
+    Participant[] self = new Participant[1];
+    Participant node =
+        new Participant(
             new NodeInfo("127.0.0.1", (int) ports.getAndIncrement(), 0, "", "", 1),
             0,
             own,
@@ -68,14 +68,14 @@ class RaftAuthorityTest {
             new SplittableRandom(ports.get() * 31 + name.hashCode()),
             new FileDisk(),
             directory.resolve(name),
-            () -> new RaftAuthority.Progress(0, false, allReplicas(self[0])));
+            () -> new Participant.Progress(0, false, allReplicas(self[0])));
     self[0] = node;
     nodes.add(node);
     settings.put(node, own);
     return node;
   }
 
-  private static Set<String> allReplicas(RaftAuthority of) {
+  private static Set<String> allReplicas(Participant of) {
     return of == null
         ? Set.of()
         : of.topology().replicas(of.id()).stream()
@@ -105,7 +105,7 @@ class RaftAuthorityTest {
   private boolean isServed() {
     BitSet served = new BitSet();
     int claims = 0;
-    for (RaftAuthority node : nodes) {
+    for (Participant node : nodes) {
       if (node.hasMajority()) {
         BitSet slots = node.topology().slots(node.id());
         served.or(slots);
@@ -137,7 +137,7 @@ class RaftAuthorityTest {
     assertThat(topology.nodes().stream().filter(Node::isPrimary)).hasSize(3);
 
     String owner = topology.owner(0).id();
-    RaftAuthority primary =
+    Participant primary =
         nodes.stream().filter(node -> node.id().equals(owner)).findFirst().orElseThrow();
     nodes.remove(primary);
     primary.reachOnly(address -> false);
