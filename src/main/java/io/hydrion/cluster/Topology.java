@@ -8,11 +8,9 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -21,15 +19,7 @@ public final class Topology {
   /** No nodes, and no slots served. */
   public static final Topology EMPTY =
       new Topology(
-          0,
-          Map.of(),
-          new String[Slots.COUNT],
-          new BitSet(),
-          Map.of(),
-          List.of(),
-          null,
-          Map.of(),
-          Map.of());
+          0, Map.of(), Map.of(), new BitSet(), Map.of(), List.of(), null, Map.of(), Map.of());
 
   /** How many nodes that have left are remembered. */
   private static final int LEFT_MAX = 1000;
@@ -39,7 +29,11 @@ public final class Topology {
 
   private final long epoch;
   private final Map<String, Node> nodes;
-  private final @Nullable String[] owners;
+
+  /** By owner; no set is empty. Changes work on these, as cold code is slow to visit every slot. */
+  private final Map<String, BitSet> slots;
+
+  private final @Nullable String[] owners = new String[Slots.COUNT];
   private final BitSet pinned;
   private final Map<Integer, String> moves;
   private final List<String> left;
@@ -47,13 +41,10 @@ public final class Topology {
   private final Map<String, Copies> copies;
   private final Map<String, String> shared;
 
-  /** The owners of slots, computed lazily. */
-  private volatile @Nullable Set<String> serving;
-
   private Topology(
       long epoch,
       Map<String, Node> nodes,
-      @Nullable String[] owners,
+      Map<String, BitSet> slots,
       BitSet pinned,
       Map<Integer, String> moves,
       List<String> left,
@@ -62,13 +53,33 @@ public final class Topology {
       Map<String, String> shared) {
     this.epoch = epoch;
     this.nodes = Collections.unmodifiableMap(nodes);
-    this.owners = owners;
+    this.slots = copy(slots);
+    this.slots.forEach(this::index);
     this.pinned = pinned;
     this.moves = Collections.unmodifiableMap(moves);
     this.left = left;
     this.file = file;
     this.copies = Map.copyOf(copies);
     this.shared = Map.copyOf(shared);
+  }
+
+  private static Map<String, BitSet> copy(Map<String, BitSet> slots) {
+    Map<String, BitSet> copy = new TreeMap<>();
+    slots.forEach(
+        (id, own) -> {
+          if (!own.isEmpty()) {
+            copy.put(id, (BitSet) own.clone());
+          }
+        });
+    return copy;
+  }
+
+  private void index(String id, BitSet own) {
+    for (int first = own.nextSetBit(0); first >= 0; ) {
+      int end = own.nextClearBit(first);
+      Arrays.fill(owners, first, end, id);
+      first = own.nextSetBit(end);
+    }
   }
 
   /**
@@ -91,12 +102,10 @@ public final class Topology {
       Map<String, String> shared) {
     Map<String, Node> byId = new TreeMap<>();
     nodes.forEach(node -> byId.put(node.id(), node));
-    @Nullable String[] owners = new String[Slots.COUNT];
-    slots.forEach((id, of) -> of.stream().forEach(slot -> owners[slot] = id));
     return new Topology(
         epoch,
         byId,
-        owners,
+        slots,
         (BitSet) pinned.clone(),
         new TreeMap<>(moves),
         List.copyOf(left),
@@ -171,24 +180,22 @@ public final class Topology {
 
   /** Whether a node serves any slot. */
   public boolean hasSlots(String id) {
-    Set<String> known = serving;
-    if (known == null) {
-      known = new HashSet<>(Arrays.asList(owners));
-      known.remove(null);
-      serving = known; // benign race: the sets are equal
-    }
-    return known.contains(id);
+    return slots.containsKey(id);
   }
 
   /** The slots of a primary. */
   public BitSet slots(String id) {
-    BitSet slots = new BitSet(Slots.COUNT);
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      if (id.equals(owners[slot])) {
-        slots.set(slot);
-      }
-    }
-    return slots;
+    BitSet own = slots.get(id);
+    return own == null ? new BitSet() : (BitSet) own.clone();
+  }
+
+  /** The slots of all primaries that have any, by id. */
+  public Map<String, BitSet> slots() {
+    return copy(slots);
+  }
+
+  public BitSet pinned() {
+    return (BitSet) pinned.clone();
   }
 
   public List<Node> replicas(String id) {
@@ -233,7 +240,7 @@ public final class Topology {
     private final Topology before;
     private final long epoch;
     private final Map<String, Node> nodes;
-    private final @Nullable String[] owners;
+    private final Map<String, BitSet> owned;
     private final BitSet pinned;
     private final Map<Integer, String> moves;
     private final List<String> left;
@@ -245,7 +252,7 @@ public final class Topology {
       before = from;
       epoch = from.epoch + 1;
       nodes = new TreeMap<>(from.nodes);
-      owners = from.owners.clone();
+      owned = from.slots();
       pinned = (BitSet) from.pinned.clone();
       moves = new TreeMap<>(from.moves);
       left = new ArrayList<>(from.left);
@@ -292,7 +299,7 @@ public final class Topology {
         }
       }
       return new Topology(
-          epoch, nodes, owners, pinned, moves, List.copyOf(left), file, copies, shared);
+          epoch, nodes, owned, pinned, moves, List.copyOf(left), file, copies, shared);
     }
 
     private Copies copies(String id) {
@@ -302,7 +309,7 @@ public final class Topology {
     private void abandon(String id, BitSet slots) {
       BitSet incoming = (BitSet) slots.clone();
       incoming.and(copies(id).incoming());
-      slots.stream().filter(slot -> id.equals(owners[slot])).forEach(incoming::clear);
+      incoming.andNot(before.slots(id));
       copies.put(id, copies(id).withStale(incoming));
     }
 
@@ -338,8 +345,12 @@ public final class Topology {
       nodes.put(node.id(), node);
     }
 
+    private BitSet slotsOf(String id) {
+      return owned.computeIfAbsent(id, any -> new BitSet());
+    }
+
     private boolean hasSlots(Node node) {
-      return Arrays.asList(owners).contains(node.id());
+      return !slotsOf(node.id()).isEmpty();
     }
 
     private void join(String id, NodeInfo info) {
@@ -385,13 +396,10 @@ public final class Topology {
 
     private void assign(Change.Assign change) throws ChangeRefusedException {
       String to = change.to() == null ? null : knownPrimary(change.to()).id();
-      change.slots().stream()
-          .forEach(
-              slot -> {
-                owners[slot] = to;
-                moves.remove(slot);
-              });
+      owned.values().forEach(own -> own.andNot(change.slots()));
+      moves.keySet().removeIf(change.slots()::get);
       if (to != null) {
+        slotsOf(to).or(change.slots());
         copies.computeIfPresent(to, (id, old) -> old.without(change.slots()));
       }
       pinned.andNot(change.slots());
@@ -414,7 +422,7 @@ public final class Topology {
     private void handOver(Change.HandOver change) throws ChangeRefusedException {
       String to = knownPrimary(change.to()).id();
       for (int slot : change.slots().stream().toArray()) {
-        String owner = owners[slot];
+        String owner = before.owners[slot];
         if (!change.from().equals(owner) && !to.equals(owner)) {
           throw new ChangeRefusedException("ERR Slot " + slot + " belongs to another node");
         } else if (!to.equals(owner) && !copies(to).incoming().get(slot)) {
@@ -462,11 +470,8 @@ public final class Topology {
       copies.put(node.id(), copies(old));
       copies.remove(old);
       put(node.asPrimary(epoch));
-      for (int slot = 0; slot < owners.length; slot++) {
-        if (old.equals(owners[slot])) {
-          owners[slot] = node.id();
-        }
-      }
+      slotsOf(node.id()).or(slotsOf(old));
+      owned.remove(old);
       moves.replaceAll((slot, to) -> to.equals(old) ? node.id() : to);
     }
   }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public final class View {
   private final Topology topology;
   private final @Nullable Node self;
-  private final boolean[] isServed = new boolean[Slots.COUNT];
+  private final BitSet served;
   private final boolean isUp;
   private final boolean hasAllSlots;
   private final boolean hasLeft;
@@ -32,22 +32,19 @@ public final class View {
             .collect(Collectors.toUnmodifiableSet());
     int covered = 0;
     int others = 0;
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      Node owner = topology.owner(slot);
-      covered += owner == null || owner.hasFailed() ? 0 : 1;
-      others += owner == null || owner == self ? 0 : 1;
+    for (Node node : topology.nodes()) {
+      int count = topology.slots(node.id()).cardinality();
+      covered += node.hasFailed() ? 0 : count;
+      others += node.id().equals(id) ? 0 : count;
     }
     hasAllSlots = others == 0;
     isUp =
         (self != null || hasLeft)
             && covered > 0
             && (covered == Slots.COUNT || !settings.flag("cluster-require-full-coverage"));
-    if (isUp) {
-      BitSet own = topology.slots(id);
-      for (int slot = own.nextSetBit(0); slot >= 0; slot = own.nextSetBit(slot + 1)) {
-        isServed[slot] = topology.target(slot) == null && !held.get(slot);
-      }
-    }
+    served = isUp ? topology.slots(id) : new BitSet();
+    served.andNot(held);
+    topology.moves().keySet().forEach(served::clear);
   }
 
   public Topology topology() {
@@ -71,7 +68,7 @@ public final class View {
 
   /** Whether the node runs all commands on a slot: it owns it, and the slot stays. */
   boolean serves(int slot) {
-    return isServed[slot];
+    return served.get(slot);
   }
 
   /** Whether there are slots whose commands have to wait. */
@@ -86,12 +83,9 @@ public final class View {
 
   /** Whether the node served slots that it no longer serves. */
   boolean lacksSlotsOf(View before) {
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      if (before.isServed[slot] && !isServed[slot]) {
-        return true;
-      }
-    }
-    return false;
+    BitSet lost = (BitSet) before.served.clone();
+    lost.andNot(served);
+    return !lost.isEmpty();
   }
 
   /** Whether no other node has slots. */

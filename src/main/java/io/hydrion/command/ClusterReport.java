@@ -110,10 +110,10 @@ final class ClusterReport {
     Topology topology = view.topology();
     int assigned = 0;
     int failed = 0;
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      Node owner = topology.owner(slot);
-      assigned += owner == null ? 0 : 1;
-      failed += owner != null && owner.hasFailed() ? 1 : 0;
+    for (Node node : topology.nodes()) {
+      int count = topology.slots(node.id()).cardinality();
+      assigned += count;
+      failed += node.hasFailed() ? count : 0;
     }
     long size = topology.nodes().stream().filter(node -> topology.hasSlots(node.id())).count();
     StringBuilder text = new StringBuilder();

@@ -122,7 +122,9 @@ final class Arrival {
       case SETTLE -> settle();
       case TAKE -> {
         end(true);
-        server.cluster().learn(from).join();
+        if (!server.cluster().owns(server.cluster().id(), slots)) { // a voter may know already
+          server.cluster().learn(from).join();
+        }
       }
       case DROP -> end(false);
       case CEDE, LEARN, STREAM -> throw new IOException("not about a move");

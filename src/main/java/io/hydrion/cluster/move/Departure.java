@@ -103,12 +103,16 @@ public final class Departure {
   /**
    * Moves the slots.
    *
+   * @param isFirst whether this node has not handed over any slots since it started
    * @throws IOException when they stay here
    */
-  void run() throws IOException {
+  void run(boolean isFirst) throws IOException {
     boolean worked = false;
     try {
       ask(Message.begin(number, server.cluster().id(), slots), ANSWER_MILLIS);
+      if (isFirst) {
+        rehearse();
+      }
       copy();
       worked = true;
     } catch (CancellationException e) {
@@ -132,6 +136,16 @@ public final class Departure {
     } finally {
       server.environment().keyspace().hide(slots, false);
     }
+  }
+
+  /** Hands over no slots, so that clients do not wait while all nodes load the code for it. */
+  private void rehearse() throws IOException {
+    String id = server.cluster().id();
+    String error = server.cluster().change(new Change.HandOver(new BitSet(), id, to, false));
+    if (error != null) {
+      throw new IOException(error);
+    }
+    ask(Message.of(Kind.LEARN, id), ANSWER_MILLIS);
   }
 
   private void copy() throws IOException {

@@ -367,7 +367,7 @@ public final class Moves implements Authority.Service, AutoCloseable {
     Departure next = new Departure(server, number, slots, to, isPinned);
     departure = next;
     try {
-      next.run();
+      next.run(done.get() == 0);
       done.incrementAndGet();
       return true;
     } catch (IOException | RuntimeException | AssertionError e) {

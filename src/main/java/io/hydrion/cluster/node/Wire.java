@@ -125,21 +125,12 @@ final class Wire {
     @Override
     public void serialize(Topology topology, JsonGenerator out, SerializerProvider provider)
         throws IOException {
-      Map<String, BitSet> slots = new TreeMap<>();
-      BitSet pinned = new BitSet();
-      for (int slot = 0; slot < Slots.COUNT; slot++) {
-        Node owner = topology.owner(slot);
-        if (owner != null) {
-          slots.computeIfAbsent(owner.id(), id -> new BitSet(Slots.COUNT)).set(slot);
-        }
-        pinned.set(slot, topology.isPinned(slot));
-      }
       out.writeObject(
           new Parts(
               topology.epoch(),
               List.copyOf(topology.nodes()),
-              slots,
-              pinned,
+              topology.slots(),
+              topology.pinned(),
               topology.moves(),
               topology.left(),
               topology.file(),
