@@ -8,10 +8,9 @@ import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -20,15 +19,7 @@ public final class Topology {
   /** No nodes, and no slots served. */
   public static final Topology EMPTY =
       new Topology(
-          0,
-          Map.of(),
-          new String[Slots.COUNT],
-          new BitSet(),
-          Map.of(),
-          List.of(),
-          null,
-          Map.of(),
-          Map.of());
+          0, Map.of(), Map.of(), new BitSet(), Map.of(), List.of(), null, Map.of(), Map.of());
 
   /** How many nodes that have left are remembered. */
   private static final int LEFT_MAX = 1000;
@@ -38,7 +29,11 @@ public final class Topology {
 
   private final long epoch;
   private final Map<String, Node> nodes;
-  private final @Nullable String[] owners;
+
+  /** By owner; no set is empty. Changes work on these, as cold code is slow to visit every slot. */
+  private final Map<String, BitSet> slots;
+
+  private final @Nullable String[] owners = new String[Slots.COUNT];
   private final BitSet pinned;
   private final Map<Integer, String> moves;
   private final List<String> left;
@@ -46,13 +41,10 @@ public final class Topology {
   private final Map<String, Copies> copies;
   private final Map<String, String> shared;
 
-  /** The owners of slots, computed lazily. */
-  private volatile @Nullable Set<String> serving;
-
   private Topology(
       long epoch,
       Map<String, Node> nodes,
-      @Nullable String[] owners,
+      Map<String, BitSet> slots,
       BitSet pinned,
       Map<Integer, String> moves,
       List<String> left,
@@ -61,13 +53,33 @@ public final class Topology {
       Map<String, String> shared) {
     this.epoch = epoch;
     this.nodes = Collections.unmodifiableMap(nodes);
-    this.owners = owners;
+    this.slots = copy(slots);
+    this.slots.forEach(this::index);
     this.pinned = pinned;
     this.moves = Collections.unmodifiableMap(moves);
     this.left = left;
     this.file = file;
     this.copies = Map.copyOf(copies);
     this.shared = Map.copyOf(shared);
+  }
+
+  private static Map<String, BitSet> copy(Map<String, BitSet> slots) {
+    Map<String, BitSet> copy = new TreeMap<>();
+    slots.forEach(
+        (id, own) -> {
+          if (!own.isEmpty()) {
+            copy.put(id, (BitSet) own.clone());
+          }
+        });
+    return copy;
+  }
+
+  private void index(String id, BitSet own) {
+    for (int first = own.nextSetBit(0); first >= 0; ) {
+      int end = own.nextClearBit(first);
+      Arrays.fill(owners, first, end, id);
+      first = own.nextSetBit(end);
+    }
   }
 
   /**
@@ -90,12 +102,10 @@ public final class Topology {
       Map<String, String> shared) {
     Map<String, Node> byId = new TreeMap<>();
     nodes.forEach(node -> byId.put(node.id(), node));
-    @Nullable String[] owners = new String[Slots.COUNT];
-    slots.forEach((id, of) -> of.stream().forEach(slot -> owners[slot] = id));
     return new Topology(
         epoch,
         byId,
-        owners,
+        slots,
         (BitSet) pinned.clone(),
         new TreeMap<>(moves),
         List.copyOf(left),
@@ -170,28 +180,50 @@ public final class Topology {
 
   /** Whether a node serves any slot. */
   public boolean hasSlots(String id) {
-    Set<String> known = serving;
-    if (known == null) {
-      known = new HashSet<>(Arrays.asList(owners));
-      known.remove(null);
-      serving = known; // benign race: the sets are equal
-    }
-    return known.contains(id);
+    return slots.containsKey(id);
   }
 
   /** The slots of a primary. */
   public BitSet slots(String id) {
-    BitSet slots = new BitSet(Slots.COUNT);
-    for (int slot = 0; slot < Slots.COUNT; slot++) {
-      if (id.equals(owners[slot])) {
-        slots.set(slot);
-      }
-    }
-    return slots;
+    BitSet own = slots.get(id);
+    return own == null ? new BitSet() : (BitSet) own.clone();
+  }
+
+  /** The slots of all primaries that have any, by id. */
+  public Map<String, BitSet> slots() {
+    return copy(slots);
+  }
+
+  public BitSet pinned() {
+    return (BitSet) pinned.clone();
   }
 
   public List<Node> replicas(String id) {
     return nodes.values().stream().filter(node -> id.equals(node.primary())).toList();
+  }
+
+  /** Whether another node has the address of a failed one, whose data the cluster does not need. */
+  public boolean isReplaced(String id) {
+    Node old = nodes.get(id);
+    if (old == null
+        || !old.hasFailed()
+        || hasSlots(id)
+        || moves.containsValue(id)
+        || !replicas(id).isEmpty()) {
+      return false;
+    }
+    Node primary = old.primary() == null ? null : nodes.get(old.primary());
+    if (primary != null && primary.hasFailed()) {
+      return false;
+    }
+    // A primary knows its replicas by address, so the new one can make the old one seem in sync.
+    return nodes.values().stream()
+        .filter(node -> !node.hasFailed() && node.info().port() == old.info().port())
+        .filter(node -> node.info().host().equals(old.info().host()))
+        .anyMatch(
+            node ->
+                !old.isInSync()
+                    || (node.isInSync() && Objects.equals(node.primary(), old.primary())));
   }
 
   /**
@@ -205,9 +237,10 @@ public final class Topology {
 
   /** The next topology, under construction. */
   private static final class Draft {
+    private final Topology before;
     private final long epoch;
     private final Map<String, Node> nodes;
-    private final @Nullable String[] owners;
+    private final Map<String, BitSet> owned;
     private final BitSet pinned;
     private final Map<Integer, String> moves;
     private final List<String> left;
@@ -216,9 +249,10 @@ public final class Topology {
     private @Nullable String file;
 
     Draft(Topology from) {
+      before = from;
       epoch = from.epoch + 1;
       nodes = new TreeMap<>(from.nodes);
-      owners = from.owners.clone();
+      owned = from.slots();
       pinned = (BitSet) from.pinned.clone();
       moves = new TreeMap<>(from.moves);
       left = new ArrayList<>(from.left);
@@ -235,6 +269,8 @@ public final class Topology {
             forget(known(forget.id()));
           }
         }
+        case Change.Withdraw withdraw -> withdraw(withdraw.id(), withdraw.slots());
+        case Change.Prune prune -> prune(prune.id());
         case Change.Assign assign -> assign(assign);
         case Change.Place place -> {
           for (Map.Entry<String, BitSet> each : place.slots().entrySet()) {
@@ -263,7 +299,7 @@ public final class Topology {
         }
       }
       return new Topology(
-          epoch, nodes, owners, pinned, moves, List.copyOf(left), file, copies, shared);
+          epoch, nodes, owned, pinned, moves, List.copyOf(left), file, copies, shared);
     }
 
     private Copies copies(String id) {
@@ -273,7 +309,7 @@ public final class Topology {
     private void abandon(String id, BitSet slots) {
       BitSet incoming = (BitSet) slots.clone();
       incoming.and(copies(id).incoming());
-      slots.stream().filter(slot -> id.equals(owners[slot])).forEach(incoming::clear);
+      incoming.andNot(before.slots(id));
       copies.put(id, copies(id).withStale(incoming));
     }
 
@@ -309,8 +345,12 @@ public final class Topology {
       nodes.put(node.id(), node);
     }
 
+    private BitSet slotsOf(String id) {
+      return owned.computeIfAbsent(id, any -> new BitSet());
+    }
+
     private boolean hasSlots(Node node) {
-      return Arrays.asList(owners).contains(node.id());
+      return !slotsOf(node.id()).isEmpty();
     }
 
     private void join(String id, NodeInfo info) {
@@ -336,15 +376,30 @@ public final class Topology {
       moves.values().removeIf(node.id()::equals);
     }
 
+    private void withdraw(String id, BitSet slots) throws ChangeRefusedException {
+      if (!left.contains(id)) {
+        BitSet own = before.slots(id);
+        own.and(slots);
+        assign(new Change.Assign(own, null, false));
+        before.replicas(id).forEach(replica -> put(replica.asPrimary(epoch)));
+        forget(knownPrimary(id));
+      }
+    }
+
+    private void prune(String id) throws ChangeRefusedException {
+      if (!before.isReplaced(id)) {
+        throw new ChangeRefusedException("ERR Node " + id + " has not been replaced");
+      }
+      nodes.remove(id);
+      copies.remove(id);
+    }
+
     private void assign(Change.Assign change) throws ChangeRefusedException {
       String to = change.to() == null ? null : knownPrimary(change.to()).id();
-      change.slots().stream()
-          .forEach(
-              slot -> {
-                owners[slot] = to;
-                moves.remove(slot);
-              });
+      owned.values().forEach(own -> own.andNot(change.slots()));
+      moves.keySet().removeIf(change.slots()::get);
       if (to != null) {
+        slotsOf(to).or(change.slots());
         copies.computeIfPresent(to, (id, old) -> old.without(change.slots()));
       }
       pinned.andNot(change.slots());
@@ -367,7 +422,7 @@ public final class Topology {
     private void handOver(Change.HandOver change) throws ChangeRefusedException {
       String to = knownPrimary(change.to()).id();
       for (int slot : change.slots().stream().toArray()) {
-        String owner = owners[slot];
+        String owner = before.owners[slot];
         if (!change.from().equals(owner) && !to.equals(owner)) {
           throw new ChangeRefusedException("ERR Slot " + slot + " belongs to another node");
         } else if (!to.equals(owner) && !copies(to).incoming().get(slot)) {
@@ -415,11 +470,8 @@ public final class Topology {
       copies.put(node.id(), copies(old));
       copies.remove(old);
       put(node.asPrimary(epoch));
-      for (int slot = 0; slot < owners.length; slot++) {
-        if (old.equals(owners[slot])) {
-          owners[slot] = node.id();
-        }
-      }
+      slotsOf(node.id()).or(slotsOf(old));
+      owned.remove(old);
       moves.replaceAll((slot, to) -> to.equals(old) ? node.id() : to);
     }
   }

@@ -85,6 +85,8 @@ final class Wire {
   @JsonSubTypes({
     @JsonSubTypes.Type(value = Change.Join.class, name = "join"),
     @JsonSubTypes.Type(value = Change.Forget.class, name = "forget"),
+    @JsonSubTypes.Type(value = Change.Withdraw.class, name = "withdraw"),
+    @JsonSubTypes.Type(value = Change.Prune.class, name = "prune"),
     @JsonSubTypes.Type(value = Change.Assign.class, name = "assign"),
     @JsonSubTypes.Type(value = Change.Place.class, name = "place"),
     @JsonSubTypes.Type(value = Change.Move.class, name = "move"),
@@ -123,21 +125,12 @@ final class Wire {
     @Override
     public void serialize(Topology topology, JsonGenerator out, SerializerProvider provider)
         throws IOException {
-      Map<String, BitSet> slots = new TreeMap<>();
-      BitSet pinned = new BitSet();
-      for (int slot = 0; slot < Slots.COUNT; slot++) {
-        Node owner = topology.owner(slot);
-        if (owner != null) {
-          slots.computeIfAbsent(owner.id(), id -> new BitSet(Slots.COUNT)).set(slot);
-        }
-        pinned.set(slot, topology.isPinned(slot));
-      }
       out.writeObject(
           new Parts(
               topology.epoch(),
               List.copyOf(topology.nodes()),
-              slots,
-              pinned,
+              topology.slots(),
+              topology.pinned(),
               topology.moves(),
               topology.left(),
               topology.file(),
