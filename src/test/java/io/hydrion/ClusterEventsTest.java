@@ -3,6 +3,7 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.cluster.Change;
 import io.hydrion.config.Config;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -148,5 +149,26 @@ class ClusterEventsTest extends TwoNodes {
     assertThat(call(replica, "CLUSTER FAILOVER")).isEqualTo("OK");
 
     assertThat(read(first, "/streams/b")).containsExactly("b0");
+  }
+
+  @Test
+  void replicaThatBecomesANewPrimary_dropsItsKeys_andContinuesStreams() throws Exception {
+    call(first, "MSET b old {b}gone old");
+    call(first, "EVENT.APPEND b x");
+    Hydrion spare = join();
+    call(first, "CONFIG SET repl-diskless-sync-delay 0");
+    call(spare, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> call(spare, "ROLE").contains("connected"));
+    addSilentReplica(first);
+    authority.propose(new Change.Reassign(id(spare), null)).join();
+    await().atMost(PATIENCE).until(() -> !call(spare, "INFO keyspace").contains("db0"));
+
+    call(first, "SET b new");
+    call(first, "DEL {b}gone");
+    call(first, "EVENT.APPEND b x");
+    String request = "CLUSTER MIGRATESLOTS SLOTSRANGE 0 8191 NODE " + id(spare);
+    await().atMost(PATIENCE).until(() -> call(first, request).contains("do not belong"));
+    assertThat(call(spare, "MGET b {b}gone")).isEqualTo("[new, null]");
+    assertThat(call(spare, "EVENT.INFO b")).contains("events, 2", "next-version, 2");
   }
 }

@@ -23,6 +23,13 @@ public sealed interface Change {
   record Prune(String id) implements Change {}
 
   /**
+   * Takes a replica away from its primary, provided that it is {@link Topology#isSpare spare}.
+   *
+   * @param primary its next primary; null: it becomes a primary itself, and deletes its keys
+   */
+  record Reassign(String id, @Nullable String primary) implements Change {}
+
+  /**
    * Gives slots to a primary.
    *
    * @param to null: nobody serves them

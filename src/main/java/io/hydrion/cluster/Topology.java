@@ -202,6 +202,17 @@ public final class Topology {
     return nodes.values().stream().filter(node -> id.equals(node.primary())).toList();
   }
 
+  /** Whether a replica's primary works, and would be as able to fail over without it. */
+  public boolean isSpare(Node replica) {
+    Node primary = replica.primary() == null ? null : nodes.get(replica.primary());
+    return primary != null
+        && !primary.hasFailed()
+        && replicas(primary.id()).stream()
+            .filter(other -> !other.id().equals(replica.id()) && !other.hasFailed())
+            .filter(other -> !other.info().refusesFailover() || replica.info().refusesFailover())
+            .anyMatch(other -> other.isInSync() || !replica.isInSync());
+  }
+
   /** Whether another node has the address of a failed one, whose data the cluster does not need. */
   public boolean isReplaced(String id) {
     Node old = nodes.get(id);
@@ -280,6 +291,7 @@ public final class Topology {
         case Change.Move move -> move(move);
         case Change.HandOver handOver -> handOver(handOver);
         case Change.Replicate replicate -> replicate(known(replicate.id()), replicate.primary());
+        case Change.Reassign reassign -> reassign(known(reassign.id()), reassign.primary());
         case Change.Promote promote -> promote(known(promote.id()), promote.isForced());
         case Change.Configure configure -> file = configure.file();
         case Change.Receive receive ->
@@ -445,6 +457,18 @@ public final class Topology {
         }
       }
       put(primary == null ? node.asPrimary(epoch) : node.asReplica(primary, false));
+    }
+
+    private void reassign(Node node, @Nullable String primary) throws ChangeRefusedException {
+      if (!before.isSpare(node)) {
+        throw new ChangeRefusedException("ERR Node " + node.id() + " is not a spare replica");
+      }
+      replicate(node, primary);
+      if (primary == null) {
+        BitSet all = new BitSet();
+        all.set(0, Slots.COUNT);
+        copies.put(node.id(), Copies.NONE.withStale(all));
+      }
     }
 
     private void cede(String primary, Node replica) throws ChangeRefusedException {

@@ -361,20 +361,32 @@ public final class Controller {
       }
     }
     if (rules.rebalances) {
-      evenOut(topology, primaries, changes);
+      long shards =
+          topology.nodes().stream()
+              .filter(node -> primaries.contains(node) || topology.hasSlots(node.id()))
+              .count();
+      // With cluster-replicas 0, only an operator can have added a replica.
+      boolean lacksPrimary =
+          rules.replicas > 0 && shards < Placement.primaryCount(alive.size(), rules.replicas);
+      evenOut(topology, primaries, lacksPrimary, changes);
     }
   }
 
-  /** Moves a surplus replica to a primary that lacks one. */
-  private void evenOut(Topology topology, List<Node> primaries, List<Change> changes) {
+  /** Moves a surplus replica to a primary that lacks one, or else makes it a new primary. */
+  private void evenOut(
+      Topology topology, List<Node> primaries, boolean lacksPrimary, List<Change> changes) {
     for (Node primary : primaries) {
       List<Node> replicas =
           topology.replicas(primary.id()).stream().filter(node -> !node.hasFailed()).toList();
-      if (replicas.size() > rules.replicas) {
-        Node spare = replicas.getLast();
+      if (replicas.size() <= rules.replicas) {
+        continue;
+      }
+      for (Node spare : replicas.reversed()) {
         Node needy = Placement.primaryFor(spare, topology, primaries, rules.replicas);
-        if (needy != null) {
-          changes.add(new Change.Replicate(spare.id(), needy.id()));
+        boolean mayLead =
+            lacksPrimary && spare.info().weight() > 0 && !spare.info().refusesFailover();
+        if (topology.isSpare(spare) && (needy != null || mayLead)) {
+          changes.add(new Change.Reassign(spare.id(), needy == null ? null : needy.id()));
           return;
         }
       }

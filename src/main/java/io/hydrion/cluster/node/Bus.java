@@ -2,8 +2,8 @@ package io.hydrion.cluster.node;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.hydrion.cluster.Tls;
 import io.hydrion.cluster.Authority.Link;
+import io.hydrion.cluster.Tls;
 import io.hydrion.util.Clock;
 import io.hydrion.util.ListenAddress;
 import io.netty.bootstrap.Bootstrap;

@@ -1,10 +1,10 @@
 package io.hydrion.cluster.node;
 
-import io.hydrion.cluster.Tls;
 import io.hydrion.cluster.Authority;
 import io.hydrion.cluster.Change;
 import io.hydrion.cluster.Node;
 import io.hydrion.cluster.NodeInfo;
+import io.hydrion.cluster.Tls;
 import io.hydrion.cluster.Topology;
 import io.hydrion.cluster.control.Controller;
 import io.hydrion.cluster.control.Lease;

@@ -87,6 +87,7 @@ final class Wire {
     @JsonSubTypes.Type(value = Change.Forget.class, name = "forget"),
     @JsonSubTypes.Type(value = Change.Withdraw.class, name = "withdraw"),
     @JsonSubTypes.Type(value = Change.Prune.class, name = "prune"),
+    @JsonSubTypes.Type(value = Change.Reassign.class, name = "reassign"),
     @JsonSubTypes.Type(value = Change.Assign.class, name = "assign"),
     @JsonSubTypes.Type(value = Change.Place.class, name = "place"),
     @JsonSubTypes.Type(value = Change.Move.class, name = "move"),

@@ -223,4 +223,22 @@ class ControllerTest {
     assertThat(next.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
     assertThat(next.decide(topology, now)).containsExactly(new Change.Promote(replica.id(), false));
   }
+
+  @Test
+  void surplusReplicas_formANewShard_butTheOneInSyncStays() throws Exception {
+    controller.setRules(new Controller.Rules(LEASE, 3, true, true, true));
+    start(0, 4);
+    following.add("node3");
+    run(10);
+    assertThat(primaries()).isEqualTo(1);
+    for (String needed : List.of("node0", "node3")) {
+      assertThatThrownBy(() -> topology.with(new Change.Reassign(needed, null)))
+          .hasMessageContaining("not a spare");
+    }
+
+    controller.setRules(new Controller.Rules(LEASE, 1, true, true, true));
+    run(5);
+    assertThat(primaries()).isEqualTo(2);
+    assertThat(topology.replicas("node0")).map(Node::id).containsExactly("node3");
+  }
 }

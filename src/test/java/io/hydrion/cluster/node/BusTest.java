@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Certificates;
-import io.hydrion.cluster.Tls;
 import io.hydrion.cluster.Authority.Link;
+import io.hydrion.cluster.Tls;
 import io.hydrion.cluster.node.Bus.Kind;
 import io.hydrion.command.LogLines;
 import io.hydrion.command.ManualClock;
@@ -18,7 +18,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
-import java.security.KeyStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
