@@ -26,7 +26,7 @@ USER hydrion
 WORKDIR /data
 VOLUME /data
 EXPOSE 6379 9080
-HEALTHCHECK --interval=5s --timeout=3s --start-period=5s --retries=3 \
+HEALTHCHECK --interval=5s --timeout=3s --start-period=120s --retries=3 \
   CMD ["/opt/hydrion/healthcheck"]
 ENTRYPOINT ["/opt/hydrion/hydrion"]
 # Clients of a container never come from its loopback address, so protected mode would refuse them all;

@@ -6,6 +6,7 @@
 #
 # Before there are fewer, those with the highest numbers have to leave, one after the other:
 #   kubectl exec hydrion-7 -- hydrion cluster leave
+# Delete their volume claims afterwards, or they will stay out when you scale up again.
 #
 # Clients use hydrion-any:6379, whether they know of clusters or not.
 apiVersion: v1
@@ -80,8 +81,6 @@ spec:
             - hydrion:6379
           env:
             - name: HYDRION_REQUIREPASS
-              valueFrom: {secretKeyRef: {name: hydrion, key: password}}
-            - name: HYDRION_MASTERAUTH
               valueFrom: {secretKeyRef: {name: hydrion, key: password}}
             - name: HYDRION_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: hydrion, key: secret}}

@@ -230,7 +230,8 @@ final class Bus implements AutoCloseable {
       nextWarningMillis = now + WARNING_MILLIS;
       LOG.warn(
           "Authentication with node {} failed: check cluster-secret on both nodes, or, without one,"
-              + " requirepass and protected-mode. This is logged at most once a minute.",
+              + " requirepass and protected-mode. An overloaded node may also time out."
+              + " This is logged at most once a minute.",
           other);
     }
   }
