@@ -102,6 +102,7 @@ class ArchitectureTest {
               "execution"),
           Layer.of(
               "replication",
+              "access",
               "util",
               "config",
               "protocol",

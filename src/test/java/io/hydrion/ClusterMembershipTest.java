@@ -65,7 +65,14 @@ class ClusterMembershipTest {
   }
 
   private static void meet(Hydrion from, Hydrion to) {
-    ok(from, "CLUSTER MEET 127.0.0.1 " + to.port() + " " + to.clusterPort());
+    // A node that has only just started may miss the first greeting.
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () -> {
+              ok(from, "CLUSTER MEET 127.0.0.1 " + to.port() + " " + to.clusterPort());
+              assertThat(call(from, "CLUSTER NODES")).contains(id(to));
+            });
     awaitCluster(from, to);
   }
 
@@ -119,8 +126,8 @@ class ClusterMembershipTest {
     ok(voter, "CLUSTER RESET HARD");
     assertAlone(voter);
     assertThat(id(voter)).isNotEqualTo(old);
-    ok(other, "CLUSTER ADDSLOTS 1");
     awaitCluster(other);
+    ok(other, "CLUSTER ADDSLOTS 1");
 
     ok(other, "CLUSTER RESET");
     assertAlone(other);
