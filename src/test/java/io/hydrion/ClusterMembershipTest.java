@@ -65,7 +65,7 @@ class ClusterMembershipTest {
   }
 
   private static void meet(Hydrion from, Hydrion to) {
-    // A node that has only just started may miss the first greeting.
+    // MEET gives up after some seconds, which a busy machine may need.
     await()
         .atMost(PATIENCE)
         .untilAsserted(

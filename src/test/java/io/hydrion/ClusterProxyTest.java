@@ -210,6 +210,9 @@ class ClusterProxyTest extends TwoNodes {
         assertThat(reply.join()).startsWith(reason.equals("ERROR") ? "UNBLOCKED" : "null");
         assertThat(call(first, unblock)).isEqualTo("0");
       }
+      var replicas = CompletableFuture.supplyAsync(() -> call(client, "WAIT 5 0"));
+      await().atMost(PATIENCE).until(() -> call(first, unblock).equals("0") && replicas.isDone());
+      assertThat(replicas.join()).isEqualTo("0");
     }
   }
 

@@ -63,6 +63,10 @@ public final class Cluster implements AutoCloseable {
   private final Replication replication;
   private final Pause pause;
   private final Proxy proxy;
+
+  /** Keeps changes of role in the order of the topologies. Taken before this object's lock. */
+  private final Object roleLock = new Object();
+
   private final SlotGuard guard;
   private final SharedFile file;
   private final InSync inSync;
@@ -475,15 +479,20 @@ public final class Cluster implements AutoCloseable {
   private void adopt(Topology known) {
     View before;
     Topology next;
-    synchronized (this) {
+    synchronized (roleLock) {
       if (isClosed) {
         return;
       }
-      before = view;
       Topology newest = authority.topology();
       next = newest.epoch() > 0 ? newest : known; // which may be of a former cluster
-      view = new View(next, id, settings, held);
-      inSync.adopt(view);
+      if (next.hasSlots(id)) {
+        replication.lead(); // before commands are admitted, or they would get READONLY
+      }
+      synchronized (this) {
+        before = view;
+        view = new View(next, id, settings, held);
+        inSync.adopt(view);
+      }
     }
     replication.confirmations().check();
     if (view.lacksSlotsOf(before)) {
@@ -503,7 +512,9 @@ public final class Cluster implements AutoCloseable {
     file.adopt(next.file());
     shared.adopt();
     proxy.disconnectFailed(old, next);
-    takeRole();
+    synchronized (roleLock) {
+      takeRole();
+    }
     followLastSlot(old, next);
     redirectWaiting();
     endSubscriptions();

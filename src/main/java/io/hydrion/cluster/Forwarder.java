@@ -6,8 +6,11 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +31,7 @@ final class Forwarder implements Session.Forwarding {
 
   private static final byte[] ASKING = RespWriter.command("ASKING");
   private static final byte[] UNWATCH = RespWriter.command("UNWATCH");
+  private static final byte[] UNBLOCKED = Bytes.of(":1\r\n");
   private static final byte[] UNREACHABLE =
       Bytes.of("-CLUSTERDOWN The node that has the key cannot be reached\r\n");
 
@@ -54,14 +58,15 @@ final class Forwarder implements Session.Forwarding {
 
   private record Watch(Courier.Link link, int slot) {}
 
-  private record Wait(Courier.Link link, NodeInfo node) {}
-
   private final Session session;
   private final Courier courier;
   private final Supplier<Topology> newest;
   private final Timers timers;
   private volatile @Nullable Watch watch;
-  private volatile @Nullable Wait wait;
+
+  /** The connections on which the client is blocked. */
+  private final Map<Courier.Link, NodeInfo> waits = new ConcurrentHashMap<>();
+
   private volatile boolean hasWritten;
   private volatile boolean isClosed;
 
@@ -141,7 +146,7 @@ final class Forwarder implements Session.Forwarding {
     }
     Courier.Link link = courier.link(call.caller, to.info(), call.kind != Kind.BRIEF);
     if (call.kind == Kind.BLOCKING) {
-      wait = new Wait(link, to.info());
+      waits.put(link, to.info());
     }
     if (isClosed) {
       close(); // a blocking command must not take an element for nobody
@@ -156,7 +161,7 @@ final class Forwarder implements Session.Forwarding {
             watched(new Watch(link, call.slot));
           }
           if (call.kind == Kind.BLOCKING) {
-            wait = null;
+            waits.remove(link);
           }
           take(call, reply);
         });
@@ -205,9 +210,19 @@ final class Forwarder implements Session.Forwarding {
 
   /** Sends a command to a node, whatever its slots. The client must wait for the reply. */
   void ask(Caller caller, NodeInfo node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
-    courier
-        .link(caller, node, mayBlock)
-        .send(caller, 0, command, 1, reply -> then.accept(reply == null ? UNREACHABLE : reply));
+    Courier.Link link = courier.link(caller, node, mayBlock);
+    if (mayBlock) {
+      waits.put(link, node);
+    }
+    link.send(
+        caller,
+        0,
+        command,
+        1,
+        reply -> {
+          waits.remove(link);
+          then.accept(reply == null ? UNREACHABLE : reply);
+        });
   }
 
   // ---- watched keys
@@ -261,15 +276,16 @@ final class Forwarder implements Session.Forwarding {
 
   @Override
   public CompletableFuture<byte[]> unblock(boolean withError) {
-    Wait current = wait;
-    if (current == null) {
-      return CompletableFuture.completedFuture(Bytes.of(":0\r\n"));
+    CompletableFuture<byte[]> result = CompletableFuture.completedFuture(Bytes.of(":0\r\n"));
+    for (Map.Entry<Courier.Link, NodeInfo> wait : List.copyOf(waits.entrySet())) {
+      String id = Long.toString(wait.getKey().clientId());
+      byte[] command = RespWriter.command("CLIENT", "UNBLOCK", id, withError ? "ERROR" : "TIMEOUT");
+      CompletableFuture<byte[]> reply = new CompletableFuture<>();
+      ask(asNode(), wait.getValue(), false, command, reply::complete);
+      result =
+          result.thenCombine(reply, (old, next) -> Arrays.equals(next, UNBLOCKED) ? next : old);
     }
-    String id = Long.toString(current.link.clientId());
-    byte[] command = RespWriter.command("CLIENT", "UNBLOCK", id, withError ? "ERROR" : "TIMEOUT");
-    CompletableFuture<byte[]> reply = new CompletableFuture<>();
-    ask(asNode(), current.node, false, command, reply::complete);
-    return reply;
+    return result;
   }
 
   /** The caller for commands that must run whatever the client's permissions are. */

@@ -73,9 +73,12 @@ public final class InSync {
     long now = clock.nanos();
     long offset = history.changedOffset();
     Set<String> told = new HashSet<>();
+    Set<String> listed = listed();
     for (Replica replica : replicas.connected()) {
-      if (replica.isOnline() && clock.millis() - replica.heardMillis() <= SILENCE_MILLIS_MAX) {
-        String name = replica.address() + ':' + replica.port();
+      String name = replica.address() + ':' + replica.port();
+      if (listed.contains(name)
+          && replica.isOnline()
+          && clock.millis() - replica.heardMillis() <= SILENCE_MILLIS_MAX) {
         Member member = members.computeIfAbsent(name, any -> new Member(offset, now));
         member.heardNanos = now;
         if (isInSync(member, replica.acknowledged(), offset, now)) {
@@ -114,6 +117,18 @@ public final class InSync {
       }
     }
     view = next;
+  }
+
+  /** This node's replicas in the topology. Other followers can never take over. */
+  private Set<String> listed() {
+    Set<String> names = new HashSet<>();
+    Node self = view.self();
+    if (self != null) {
+      for (Node node : view.topology().replicas(self.id())) {
+        names.add(node.info().host() + ':' + node.info().port());
+      }
+    }
+    return names;
   }
 
   /**

@@ -44,6 +44,11 @@ public final class Controller {
   private static final int REPLACED_LEASES = 10;
 
   /**
+   * For how many leases a node that has given away its slots may leave before it must replicate.
+   */
+  private static final int LEAVE_LEASES = 30;
+
+  /**
    * The operator's settings.
    *
    * @param leaseNanos how long a node serves after the last confirmation
@@ -61,6 +66,9 @@ public final class Controller {
     @Nullable Report report;
     long heardNanos;
     long leaseEndNanos;
+
+    /** When it last had slots; null: not under this leader. */
+    @Nullable Long ownedNanos;
 
     /** Whether it gets no new lease, because another node is about to take over. */
     boolean isRevoked;
@@ -124,6 +132,9 @@ public final class Controller {
       seen.leaseEndNanos = Math.max(nowNanos, startNanos + longest(rules.leaseNanos));
     }
     Node node = topology.node(report.id());
+    if (topology.hasSlots(report.id())) {
+      seen.ownedNanos = nowNanos;
+    }
     if (seen.isRevoked || (node != null && hasLostWrites(node, topology, nowNanos))) {
       return STOP;
     }
@@ -335,7 +346,7 @@ public final class Controller {
     List<Node> primaries = new ArrayList<>();
     List<Node> idle = new ArrayList<>();
     for (Node node : alive) {
-      if (node.isPrimary()) {
+      if (node.isPrimary() && !isLeaving(node, topology, nowNanos)) {
         boolean isUsed = topology.hasSlots(node.id()) || !topology.replicas(node.id()).isEmpty();
         (isUsed ? primaries : idle).add(node);
       }
@@ -370,6 +381,14 @@ public final class Controller {
           rules.replicas > 0 && shards < Placement.primaryCount(alive.size(), rules.replicas);
       evenOut(topology, primaries, lacksPrimary, changes);
     }
+  }
+
+  private boolean isLeaving(Node node, Topology topology, long nowNanos) {
+    Long owned = seen(node.id()).ownedNanos;
+    return node.info().weight() == 0
+        && !topology.hasSlots(node.id())
+        && owned != null
+        && nowNanos - owned < LEAVE_LEASES * rules.leaseNanos;
   }
 
   /** Moves a surplus replica to a primary that lacks one, or else makes it a new primary. */

@@ -38,6 +38,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import javax.net.ssl.SSLException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -230,7 +231,7 @@ final class Bus implements AutoCloseable {
       nextWarningMillis = now + WARNING_MILLIS;
       LOG.warn(
           "Authentication with node {} failed: check cluster-secret on both nodes, or, without one,"
-              + " requirepass and protected-mode. An overloaded node may also time out."
+              + " requirepass and protected-mode. Other causes are certificates and overload."
               + " This is logged at most once a minute.",
           other);
     }
@@ -314,8 +315,10 @@ final class Bus implements AutoCloseable {
     }
   }
 
-  private static void fail(ChannelHandlerContext context, Throwable failure) {
-    if (!(failure instanceof IOException)) {
+  private void fail(ChannelHandlerContext context, Throwable failure) {
+    if (failure.getCause() instanceof SSLException) {
+      warnOfRefusal(context.channel().remoteAddress());
+    } else if (!(failure instanceof IOException)) {
       LOG.warn("Closing the connection to node {}", context.channel().remoteAddress(), failure);
     }
     context.close();

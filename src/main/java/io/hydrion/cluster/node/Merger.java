@@ -111,6 +111,7 @@ final class Merger {
   }
 
   private void poll(String other, String address, CompletableFuture<Boolean> united) {
+    gossip.greet(other, address); // a node that has just started may miss a greeting
     ask(
         address,
         theirs -> {

@@ -463,11 +463,7 @@ public final class Participant implements AutoCloseable {
     String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
     return bus.ask(address, Kind.MEET, Wire.write(card()), ANSWER_MILLIS)
         .thenCompose(json -> loop.call(() -> welcome(json)))
-        .thenCompose(
-            other -> {
-              gossip.greet(other.id(), address);
-              return merger.awaitUnion(other.id(), address);
-            });
+        .thenCompose(other -> merger.awaitUnion(other.id(), address));
   }
 
   private byte[] answerMeeting(byte[] question) throws IOException {

@@ -241,4 +241,17 @@ class ControllerTest {
     assertThat(primaries()).isEqualTo(2);
     assertThat(topology.replicas("node0")).map(Node::id).containsExactly("node3");
   }
+
+  @Test
+  void drainedNode_getsTimeToLeave_beforeItBecomesAReplica() throws Exception {
+    controller.setRules(new Controller.Rules(LEASE, 0, true, true, true));
+    start(0, 2);
+    run(5);
+    infos.put("node1", new NodeInfo("node1", 1, 2, "", "", 0));
+    topology = topology.with(new Change.Assign(topology.slots("node1"), "node0", false));
+    run(10);
+    assertThat(topology.replicas("node0")).isEmpty();
+    run(30);
+    assertThat(topology.replicas("node0")).hasSize(1);
+  }
 }
