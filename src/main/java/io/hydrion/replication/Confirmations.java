@@ -157,6 +157,7 @@ public final class Confirmations {
 
   private void endLate() {
     isCheckPlanned.set(false);
+    check(); // a replica that was awaited may have been given up
     long now = clock.nanos();
     for (Wait wait : waits) {
       if (now - wait.untilNanos >= 0) {

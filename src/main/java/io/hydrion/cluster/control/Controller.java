@@ -439,7 +439,10 @@ public final class Controller {
         .filter(id -> !wanted.contains(id))
         .filter(id -> current.size() > count || topology.node(id) == null)
         .filter(id -> hasMajorityWithout(id, current, nowNanos))
-        .min(Comparator.comparing(self::equals))
+        // A node that has left may be stopped at any moment, so it must not outlast a member.
+        .min(
+            Comparator.<String, Boolean>comparing(id -> topology.node(id) != null)
+                .thenComparing(self::equals))
         .ifPresent(next::remove);
     return next;
   }

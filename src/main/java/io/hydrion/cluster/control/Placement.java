@@ -263,6 +263,7 @@ public final class Placement {
               .min(
                   Comparator.<Node, Boolean>comparing(node -> !node.id().equals(leader))
                       .thenComparing(node -> perZone.getOrDefault(node.info().zone(), 0))
+                      .thenComparing(node -> node.info().weight() == 0) // it may be leaving
                       .thenComparing(node -> !current.contains(node.id()))
                       .thenComparing(Node::id))
               .orElseThrow();

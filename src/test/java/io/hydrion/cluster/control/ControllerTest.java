@@ -10,6 +10,7 @@ import io.hydrion.cluster.Topology;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -253,5 +254,17 @@ class ControllerTest {
     assertThat(topology.replicas("node0")).isEmpty();
     run(30);
     assertThat(topology.replicas("node0")).hasSize(1);
+  }
+
+  @Test
+  void voterThatHasLeft_losesItsVoteBeforeAnyMember() throws Exception {
+    start(0, 3);
+    run(5);
+    for (String gone : List.of("node1", "node2")) {
+      Topology smaller = topology.with(new Change.Forget(gone));
+      assertThat(controller.voters(smaller, new LinkedHashSet<>(alive), "node0", now))
+          .hasSize(2)
+          .doesNotContain(gone);
+    }
   }
 }
