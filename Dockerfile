@@ -7,6 +7,7 @@ COPY pom.xml ./
 RUN mvn -B -ntp -q -Dquick package && rm -rf target
 COPY hydrion ./
 COPY docker docker
+COPY gpu/runtime /opt/hydrion/gpu/runtime
 COPY src/main src/main
 RUN mvn -B -ntp -q -Dquick package && docker/runtime-image /opt/java \
  && mkdir -p /opt/hydrion/target \

@@ -30,6 +30,7 @@
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <arrow.version>19.0.0</arrow.version>
     <caffeine.version>3.2.2</caffeine.version>
+    <cuda.version>13.1-9.19-1.5.13</cuda.version>
     <lz4.version>1.13.0</lz4.version>
     <zstd.version>1.5.7-28</zstd.version>
     <brotli4j.version>1.24.0</brotli4j.version>
@@ -277,6 +278,27 @@
       <optional>true</optional>
     </dependency>
 
+    <!-- CUDA's driver API: loaded when a query could first use a GPU -->
+    <dependency>
+      <groupId>org.bytedeco</groupId>
+      <artifactId>cuda</artifactId>
+      <version>${cuda.version}</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.bytedeco</groupId>
+      <artifactId>cuda</artifactId>
+      <version>${cuda.version}</version>
+      <classifier>linux-x86_64</classifier>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>org.bytedeco</groupId>
+      <artifactId>cuda</artifactId>
+      <version>${cuda.version}</version>
+      <classifier>linux-arm64</classifier>
+      <optional>true</optional>
+    </dependency>
     <!-- What lies on a GPU -->
     <dependency>
       <groupId>com.github.ben-manes.caffeine</groupId>
@@ -539,7 +561,22 @@
           <execution>
             <id>default-test</id>
             <configuration>
-              <excludedGroups>lincheck,fuzz</excludedGroups>
+              <excludedGroups>gpu,lincheck,fuzz</excludedGroups>
+            </configuration>
+          </execution>
+          <!-- A JVM binds to CUDA's driver once, so tests with the emulator get one of their own. -->
+          <execution>
+            <id>gpu-test</id>
+            <goals>
+              <goal>test</goal>
+            </goals>
+            <configuration>
+              <groups>gpu</groups>
+              <includes>
+                <include>**/Gpu*Test.java</include>
+              </includes>
+              <forkCount>1</forkCount>
+              <reportNameSuffix>gpu</reportNameSuffix>
             </configuration>
           </execution>
           <!-- Lincheck and Jazzer instrument every class that is loaded, so the tests with their tags
@@ -833,7 +870,6 @@
                   <excludes>
                     <!-- The tests run their versions for Java 25, and a report takes one of a name. -->
                     <exclude>io/hydrion/lua/Compiler.class</exclude>
-                    <exclude>io/hydrion/table/gpu/Cuda.class</exclude>
                   </excludes>
                 </configuration>
               </execution>

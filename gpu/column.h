@@ -55,7 +55,7 @@ __device__ inline i64 packed(const Column& c, int row) {
   if (shift + bits > 64) {
     value |= word[128] << (64 - shift);
   }
-  return (i64)(value & ~0ULL >> (64 - bits)) + c.base;
+  return (i64)((value & ~0ULL >> (64 - bits)) + (u64)c.base);
 }
 
 __device__ inline i64 run(const Column& c, int row) {

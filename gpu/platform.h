@@ -2,6 +2,12 @@
 // an emulator that runs a block's threads one after the other.
 #pragma once
 
+#ifdef __CUDACC__
+#include <cub/block/block_radix_rank.cuh>
+#include <cub/block/block_scan.cuh>
+#include <cub/warp/warp_scan.cuh>
+#endif
+
 typedef long long i64;
 typedef unsigned long long u64;
 typedef unsigned int u32;
@@ -23,6 +29,7 @@ constexpr int TILE = BLOCK * ITEMS;
 
 #else
 
+#include "emulator/cub.h"
 #include "emulator/emulator.h"
 
 #endif

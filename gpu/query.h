@@ -285,12 +285,12 @@ struct Run {
   }
 
   __device__ void emit() {
+    using Scan = cub::WarpScan<u32>;
+    __shared__ Scan::TempStorage storage[BLOCK / WARP];
     u32 mine = (u32)__popc(alive);
-    u32 end = mine;
-    for (int by = 1; by < WARP; by *= 2) {
-      u32 before = __shfl_up_sync(ALL, end, by);
-      end += (int)threadIdx.x % WARP >= by ? before : 0;
-    }
+    u32 end;
+    Scan(storage[threadIdx.x / WARP]).InclusiveSum(mine, end);
+    __syncwarp();  // before the next tile reuses the storage
     u32 start = 0;
     if (threadIdx.x % WARP == WARP - 1) {
       start = atomicAdd(query.emitted, end);

@@ -1,11 +1,12 @@
 // A stable radix sort of 64-bit keys with the numbers of their rows, eight bits at a time: each
 // pass counts the digits of every block's part, adds these counts up, and moves the keys.
+// CUB does the ranking and the sums within a block.
 #pragma once
 
 #include "platform.h"
 
-constexpr int DIGITS = 256;
-constexpr int WARPS = BLOCK / WARP;
+constexpr int DIGIT_BITS = 8;
+constexpr int DIGITS = 1 << DIGIT_BITS;
 static_assert(DIGITS == BLOCK, "each thread looks after one digit");
 
 struct Sort {
@@ -20,111 +21,86 @@ struct Sort {
   i64 shift;
 };
 
-__device__ inline int digitOf(const Sort& sort, u64 key) {
-  return (int)(key >> sort.shift) & (DIGITS - 1);
-}
+// A digit extractor, as CUB expects it.
+struct Digits {
+  int shift;
+
+  __device__ u32 Digit(u64 key) const { return (u32)(key >> shift) & (DIGITS - 1); }
+};
 
 KERNEL(countDigits, Sort) {
   __shared__ u32 counts[DIGITS];
+  Digits digits{(int)arguments.shift};
   counts[threadIdx.x] = 0;
   __syncthreads();
   i64 end = (blockIdx.x + 1) * arguments.part;
   end = end < arguments.size ? end : arguments.size;
   for (i64 i = blockIdx.x * arguments.part + threadIdx.x; i < end; i += BLOCK) {
-    atomicAdd(&counts[digitOf(arguments, arguments.keys[i])], 1u);
+    atomicAdd(&counts[digits.Digit(arguments.keys[i])], 1u);
   }
   __syncthreads();
   arguments.counts[threadIdx.x * arguments.blocks + blockIdx.x] = counts[threadIdx.x];
 }
 
-// The sum over a block of what its threads before this one have; `all` becomes that of all.
-__device__ inline u32 sumBefore(u32 mine, u32& all) {
-  __shared__ u32 sums[WARPS];
-  int lane = threadIdx.x % WARP;
-  int warp = threadIdx.x / WARP;
-  u32 sum = mine;
-  for (int by = 1; by < WARP; by *= 2) {
-    u32 before = __shfl_up_sync(ALL, sum, by);
-    sum += lane >= by ? before : 0;
-  }
-  if (lane == WARP - 1) {
-    sums[warp] = sum;
-  }
-  __syncthreads();
-  u32 start = 0;
-  all = 0;
-  for (int i = 0; i < WARPS; i++) {
-    start += i < warp ? sums[i] : 0;
-    all += sums[i];
-  }
-  __syncthreads();
-  return start + sum - mine;
-}
-
 // Replaces each count by the sum of those before it; one block does it.
 KERNEL(sumCounts, Sort) {
+  using Scan = cub::BlockScan<u32, BLOCK>;
+  __shared__ Scan::TempStorage storage;
   u32 before = 0;
-  i64 size = DIGITS * arguments.blocks;
-  for (i64 first = 0; first < size; first += BLOCK) {
-    i64 i = first + threadIdx.x;
-    u32 all;
-    u32 sum = sumBefore(i < size ? arguments.counts[i] : 0, all);
-    if (i < size) {
-      arguments.counts[i] = before + sum;
-    }
+  for (i64 i = threadIdx.x; i < DIGITS * arguments.blocks; i += BLOCK) {
+    u32 sum, all;
+    Scan(storage).ExclusiveSum(arguments.counts[i], sum, all);
+    arguments.counts[i] = before + sum;
     before += all;
+    __syncthreads();  // before the storage is reused
   }
 }
 
+// Sorts each tile in shared memory first, so that neighbouring threads write neighbouring keys.
 KERNEL(moveKeys, Sort) {
-  __shared__ u32 places[DIGITS];         // where the block's next key with a digit goes
-  __shared__ u32 counts[WARPS][DIGITS];  // how many a warp has of each digit; then where its first goes
-  int lane = threadIdx.x % WARP;
-  int warp = threadIdx.x / WARP;
-  places[threadIdx.x] = arguments.counts[threadIdx.x * arguments.blocks + blockIdx.x];
+  using Rank = cub::BlockRadixRankMatch<BLOCK, DIGIT_BITS, false>;
+  __shared__ union {
+    Rank::TempStorage rank;
+    u64 keys[TILE];
+  } shared;
+  __shared__ u32 rows[TILE];
+  __shared__ u32 starts[DIGITS];  // the rank of the tile's first key with a digit
+  __shared__ u32 places[DIGITS];  // where that key goes
+  Digits digits{(int)arguments.shift};
+  u32 place = arguments.counts[threadIdx.x * arguments.blocks + blockIdx.x];
+  // The ranking is stable only for keys in this order, which CUB calls warp-striped.
+  int first = threadIdx.x / WARP * (WARP * ITEMS) + threadIdx.x % WARP;
   i64 end = (blockIdx.x + 1) * arguments.part;
   end = end < arguments.size ? end : arguments.size;
   for (i64 tile = blockIdx.x * arguments.part; tile < end; tile += TILE) {
-    for (int i = 0; i < WARPS; i++) {
-      counts[i][threadIdx.x] = 0;
-    }
-    __syncthreads();
-    // Each warp has neighbouring keys, in the order of the rounds that it reads them in.
-    i64 first = tile + warp * (WARP * ITEMS) + lane;
+    int size = end - tile < TILE ? (int)(end - tile) : TILE;
     u64 keys[ITEMS];
-    u32 ranks[ITEMS];
 #pragma unroll
     for (int i = 0; i < ITEMS; i++) {
-      bool is = first + i * WARP < end;
-      keys[i] = is ? arguments.keys[first + i * WARP] : 0;
-      int digit = is ? digitOf(arguments, keys[i]) : DIGITS;
-      u32 same = __match_any_sync(ALL, (u32)digit);
-      int leader = __ffs(same) - 1;
-      u32 before = 0;
-      if (lane == leader && is) {
-        before = counts[warp][digit];
-        counts[warp][digit] = before + (u32)__popc(same);
-      }
-      __syncwarp();
-      ranks[i] = __shfl_sync(ALL, before, leader) + (u32)__popc(same & ((1u << lane) - 1));
+      // Padding comes last and has the largest digit, so it ranks behind all keys.
+      keys[i] = first + i * WARP < size ? arguments.keys[tile + first + i * WARP] : ~0ULL;
     }
-    __syncthreads();
-    u32 place = places[threadIdx.x];
-    for (int i = 0; i < WARPS; i++) {
-      u32 count = counts[i][threadIdx.x];
-      counts[i][threadIdx.x] = place;
-      place += count;
-    }
+    int ranks[ITEMS];
+    int start[1];
+    Rank(shared.rank).RankKeys(keys, ranks, digits, start);
+    __syncthreads();  // before keys overwrite the storage
+    starts[threadIdx.x] = (u32)start[0];
     places[threadIdx.x] = place;
-    __syncthreads();
 #pragma unroll
     for (int i = 0; i < ITEMS; i++) {
-      if (first + i * WARP < end) {
-        u32 to = counts[warp][digitOf(arguments, keys[i])] + ranks[i];
-        arguments.sortedKeys[to] = keys[i];
-        arguments.sortedRows[to] = arguments.rows[first + i * WARP];
+      if (first + i * WARP < size) {
+        shared.keys[ranks[i]] = keys[i];
+        rows[ranks[i]] = arguments.rows[tile + first + i * WARP];
       }
     }
+    __syncthreads();
+    for (int rank = threadIdx.x; rank < size; rank += BLOCK) {
+      u32 digit = digits.Digit(shared.keys[rank]);
+      u32 to = places[digit] + (rank - starts[digit]);
+      arguments.sortedKeys[to] = shared.keys[rank];
+      arguments.sortedRows[to] = rows[rank];
+    }
+    place += (threadIdx.x + 1 < DIGITS ? starts[threadIdx.x + 1] : (u32)size) - start[0];
     __syncthreads();
   }
 }

@@ -164,6 +164,7 @@ enum Result {
   OK = 0,
   INVALID_VALUE = 1,
   OUT_OF_MEMORY = 2,
+  INVALID_IMAGE = 200,
   NOT_FOUND = 500,
   ILLEGAL_ADDRESS = 700,
   LAUNCH_FAILED = 719
@@ -178,11 +179,6 @@ int cuInit(unsigned) { return OK; }
 
 int cuDriverGetVersion(int* version) {
   *version = 13000;
-  return OK;
-}
-
-int cuDeviceGetCount(int* count) {
-  *count = 1;
   return OK;
 }
 
@@ -216,9 +212,10 @@ int cuMemGetInfo_v2(size_t* left, size_t* total) {
   return OK;
 }
 
-int cuModuleLoadData(void** module, const void*) {
+int cuModuleLoadData(void** module, const u32* image) {
+  constexpr u32 FATBIN = 0xba55ed50;
   *module = &kernels;
-  return OK;
+  return *image == FATBIN ? OK : INVALID_IMAGE;
 }
 
 int cuModuleUnload(void*) { return OK; }

@@ -76,22 +76,6 @@ T __shfl_xor_sync(u32, T value, int with) {
   return emulator::valueOf<T>(emulator::exchange(emulator::bitsOf(value))[from]);
 }
 
-template <class T>
-T __shfl_up_sync(u32, T value, int by) {
-  int from = emulator::lane() - by;
-  const u64* all = emulator::exchange(emulator::bitsOf(value));
-  return from < 0 ? value : emulator::valueOf<T>(all[from]);
-}
-
-inline u32 __match_any_sync(u32, u32 value) {
-  const u64* all = emulator::exchange(value);
-  u32 same = 0;
-  for (int i = 0; i < WARP; i++) {
-    same |= (u32)(all[i] == value) << i;
-  }
-  return same;
-}
-
 inline bool __any_sync(u32, bool value) {
   const u64* all = emulator::exchange(value);
   bool any = false;
@@ -102,7 +86,6 @@ inline bool __any_sync(u32, bool value) {
 }
 
 inline int __popc(u32 bits) { return __builtin_popcount(bits); }
-inline int __ffs(u32 bits) { return __builtin_ffs((int)bits); }
 inline i64 __double_as_longlong(double value) { return emulator::valueOf<i64>(emulator::bitsOf(value)); }
 inline double __longlong_as_double(i64 value) { return emulator::valueOf<double>((u64)value); }
 

@@ -82,7 +82,7 @@ public final class GpuBenchmark {
 
   public static void main(String[] args) {
     GpuBenchmark benchmark = new GpuBenchmark(Integer.parseInt(args[0]));
-    try (GpuEngine engine = new GpuEngine(System.getProperty("hydrion.gpu", "libcuda.so.1"));
+    try (GpuEngine engine = new GpuEngine();
         ExecutorService executor = Executors.newFixedThreadPool(THREADS)) {
       System.out.println("| case | GPU, M rows/s | CPU, M rows/s | ratio |");
       System.out.println("|---|---|---|---|");

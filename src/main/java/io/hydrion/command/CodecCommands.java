@@ -7,6 +7,7 @@ import io.hydrion.engine.Engine;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Row;
 import io.hydrion.table.cpu.Query;
+import io.hydrion.table.data.Packer;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.format.Codec;
 import java.util.Arrays;
@@ -15,7 +16,8 @@ import java.util.Locale;
 
 /** CODEC.*: compresses what a client sends, on the threads for queries. */
 final class CodecCommands {
-  private static final String SYNTAX = "<LZ4 | ZSTD | BROTLI | PACK | DELTA> data";
+  private static final String SYNTAX =
+      "<LZ4 | ZSTD | BROTLI | PACK | DELTA> data [DEVICE <AUTO | GPU | CPU>]";
 
   private final Engine engine;
 
@@ -26,14 +28,27 @@ final class CodecCommands {
   /** The rows of the family. */
   List<Row> table() {
     return List.of(
-        row("CODEC.DECODE", 3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
+        row("CODEC.DECODE", -3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
             .complexity("O(N), N = bytes that come out")
             .summary("Returns data that were encoded.")
             .run(TableAccess.refusing((q, out) -> run(q, false))),
-        row("CODEC.ENCODE", 3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
+        row("CODEC.ENCODE", -3, "table", "0.1.0", NOSCRIPT | NO_MULTI, SYNTAX)
             .complexity("O(N), N = bytes")
             .summary("Compresses data.")
             .run(TableAccess.refusing((q, out) -> run(q, true))));
+  }
+
+  /** AUTO means the CPU, because copies would use up most of the gain (decision 94). */
+  private static boolean wantsGpu(Request q) {
+    if (q.argc() == 3) {
+      return false;
+    }
+    if (q.argc() != 5
+        || !q.is(3, "device")
+        || !(q.is(4, "auto") || q.is(4, "gpu") || q.is(4, "cpu"))) {
+      throw TableException.invalid("syntax error");
+    }
+    return q.is(4, "gpu");
   }
 
   private void run(Request q, boolean encodes) {
@@ -45,15 +60,23 @@ final class CodecCommands {
                 () ->
                     TableException.invalid(
                         "unknown codec: there are LZ4, ZSTD, BROTLI, PACK, DELTA"));
+    boolean isOnGpu = wantsGpu(q);
+    if (isOnGpu && !codec.packs()) {
+      throw TableException.invalid("DEVICE GPU: %s runs only on the CPU", codec);
+    }
     Room.forArguments(q);
     byte[] data = q.copy(2);
     long max = q.settings().protoMaxBulkLen();
     Query query = engine.tables().query(TableChanges.MILLIS_MAX);
+    Packer packer = isOnGpu ? engine.tables().gpu().packer(query) : Packer.CPU;
     TableAccess.await(
         engine.tables(),
         q,
         query,
-        () -> encodes ? codec.encode(data) : codec.decode(data, max, query.memory(), query::check),
+        () ->
+            encodes
+                ? codec.encode(data, packer)
+                : codec.decode(data, max, query.memory(), query::check, packer),
         (again, to, result) -> to.bulk(result));
   }
 }

@@ -24,7 +24,7 @@ class CodecTest {
     return codec.decode(data, MAX, Memory.unlimited(), () -> {});
   }
 
-  private static byte[] longs(int n, java.util.function.IntToLongFunction value) {
+  static byte[] longs(int n, java.util.function.IntToLongFunction value) {
     ByteBuffer bytes = ByteBuffer.allocate(8 * n).order(ByteOrder.LITTLE_ENDIAN);
     for (int i = 0; i < n; i++) {
       bytes.putLong(value.applyAsLong(i));
@@ -82,6 +82,14 @@ class CodecTest {
     byte[] encoded = codec.encode(longs((int) MAX / 8 + 1, i -> 7));
     assertThat(encoded.length).isLessThan(20_000);
     assertThatThrownBy(() -> decode(codec, encoded)).isInstanceOf(TableException.class);
+  }
+
+  @Test
+  void delta_isNotWidenedByALargeFirstValue() {
+    byte[] times = longs(10_000, i -> 1_700_000_000_000_000L + 1000L * i + i * i % 997);
+    byte[] encoded = Codec.DELTA.encode(times);
+    assertThat(encoded.length).isLessThan(times.length / 3);
+    assertThat(decode(Codec.DELTA, encoded)).isEqualTo(times);
   }
 
   /** The file was written by {@code lz4 -BD -B4 -BX --content-size}. */

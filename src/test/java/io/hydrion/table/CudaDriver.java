@@ -14,31 +14,50 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.condition.OS;
 
 /**
  * The driver that tests of the GPU engine use: an emulator, made of the same sources as the kernels
- * by g++, or with {@code -Dhydrion.gpu=libcuda.so.1} the real one.
+ * by g++, or with {@code -Dhydrion.gpu=true} the real one. Such tests need the tag {@code gpu},
+ * which gives them a JVM that has not looked for a driver yet.
  */
 final class CudaDriver {
   private static final Path SOURCES = Path.of("gpu");
-  private static String library;
+  private static final String NAME = "libcuda.so.1";
+  private static boolean isLoaded;
 
   private CudaDriver() {}
 
-  /** The library's name; skips the test where there is no compiler. */
-  static synchronized String library() {
-    if (library == null) {
-      library = System.getProperty("hydrion.gpu");
+  /** Loads the emulator under the driver's name, so that the binding is linked against it. */
+  @SuppressWarnings("restricted")
+  static synchronized void install() {
+    boolean isX86 = System.getProperty("os.arch").equals("amd64");
+    if (isX86) {
+      System.setProperty(
+          "org.bytedeco.javacpp.platform.preloadpath",
+          SOURCES.resolve("runtime/x86_64").toAbsolutePath().toString());
     }
-    if (library == null) {
-      assumeTrue(hasCompiler(), "g++ is needed to emulate a GPU");
-      library = build();
+    if (isEmulated() && !isLoaded) {
+      assumeTrue(
+          OS.LINUX.isCurrentOs() && isX86 && hasCompiler(),
+          "the emulator needs g++ on Linux for x86-64");
+      System.load(build());
+      isLoaded = true;
     }
-    return library;
   }
 
   static boolean isEmulated() {
-    return System.getProperty("hydrion.gpu") == null;
+    return !Boolean.getBoolean("hydrion.gpu");
+  }
+
+  /** Whether this JVM can find a driver. */
+  @SuppressWarnings("restricted")
+  static boolean exists() {
+    try (Arena arena = Arena.ofConfined()) {
+      return SymbolLookup.libraryLookup(NAME, arena).find("cuInit").isPresent();
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
   }
 
   /** Gives the emulated device less memory, or more. */
@@ -46,7 +65,7 @@ final class CudaDriver {
   static void setMemory(long bytes) throws Throwable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment function =
-          SymbolLookup.libraryLookup(library(), arena).findOrThrow("emulatorSetMemory");
+          SymbolLookup.libraryLookup(NAME, arena).findOrThrow("emulatorSetMemory");
       Linker.nativeLinker()
           .downcallHandle(function, FunctionDescriptor.ofVoid(ValueLayout.JAVA_LONG))
           .invokeExact(bytes);
@@ -74,6 +93,7 @@ final class CudaDriver {
               "-O2",
               "-fPIC",
               "-shared",
+              "-Wl,-soname," + NAME,
               "-U_FORTIFY_SOURCE", // its longjmp refuses to change stacks
               "-Wno-unknown-pragmas",
               "-o",

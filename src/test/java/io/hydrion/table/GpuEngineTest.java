@@ -38,12 +38,14 @@ import java.util.Random;
 import java.util.function.LongUnaryOperator;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What kernels compute is what the interpreter computes. */
+@Tag("gpu")
 class GpuEngineTest {
   private static final int RUNS = Effort.times(6);
   private static final int PLANS = 25;
@@ -52,7 +54,8 @@ class GpuEngineTest {
 
   @BeforeAll
   static void start() {
-    engine = new GpuEngine(CudaDriver.library());
+    CudaDriver.install();
+    engine = new GpuEngine();
   }
 
   @AfterAll
@@ -275,18 +278,12 @@ class GpuEngineTest {
         .hasMessage("SUM of I64 is out of range for I64");
   }
 
-  // ---- devices that are missing or too small
+  // ---- the choice of the device
 
   @Test
-  void withoutADriver_theOtherEngineDoesIt() {
+  void largeTables_areOnTheDevice() {
     Plan plan = groups(new Scan("t", numbers(1_000_000, i -> i % 3)), "k");
-    try (GpuEngine none = new GpuEngine("libnone.so")) {
-      assertThat(none.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
-      String why = "no GPU: there is no driver: libnone.so can't be loaded";
-      assertThat(none.explain(plan, Query.unlimited(), Choice.AUTO)).isEqualTo("CPU: " + why);
-      assertThatThrownBy(() -> none.execute(plan, Query.unlimited(), Choice.GPU))
-          .hasMessage("DEVICE GPU: " + why);
-    }
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO)).endsWith("): groups of t");
   }
 
   @Test
@@ -314,21 +311,22 @@ class GpuEngineTest {
     assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
         .matches("GPU \\(.+\\): groups of p");
     assertSame(plan);
-    try (GpuEngine none = new GpuEngine("libnone.so")) {
-      assertThat(none.explain(plan, Query.unlimited(), Choice.AUTO)).startsWith("CPU: no GPU: ");
-      assertThat(none.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
-    }
   }
 
   @Test
   void deviceWithoutRoom_isUsedAgainWhenThereIsSome() throws Throwable {
     assumeTrue(CudaDriver.isEmulated(), "the emulator can have less memory");
-    Plan plan = groups(new Scan("t", numbers(50_000, i -> i % 3)), "k");
+    Plan plan = pinned(50_000);
     CudaDriver.setMemory(100_000);
     assertThatThrownBy(() -> engine.execute(plan, Query.unlimited(), Choice.GPU))
-        .hasMessageStartingWith("DEVICE GPU: cuMemAlloc_v2 failed");
+        .hasMessage("DEVICE GPU: cuMemAlloc failed: the device is out of memory");
+    assertThat(engine.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .contains("ran out of device memory");
     CudaDriver.setMemory(1L << 32);
     assertSame(plan);
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .isEqualTo("GPU (emulator): groups of p");
   }
 
   // ---- everything

@@ -73,6 +73,11 @@ public record Layout(
     };
   }
 
+  /** The layout of integers without NULLs whose bounds are unknown. */
+  public static Layout of(Longs values) {
+    return of(values, NullBits.NONE, Long.MIN_VALUE, Long.MAX_VALUE, null);
+  }
+
   private static Layout of(
       Longs values, long[] nulls, long low, long high, @Nullable Pool dictionary) {
     record Arrays(Encoding encoding, int bits, long base, Object data, @Nullable Object more) {}

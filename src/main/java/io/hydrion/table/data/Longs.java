@@ -69,7 +69,7 @@ public sealed interface Longs
       }
     }
     int whole = bits <= 8 ? 8 : bits <= 16 ? 16 : bits <= 32 ? 32 : 64;
-    int packed = (bits + Packed.BITS_STEP - 1) / Packed.BITS_STEP * Packed.BITS_STEP;
+    int packed = Packed.bits(low, high);
     if (n >= Scratch.ROWS && packed < whole * PACK_BELOW) {
       return Packed.of(values, n, low, packed);
     }

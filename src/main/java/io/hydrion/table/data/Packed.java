@@ -7,7 +7,7 @@ package io.hydrion.table.data;
  * warps (the idea of FastLanes, VLDB 2023). Each offset has a multiple of 4 bits, so that a column
  * fills whole words.
  */
-record Packed(int size, long base, int bits, long[] words) implements Longs {
+public record Packed(int size, long base, int bits, long[] words) implements Longs {
   static final int BITS_STEP = 4;
   private static final int LANES = 128;
 
@@ -30,8 +30,14 @@ record Packed(int size, long base, int bits, long[] words) implements Longs {
     return new Packed(n, base, bits, words);
   }
 
+  /** The width of the offsets for values between two bounds. */
+  public static int bits(long low, long high) {
+    int needed = Long.SIZE - Long.numberOfLeadingZeros((high - low) | 1);
+    return Math.ceilDiv(needed, BITS_STEP) * BITS_STEP;
+  }
+
   /** The number of words needed for {@code n} values. */
-  static int words(int n, int bits) {
+  public static int words(int n, int bits) {
     return (n + Scratch.ROWS - 1) / Scratch.ROWS * blockWords(bits);
   }
 

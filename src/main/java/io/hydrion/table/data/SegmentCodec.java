@@ -59,7 +59,8 @@ public final class SegmentCodec {
     out.write(nulls);
   }
 
-  private static void write(Longs values, ByteWriter out) throws IOException {
+  /** Writes encoded integers without their count. */
+  public static void write(Longs values, ByteWriter out) throws IOException {
     switch (values) {
       case Longs.Plain plain -> {
         out.write(PLAIN);
@@ -139,6 +140,11 @@ public final class SegmentCodec {
         check(batch[i] >= 0 && batch[i] < strings, "a code has no string");
       }
     }
+  }
+
+  /** Reads and validates {@code size} encoded integers. */
+  public static Longs readLongs(int size, ByteReader in) throws IOException {
+    return readLongs(in.readInt(), size, in);
   }
 
   private static Longs readLongs(int encoding, int size, ByteReader in) throws IOException {

@@ -8,13 +8,12 @@ import com.github.luben.zstd.ZstdInputStream;
 import com.github.luben.zstd.ZstdOutputStream;
 import io.hydrion.table.data.ByteReader;
 import io.hydrion.table.data.ByteWriter;
+import io.hydrion.table.data.Longs;
 import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.Packer;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Segment;
 import io.hydrion.table.data.SegmentCodec;
 import io.hydrion.table.data.TableException;
-import io.hydrion.table.data.Type;
-import io.hydrion.table.data.Vector;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -31,33 +30,33 @@ import net.jpountz.lz4.LZ4FrameOutputStream;
 public enum Codec {
   LZ4 {
     @Override
-    void encode(byte[] from, OutputStream to) throws IOException {
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
       try (OutputStream out = new LZ4FrameOutputStream(to)) {
         out.write(from);
       }
     }
 
     @Override
-    void decode(byte[] from, Output to) throws IOException {
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
       Lz4Frames.decode(from, to);
     }
   },
   ZSTD {
     @Override
-    void encode(byte[] from, OutputStream to) throws IOException {
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
       try (OutputStream out = new ZstdOutputStream(to)) {
         out.write(from);
       }
     }
 
     @Override
-    void decode(byte[] from, Output to) throws IOException {
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
       to.copy(new ZstdInputStream(new ByteArrayInputStream(from)));
     }
   },
   BROTLI {
     @Override
-    void encode(byte[] from, OutputStream to) throws IOException {
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
       load();
       Encoder.Parameters quality = Encoder.Parameters.create(BROTLI_QUALITY);
       try (OutputStream out = new BrotliOutputStream(to, quality)) {
@@ -66,7 +65,7 @@ public enum Codec {
     }
 
     @Override
-    void decode(byte[] from, Output to) throws IOException {
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
       load();
       to.copy(new BrotliInputStream(new ByteArrayInputStream(from)));
     }
@@ -80,29 +79,25 @@ public enum Codec {
   /** The smallest of the encodings of a table's integers. */
   PACK {
     @Override
-    void encode(byte[] from, OutputStream to) throws IOException {
-      writeLongs(longs(from), to);
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      writeLongs(longs(from), to, packer, false);
     }
 
     @Override
-    void decode(byte[] from, Output to) throws IOException {
-      readLongs(from, to, false);
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      readLongs(from, to, packer, false);
     }
   },
   /** The same, applied to the differences between consecutive numbers. */
   DELTA {
     @Override
-    void encode(byte[] from, OutputStream to) throws IOException {
-      long[] values = longs(from);
-      for (int i = values.length - 1; i > 0; i--) {
-        values[i] -= values[i - 1];
-      }
-      writeLongs(values, to);
+    void encode(byte[] from, OutputStream to, Packer packer) throws IOException {
+      writeLongs(longs(from), to, packer, true);
     }
 
     @Override
-    void decode(byte[] from, Output to) throws IOException {
-      readLongs(from, to, true);
+    void decode(byte[] from, Output to, Packer packer) throws IOException {
+      readLongs(from, to, packer, true);
     }
   };
 
@@ -111,9 +106,9 @@ public enum Codec {
 
   private static final int BUFFER = 64 * 1024;
 
-  abstract void encode(byte[] from, OutputStream to) throws IOException;
+  abstract void encode(byte[] from, OutputStream to, Packer packer) throws IOException;
 
-  abstract void decode(byte[] from, Output to) throws IOException;
+  abstract void decode(byte[] from, Output to, Packer packer) throws IOException;
 
   /** Collects decoded data up to a limit, whatever size a header announces. */
   static final class Output {
@@ -148,11 +143,21 @@ public enum Codec {
     }
   }
 
+  /** Whether this codec is for integers, and so uses a {@link Packer}. */
+  public boolean packs() {
+    return this == PACK || this == DELTA;
+  }
+
   /** Compresses data; fails if the data is not valid input for this codec. */
   public byte[] encode(byte[] data) {
+    return encode(data, Packer.CPU);
+  }
+
+  /** The same, with the packer to use for integers. */
+  public byte[] encode(byte[] data, Packer packer) {
     ByteArrayOutputStream to = new ByteArrayOutputStream();
     try {
-      encode(data, to);
+      encode(data, to, packer);
     } catch (IOException e) {
       throw TableException.invalid("%s: %s", this, String.valueOf(e.getMessage()));
     } catch (NoClassDefFoundError e) {
@@ -169,9 +174,14 @@ public enum Codec {
    * @throws TableException for data that the codec did not produce
    */
   public byte[] decode(byte[] data, long max, Memory memory, Runnable check) {
+    return decode(data, max, memory, check, Packer.CPU);
+  }
+
+  /** The same, with the packer to use for integers. */
+  public byte[] decode(byte[] data, long max, Memory memory, Runnable check, Packer packer) {
     Output to = new Output(max, memory, check);
     try {
-      decode(data, to);
+      decode(data, to, packer);
     } catch (IOException e) {
       throw TableException.format("these are no data of %s, or they are damaged", this);
     } catch (NoClassDefFoundError e) {
@@ -194,37 +204,40 @@ public enum Codec {
     return values;
   }
 
-  private static void writeLongs(long[] values, OutputStream to) throws IOException {
+  /** Writes the count, whether a start value follows, that value, and the encoded integers. */
+  private static void writeLongs(long[] values, OutputStream to, Packer packer, boolean isDelta)
+      throws IOException {
     ByteWriter out = new ByteWriter(to);
     out.write(values.length);
     if (values.length > 0) {
-      SegmentCodec.write(
-          Segment.encode(Vector.ofLongs(Type.I64, values.length, values, null)), out);
+      // Making the first difference equal to the second keeps a large first value from widening
+      // all.
+      long start = isDelta && values.length > 1 ? values[0] - (values[1] - values[0]) : 0;
+      out.write(start == 0 ? 0 : 1);
+      if (start != 0) {
+        out.write(start);
+      }
+      SegmentCodec.write(packer.pack(values, isDelta, start), out);
     }
     out.flush();
   }
 
-  private static void readLongs(byte[] from, Output to, boolean areDistances) throws IOException {
+  private static void readLongs(byte[] from, Output to, Packer packer, boolean isDelta)
+      throws IOException {
     ByteReader in = new ByteReader(new ByteArrayInputStream(from));
-    int size = in.readInt(0, (int) Math.min(Integer.MAX_VALUE, to.max / Long.BYTES));
+    int size = in.readInt(0, (int) (Math.min(Integer.MAX_VALUE, to.max) / Long.BYTES));
     if (size == 0) {
       return;
     }
-    Segment values = SegmentCodec.read(Type.I64, size, in);
-    Scratch scratch = new Scratch();
+    long start = in.readInt(0, 1) == 0 ? 0 : in.readLong();
+    Longs packed = SegmentCodec.readLongs(size, in);
+    to.memory.take((long) Long.BYTES * size);
+    long[] values = packer.unpack(packed, isDelta, start);
     byte[] bytes = new byte[Long.BYTES * Scratch.ROWS];
-    long last = 0;
     for (int at = 0; at < size; at += Scratch.ROWS) {
-      Scratch.Mark mark = scratch.mark();
       int n = Math.min(Scratch.ROWS, size - at);
-      long[] batch = values.read(at, n, scratch).longs();
-      for (int i = 0; areDistances && i < n; i++) {
-        last += batch[i];
-        batch[i] = last;
-      }
-      ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().put(batch, 0, n);
+      ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN).asLongBuffer().put(values, at, n);
       to.write(bytes, 0, Long.BYTES * n);
-      scratch.release(mark);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.table.gpu;
 
+import io.hydrion.table.data.Scratch;
 import java.nio.ByteBuffer;
 
 /**
@@ -10,10 +11,22 @@ interface Device extends AutoCloseable {
   /** The number of threads per block, which all kernels assume. */
   int BLOCK = 256;
 
+  int BLOCKS_OF_A_PROCESSOR = 4;
+
   String name();
 
   /** The minimum number of blocks that run concurrently. */
   int processors();
+
+  /** As many blocks as run at once, but no more than there are tiles. */
+  default int blocks(long rows) {
+    return Math.clamp(Math.ceilDiv(rows, Scratch.ROWS), 1, BLOCKS_OF_A_PROCESSOR * processors());
+  }
+
+  /** The rows of each block, in whole tiles, for kernels that give each block a contiguous part. */
+  default long part(long rows) {
+    return Math.ceilDiv(rows, (long) blocks(rows) * Scratch.ROWS) * Scratch.ROWS;
+  }
 
   /** The memory that is free now. */
   long freeBytes() throws DeviceException;

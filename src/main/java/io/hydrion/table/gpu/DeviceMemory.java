@@ -79,7 +79,8 @@ final class DeviceMemory {
     return address;
   }
 
-  private static long bytes(Object array) {
+  /** The size of an array of primitive values. */
+  static long bytes(Object array) {
     return switch (array) {
       case byte[] a -> a.length;
       case char[] a -> 2L * a.length;
@@ -99,8 +100,8 @@ final class DeviceMemory {
   }
 
   /** The same, with a copy of an array in it. */
-  long upload(long[] array) throws DeviceException {
-    long address = allocate(8L * array.length);
+  long upload(Object array) throws DeviceException {
+    long address = allocate(bytes(array));
     device.upload(array, address);
     return address;
   }

@@ -5,6 +5,8 @@ import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
+import io.hydrion.table.data.Longs;
+import io.hydrion.table.data.Packer;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.plan.Field;
 import io.hydrion.table.plan.Optimizer;
@@ -46,7 +48,6 @@ public final class GpuEngine implements AutoCloseable {
 
   private static final long WAIT_MS = 10;
 
-  private final String driver;
   private final ReentrantLock lock = new ReentrantLock(true);
 
   @GuardedBy("lock")
@@ -58,16 +59,8 @@ public final class GpuEngine implements AutoCloseable {
   /** Why there is no device, once it has been looked for. */
   private volatile @Nullable String missing;
 
-  public GpuEngine() {
-    this(Cuda.DRIVER);
-  }
-
-  /**
-   * @param driver the library of CUDA's driver, by its name or path
-   */
-  public GpuEngine(String driver) {
-    this.driver = driver;
-  }
+  /** Whether the last work that was given to the device did not fit into its memory. */
+  private volatile boolean wasOutOfMemory;
 
   /**
    * Computes a plan's rows.
@@ -98,7 +91,36 @@ public final class GpuEngine implements AutoCloseable {
     }
     Attempt attempt = new Attempt(query, choice, true);
     Plan unused = attempt.replace(Optimizer.optimize(plan));
-    return attempt.done.isEmpty() ? "CPU: " + attempt.reason() : String.join(", ", attempt.done);
+    if (attempt.done.isEmpty()) {
+      return "CPU: " + attempt.reason();
+    }
+    return String.join(", ", attempt.done)
+        + (wasOutOfMemory
+            ? "; the last query ran out of device memory, in which case AUTO uses the CPU"
+            : "");
+  }
+
+  /** Packs and unpacks integers on the device. Its methods fail as {@link Choice#GPU} does. */
+  public Packer packer(Query query) {
+    return new Packer() {
+      @Override
+      public Longs pack(long[] values, boolean isDelta, long start) {
+        return require(query, (gpu, room) -> new Packing(gpu, room, isDelta, start).pack(values));
+      }
+
+      @Override
+      public long[] unpack(Longs packed, boolean isDelta, long start) {
+        return require(query, (gpu, room) -> new Packing(gpu, room, isDelta, start).unpack(packed));
+      }
+    };
+  }
+
+  private <T> T require(Query query, Task<T> task) {
+    try {
+      return onDevice(query, Choice.GPU, task);
+    } catch (UnsupportedException e) {
+      throw TableException.invalid("DEVICE GPU: %s", String.valueOf(e.getMessage()));
+    }
   }
 
   private boolean isWanted(Plan plan, Choice choice) {
@@ -141,6 +163,7 @@ public final class GpuEngine implements AutoCloseable {
         }
       }
     } catch (DeviceException e) {
+      wasOutOfMemory = e.isMemory();
       throw new UnsupportedException("%s", e.isMemory() ? String.valueOf(e.getMessage()) : lose(e));
     } finally {
       lock.unlock();
@@ -169,7 +192,7 @@ public final class GpuEngine implements AutoCloseable {
       throw new UnsupportedException("%s", none);
     }
     if (device == null) {
-      device = Cuda.open(driver);
+      device = Driver.open();
       memory = new DeviceMemory(device);
     }
   }
@@ -232,6 +255,13 @@ public final class GpuEngine implements AutoCloseable {
       this.query = query;
       this.choice = choice;
       this.isRehearsal = isRehearsal;
+    }
+
+    private void succeeded(Device on, String part) {
+      done.add("GPU (" + on.name() + "): " + part);
+      if (!isRehearsal) {
+        wasOutOfMemory = false;
+      }
     }
 
     String reason() {
@@ -302,7 +332,7 @@ public final class GpuEngine implements AutoCloseable {
             (device, memory) -> {
               Plan found =
                   isRehearsal ? plan : new Scan("groups", groups.run(device, memory, query));
-              done.add("GPU (" + device.name() + "): groups of " + scanned(plan.input()));
+              succeeded(device, "groups of " + scanned(plan.input()));
               return found;
             });
       } catch (UnsupportedException e) {
@@ -331,7 +361,7 @@ public final class GpuEngine implements AutoCloseable {
                 (device, memory) -> {
                   int[] found =
                       isRehearsal ? new int[0] : rows.run(device, memory, offset, count, query);
-                  done.add("GPU (" + device.name() + "): sort of " + scanned(sort.input()));
+                  succeeded(device, "sort of " + scanned(sort.input()));
                   return found;
                 });
         return isRehearsal ? sort : rows.fetch(numbers, query);

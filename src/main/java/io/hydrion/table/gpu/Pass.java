@@ -25,9 +25,8 @@ final class Pass {
   /** With this few groups, the rows of a warp are combined before they are accumulated. */
   private static final int FEW = 32;
 
-  private static final int BLOCKS_OF_A_PROCESSOR = 4;
   private static final int QUERY_BYTES = 18 * 8 + CELLS_MAX + 16 * Program.CODE_MAX;
-  private static final int COLUMN_LONGS = 9;
+  static final int COLUMN_LONGS = 9;
   private static final int FULL = 1;
 
   /** The number of key bits that each sort pass processes. */
@@ -136,7 +135,7 @@ final class Pass {
       ByteBuffer arguments = Structure.buffer(6 * 8);
       arguments.putLong(memory.upload(build.keys())).putLong(build.keys().length);
       arguments.putLong(keys).putLong(rows).putLong(slots - 1).putLong(failure).flip();
-      device.launch("buildJoin", blocks(build.keys().length), 0, arguments);
+      device.launch("buildJoin", device.blocks(build.keys().length), 0, arguments);
       int failed = failure();
       boolean needsUnique = build.kind() == JoinKind.INNER || build.kind() == JoinKind.LEFT;
       if (failed == FULL || (failed > FULL && needsUnique)) {
@@ -161,12 +160,6 @@ final class Pass {
     return (int) value[0];
   }
 
-  /** As many blocks as run at once, but none without work. */
-  private int blocks(long rows) {
-    long all = (rows + Scratch.ROWS - 1) / Scratch.ROWS;
-    return (int) Math.clamp(all, 1, (long) BLOCKS_OF_A_PROCESSOR * device.processors());
-  }
-
   /** The location of the groups that the kernel has computed. */
   record Groups(long slots, long keys, long cells) {}
 
@@ -185,7 +178,7 @@ final class Pass {
     ByteBuffer reset = Structure.buffer(3 * 8 + CELLS_MAX);
     reset.putLong(to).putLong(size).putLong(cells.size());
     putKinds(reset, cells);
-    device.launch("resetCells", blocks(size), 0, reset.flip());
+    device.launch("resetCells", device.blocks(size), 0, reset.flip());
     long keys = 0;
     if (isHashed) {
       keys = memory.allocate(8 * slots);
@@ -221,7 +214,7 @@ final class Pass {
     query.put(program.code()).position(QUERY_BYTES);
     long rows = (long) pipeline.rowGroups().size() * tiles * Scratch.ROWS;
     device.launch(
-        isShared ? "queryShared" : "queryGlobal", blocks(rows), sharedBytes, query.flip());
+        isShared ? "queryShared" : "queryGlobal", device.blocks(rows), sharedBytes, query.flip());
     return failure() == 0;
   }
 
@@ -252,8 +245,8 @@ final class Pass {
    * @param keysMax the largest key that there can be
    */
   long sort(Emitted all, long keysMax) throws DeviceException {
-    int blocks = blocks(all.size);
-    long part = (all.size / blocks / Scratch.ROWS + 1) * Scratch.ROWS;
+    int blocks = device.blocks(all.size);
+    long part = device.part(all.size);
     long counts = memory.allocate(4L * (1 << DIGIT_BITS) * blocks);
     long keys = all.keys;
     long rows = all.rows;
@@ -263,9 +256,9 @@ final class Pass {
       ByteBuffer sort = Structure.buffer(9 * 8);
       sort.putLong(keys).putLong(rows).putLong(otherKeys).putLong(otherRows).putLong(counts);
       sort.putLong(all.size).putLong(part).putLong(blocks).putLong(shift).flip();
-      device.launch("countDigits", blocks, 0, sort.duplicate());
-      device.launch("sumCounts", 1, 0, sort.duplicate());
-      device.launch("moveKeys", blocks, 0, sort.duplicate());
+      device.launch("countDigits", blocks, 0, sort);
+      device.launch("sumCounts", 1, 0, sort);
+      device.launch("moveKeys", blocks, 0, sort);
       long old = keys;
       keys = otherKeys;
       otherKeys = old;

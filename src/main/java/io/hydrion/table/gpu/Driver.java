@@ -1,0 +1,43 @@
+package io.hydrion.table.gpu;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import org.jspecify.annotations.Nullable;
+
+/** Loads the CUDA binding on first use, and explains what to install if that fails. */
+final class Driver {
+  /** The JVM tries to initialize a class only once, so the reason has to be remembered. */
+  @GuardedBy("Driver.class")
+  private static @Nullable String failure;
+
+  private Driver() {}
+
+  /** Opens the first device. */
+  static synchronized Device open() throws DeviceException {
+    if (failure == null) {
+      try {
+        return Cuda.open();
+      } catch (LinkageError e) {
+        failure = explain(e);
+      }
+    }
+    throw new DeviceException(failure, false);
+  }
+
+  private static String explain(LinkageError error) {
+    Throwable cause = error;
+    while (cause.getCause() != null) {
+      cause = cause.getCause();
+    }
+    String message = String.valueOf(cause.getMessage());
+    if (cause instanceof ClassNotFoundException && message.startsWith("org.bytedeco")) {
+      return "org.bytedeco:cuda is not on the class path";
+    }
+    if (message.contains("libcuda.so.1: cannot open")) {
+      return "NVIDIA's driver (libcuda.so.1) is not installed";
+    }
+    if (message.contains("libcudart.so.13: cannot open")) {
+      return "the CUDA 13 runtime (libcudart.so.13) is not installed; see docs/tables.md";
+    }
+    return "the native library of org.bytedeco:cuda can't be loaded: " + message;
+  }
+}
