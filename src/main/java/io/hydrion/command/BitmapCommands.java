@@ -145,7 +145,7 @@ final class BitmapCommands {
       out.integer(0);
       return;
     }
-    if (!e.isString()) {
+    if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -334,7 +334,7 @@ final class BitmapCommands {
   private static void readFields(Request q, RespWriter out, List<FieldOperation> operations) {
     Entry e = q.key(1);
     boolean found = q.db().read(e);
-    if (found && !e.isString()) {
+    if (found && !q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -352,7 +352,7 @@ final class BitmapCommands {
       }
     }
     Entry e = q.key(1);
-    if (q.db().write(e) && !e.isString()) {
+    if (q.db().write(e) && !q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -451,7 +451,7 @@ final class BitmapCommands {
     for (int i = 3; i < q.argc(); i++) {
       Entry e = q.key(i);
       if (q.db().read(e)) {
-        if (!e.isString()) {
+        if (!q.isString(e)) {
           out.error(Errors.WRONG_TYPE);
           return;
         }
@@ -566,7 +566,7 @@ final class BitmapCommands {
       out.integer(bit == 0 ? 0 : -1);
       return;
     }
-    if (!e.isString()) {
+    if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -600,7 +600,7 @@ final class BitmapCommands {
     Entry e = q.key(1);
     if (!q.db().read(e)) {
       out.integer(0);
-    } else if (!e.isString()) {
+    } else if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
     } else {
       out.integer(BitField.get(e.bytes(), e.valueOffset(), e.valueLength(), offset, 1));
@@ -618,7 +618,7 @@ final class BitmapCommands {
       return;
     }
     Entry e = q.key(1);
-    if (q.db().write(e) && !e.isString()) {
+    if (q.db().write(e) && !q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }

@@ -71,7 +71,7 @@ final class BoundedIncrement {
       }
     }
     Entry e = q.key(1);
-    if (q.db().write(e) && !e.isString()) {
+    if (q.db().write(e) && !q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }

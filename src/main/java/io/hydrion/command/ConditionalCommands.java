@@ -90,7 +90,7 @@ final class ConditionalCommands {
   }
 
   private static @Nullable String conditionError(Request q, Entry e) {
-    if (!e.isString()) {
+    if (!q.isString(e)) {
       return "ERR Key should be of string type if conditions are specified";
     }
     int kind = ValueComparison.kind(q, 2);
@@ -111,7 +111,7 @@ final class ConditionalCommands {
     Entry e = q.key(1);
     if (!q.db().write(e)) {
       out.integer(0);
-    } else if (!e.isString()) {
+    } else if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
     } else {
       deleteWhere(q, out, e, ValueComparison.isEqual(q, 2, e));
@@ -122,7 +122,7 @@ final class ConditionalCommands {
     Entry e = q.key(1);
     if (!q.db().read(e)) {
       out.nil();
-    } else if (!e.isString()) {
+    } else if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
     } else {
       out.bulk(ValueComparison.digest(e));

@@ -280,6 +280,6 @@ final class GenericCommands {
 
   private static void type(Request q, RespWriter out) {
     Entry e = q.key(1);
-    out.simple(q.db().readQuietly(e) ? TableAccess.typeName(e) : "none");
+    out.simple(q.db().readQuietly(e) ? e.typeName() : "none");
   }
 }

@@ -92,7 +92,7 @@ final class KeyFilter implements Partition.Visitor {
       if (removesExpired) {
         expired.add(e.copyKey());
       }
-    } else if (!isFull() && (!hasType || type.equals(TableAccess.typeName(e)))) {
+    } else if (!isFull() && (!hasType || type.equals(e.typeName()))) {
       found.add(e.keyBytes(), e.keyOffset(), e.keyLength());
     }
   }

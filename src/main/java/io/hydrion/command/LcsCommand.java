@@ -23,7 +23,7 @@ final class LcsCommand {
     q.db().read(a);
     q.db().read(b);
     q.db().peek(a); // the second lookup may have removed an expired key
-    if ((a.exists() && !a.isString()) || (b.exists() && !b.isString())) {
+    if ((a.exists() && !q.isString(a)) || (b.exists() && !q.isString(b))) {
       out.error("ERR The specified keys must contain string values");
       return;
     }

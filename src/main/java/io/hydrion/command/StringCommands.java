@@ -222,7 +222,7 @@ final class StringCommands {
       out.integer(more);
       return;
     }
-    if (!e.isString()) {
+    if (!q.isString(e) && !TableAccess.isNextChange(q, 2, e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -260,7 +260,7 @@ final class StringCommands {
     Entry e = q.key(1);
     long value = 0;
     if (q.db().write(e)) {
-      if (!e.isString()) {
+      if (!q.isString(e)) {
         out.error(Errors.WRONG_TYPE);
         return;
       }
@@ -287,7 +287,7 @@ final class StringCommands {
   private static boolean replyValue(Request q, RespWriter out, Entry e) {
     if (!q.db().read(e)) {
       out.nil();
-    } else if (!e.isString()) {
+    } else if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return false;
     } else {
@@ -315,7 +315,7 @@ final class StringCommands {
       out.nil();
       return;
     }
-    if (!e.isString()) {
+    if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -349,7 +349,7 @@ final class StringCommands {
       out.bulk(Bytes.EMPTY);
       return;
     }
-    if (!e.isString()) {
+    if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -390,7 +390,7 @@ final class StringCommands {
     Entry e = q.key(1);
     LongDouble value = LongDouble.ZERO;
     if (q.db().write(e)) {
-      if (!e.isString()) {
+      if (!q.isString(e)) {
         out.error(Errors.WRONG_TYPE);
         return;
       }
@@ -417,7 +417,7 @@ final class StringCommands {
     out.array(q.argc() - 1);
     for (int i = 1; i < q.argc(); i++) {
       Entry e = q.key(i);
-      if (q.db().read(e) && e.isString()) {
+      if (q.db().read(e) && q.isString(e)) {
         out.bulk(e.bytes(), e.valueOffset(), e.valueLength());
       } else {
         out.nil();
@@ -526,7 +526,8 @@ final class StringCommands {
     if (!q.db().peek(e)) {
       return true;
     }
-    String error = e.isString() ? ValueComparison.error(q, comparison, operand) : Errors.WRONG_TYPE;
+    String error =
+        q.isString(e) ? ValueComparison.error(q, comparison, operand) : Errors.WRONG_TYPE;
     if (error != null) {
       out.error(error);
     }
@@ -612,7 +613,7 @@ final class StringCommands {
     }
     Entry e = q.key(1);
     boolean found = q.db().write(e);
-    if (found && !e.isString()) {
+    if (found && !q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -641,7 +642,7 @@ final class StringCommands {
     Entry e = q.key(1);
     if (!q.db().read(e)) {
       out.integer(0);
-    } else if (!e.isString()) {
+    } else if (!q.isString(e)) {
       out.error(Errors.WRONG_TYPE);
     } else {
       out.integer(e.valueLength());

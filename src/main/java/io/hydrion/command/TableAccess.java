@@ -45,18 +45,21 @@ final class TableAccess {
     return code + Bytes.string(message, 0, message.length).replace('\r', ' ').replace('\n', ' ');
   }
 
-  /** The type of an existing key, as TYPE and SCAN name it. */
-  static String typeName(Entry e) {
-    return holdsTable(e) ? "table" : e.type().text();
-  }
-
-  private static boolean holdsTable(Entry e) {
-    return e.isString() && TableLog.isTable(e.bytes(), e.valueOffset(), e.valueLength());
+  /**
+   * Whether an argument is the next logged change of a table. Tools that copy a log or a
+   * replication stream send these with APPEND, as ordinary clients.
+   */
+  static boolean isNextChange(Request q, int argument, Entry e) {
+    if (!e.isTable()) {
+      return false;
+    }
+    byte[] seal = TableLog.sealBefore(e.bytes(), e.valueOffset() + e.valueLength());
+    return TableLog.follows(seal, q.bytes(), q.offset(argument), q.length(argument));
   }
 
   /** The size of the decoded copy that queries keep of an existing key; 0 if there is none. */
   static long decodedBytes(Tables tables, Request q, int key, Entry e) {
-    return holdsTable(e)
+    return e.isTable()
         ? tables.cachedBytes(name(q, key), e.bytes(), e.valueOffset(), e.valueLength())
         : 0;
   }
@@ -67,7 +70,7 @@ final class TableAccess {
       out.error(Errors.WRONG_TYPE);
       return false;
     }
-    boolean is = holdsTable(e);
+    boolean is = e.isTable();
     if (!is) {
       out.error(NO_TABLE);
     }

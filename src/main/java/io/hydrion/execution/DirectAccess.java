@@ -221,8 +221,8 @@ public final class DirectAccess {
     if (!caller.db.read(e)) {
       return false;
     }
-    if (!e.isString()) {
-      throw new ClassCastException("the key holds a " + e.type().text());
+    if (!e.isString() || e.isTable()) {
+      throw new ClassCastException("the key holds a " + e.typeName());
     }
     return true;
   }

@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
+import io.hydrion.util.TableHeader;
 
 /**
  * A key, and where its record is: a flyweight that is pointed at a key with {@link #key} and at its
@@ -134,6 +135,16 @@ public final class Entry {
 
   public boolean isString() {
     return (header & 0xf) == ValueType.STRING.id();
+  }
+
+  /** Whether the value is a table. Tables are stored as strings. */
+  public boolean isTable() {
+    return isString() && TableHeader.matches(bytes(), valueOffset(), valueLength);
+  }
+
+  /** The type as clients see it. */
+  public String typeName() {
+    return isTable() ? "table" : type().text();
   }
 
   public Encoding encoding() {

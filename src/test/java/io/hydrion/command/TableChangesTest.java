@@ -277,21 +277,21 @@ class TableChangesTest extends CommandTest {
     for (int i = 0; i < 400; i++) {
       run("TABLE.INSERT", "t", "ROWS", "1", "" + i, "0");
     }
-    long loose = (long) run("STRLEN", "t");
+    long loose = TablesTest.stored(client, "t").length();
     check(1L, "TABLE.UPDATE", "t", "SET", "1", "n", "id", "WHERE", "id = 300");
-    assertThat((long) run("STRLEN", "t")).isLessThan(loose / 8);
+    assertThat((long) TablesTest.stored(client, "t").length()).isLessThan(loose / 8);
     assertThat(rows("TABLE.QUERY", "1", "t", "FILTER", "n > 0"))
         .isEqualTo(List.of(List.of(300L, 300L)));
     check(399L, "TABLE.DELETE", "t", "WHERE", "n = 0");
     check("OK", "TABLE.OPTIMIZE", "t");
-    assertThat((long) run("STRLEN", "t")).isLessThan(300);
+    assertThat((long) TablesTest.stored(client, "t").length()).isLessThan(300);
   }
 
   @Test
   void impossibleChanges_areErrors_andChangeNothing() {
     run("TABLE.CREATE", "t", "SCHEMA", "2", "id", "I64", "name", "TEXT");
     run("TABLE.INSERT", "t", "ROWS", "2", "1", "a", "5000000000", "b");
-    Object before = run("GET", "t");
+    Object before = run("DUMP", "t");
     check("-ERR column 'id' can't be NULL", "TABLE.UPDATE", "t", "SET", "1", "id", "NULL");
     check("-ERR syntax error", "TABLE.DELETE", "t", "IF", "TRUE");
     check("-ERR syntax error", "TABLE.UPDATE", "t", "SET", "1", "id", "1", "WHERE");
@@ -323,6 +323,6 @@ class TableChangesTest extends CommandTest {
       assertThat(run(line.split(" "))).as(line).asString().startsWith("-ERR ");
     }
     check(0L, "TABLE.DELETE", "t", "WHERE", "id = 3");
-    assertThat(run("GET", "t")).isEqualTo(before);
+    assertThat(run("DUMP", "t")).isEqualTo(before);
   }
 }

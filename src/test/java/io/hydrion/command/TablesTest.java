@@ -2,6 +2,7 @@ package io.hydrion.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.HydrionClient;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -36,6 +37,14 @@ class TablesTest extends CommandTest {
         3L,
         "TABLE.INSERT sales NULL - ROWS 3 1 Rome 2.50 2024-01-31 2 Oslo - 2024-02-01 3 Rome 4 2024-02-02"
             .split(" "));
+  }
+
+  /** The string behind a table, cut out of its uncompressed dump. */
+  static String stored(HydrionClient client, String key) {
+    run(client, "CONFIG", "SET", "rdbcompression", "no");
+    String dump = (String) run(client, "DUMP", key);
+    int versionAndChecksum = 10;
+    return dump.substring(dump.indexOf("HYL") - Integer.BYTES, dump.length() - versionAndChecksum);
   }
 
   /** The rows of a query's reply. */
@@ -77,7 +86,7 @@ class TablesTest extends CommandTest {
   void memoryUsage_includesTheDecodedCopy() {
     createSales();
     long stored = (Long) run("MEMORY", "USAGE", "sales");
-    assertThat(stored).isGreaterThan((Long) run("STRLEN", "sales"));
+    assertThat(stored).isGreaterThan(stored(client, "sales").length());
     rows("TABLE.QUERY", "1", "sales");
     assertThat((Long) run("MEMORY", "USAGE", "sales")).isGreaterThan(stored);
   }
@@ -92,7 +101,7 @@ class TablesTest extends CommandTest {
       check(5L, "TABLE.INSERT", key, "ROWS", "5", "a", "b", "c", text, text);
       check("OK", "TABLE.OPTIMIZE", key);
     }
-    assertThat((Long) run("STRLEN", "coded")).isLessThan((Long) run("STRLEN", "plain") - 900);
+    assertThat(stored(client, "coded").length()).isLessThan(stored(client, "plain").length() - 900);
     assertThat(rows("TABLE.QUERY", "1", "coded")).isEqualTo(rows("TABLE.QUERY", "1", "plain"));
     assertThat(run("TABLE.INFO", "coded")).asString().endsWith("dictionaries, [b]]");
   }
@@ -491,11 +500,55 @@ class TablesTest extends CommandTest {
     check("-WRONGTYPE Key is not a table", "TABLE.QUERY", "1", "s");
     check("-WRONGTYPE Operation against a key holding the wrong kind of value", "TABLE.INFO", "l");
     createSales();
-    long length = (long) run("STRLEN", "sales");
-    run("SETRANGE", "sales", "" + (length - 30), "damaged");
+    String table = stored(client, "sales");
+    int end = table.length();
+    run("SET", "sales", table.substring(0, end - 30) + "damaged" + table.substring(end - 23));
     check("-ERR the table is damaged: a checksum is wrong", "TABLE.INFO", "sales");
-    run("APPEND", "sales", "more");
+    run("SET", "sales", table + "more");
     assertThat(run("TABLE.INFO", "sales")).asString().startsWith("-ERR the table is damaged");
+  }
+
+  @Test
+  void stringCommands_refuseTables() {
+    createSales();
+    String dump = (String) run("DUMP", "sales");
+    check("OK", "RESTORE", "t", "0", dump);
+    String commands =
+        """
+        GET t, GETDEL t, GETEX t EX 1, GETSET t x, SET t x GET, SET t x IFNE y, STRLEN t, APPEND t x,
+        GETRANGE t 0 1, SETRANGE t 0 x, INCR t, INCRBYFLOAT t 1, SETBIT t 0 1, GETBIT t 0, BITCOUNT t,
+        BITPOS t 1, BITOP NOT u t, BITFIELD t SET u8 0 1, BITFIELD_RO t GET u8 0, PFADD t x
+        """;
+    for (String command : commands.strip().split(",\\s", -1)) {
+      assertThat(run(command.split(" "))).asString().as(command).startsWith("-WRONGTYPE ");
+    }
+    check(list(null, null), "MGET", "t", "sales");
+    check(dump, "DUMP", "t");
+    check(list(list(3L)), "rows", "t");
+    check("OK", "SET", "t", "x");
+    check("x", "GET", "t");
+  }
+
+  @Test
+  void stringsWithOnlyTheMagicNumber_stayStrings() {
+    for (String length : List.of("abcd", "\0\0\0\0", "\10\0\0\0", "\377\377\377\377")) {
+      String value = length + "HYL\1" + "x".repeat(100);
+      check("OK", "SET", "s", value);
+      check(value, "GET", "s");
+    }
+  }
+
+  @Test
+  void append_acceptsTheNextLoggedChange_once() {
+    createSales();
+    String before = stored(client, "sales");
+    check(1L, "TABLE.DELETE", "sales", "WHERE", "id = 1");
+    String after = stored(client, "sales");
+    String change = after.substring(before.length());
+    check("OK", "SET", "copy", before);
+    check((long) after.length(), "APPEND", "copy", change);
+    assertThat(run("APPEND", "copy", change)).asString().startsWith("-WRONGTYPE ");
+    check(list(list(2L)), "rows", "copy");
   }
 
   @Test

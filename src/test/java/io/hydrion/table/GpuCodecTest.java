@@ -42,7 +42,8 @@ class GpuCodecTest {
   }
 
   private static byte[] call(String command, String codec, byte[] data, String device) {
-    return (byte[]) client.call(Bytes.of(command), Bytes.of(codec), data, Bytes.of("DEVICE"), Bytes.of(device));
+    return (byte[])
+        client.call(Bytes.of(command), Bytes.of(codec), data, Bytes.of("DEVICE"), Bytes.of(device));
   }
 
   private static byte[] encode(String codec, byte[] data, String device) {

@@ -1,5 +1,8 @@
 package io.hydrion.table.format;
 
+import static io.hydrion.util.TableHeader.FRAME;
+import static io.hydrion.util.TableHeader.MAGIC;
+
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
@@ -50,15 +53,12 @@ public final class TableLog {
    * Deleted rows are ranges: two segments with the distance of each from the one before, and its
    * length.
    */
-  private static final int MAGIC = 0x01_4c_59_48;
-
   private static final int ROWS = 1;
-  private static final int DIGEST = 16;
 
   /** The length of a seal in bytes. */
-  public static final int SEAL = 4 + DIGEST;
+  public static final int SEAL = FRAME - 4;
 
-  private static final int FRAME = 4 + SEAL;
+  private static final int DIGEST = SEAL - 4;
   private static final int BUFFER = 1024;
 
   private TableLog() {}
@@ -85,11 +85,6 @@ public final class TableLog {
     public Definition pinned(boolean pinned) {
       return new Definition(schema, indexed, pinned);
     }
-  }
-
-  /** Whether bytes begin like a table. */
-  public static boolean isTable(byte[] a, int off, int len) {
-    return len >= FRAME + 4 && Bytes.getInt(a, off + 4) == MAGIC;
   }
 
   // ---- writing
@@ -286,7 +281,7 @@ public final class TableLog {
     int at = part.length - SEAL;
     byte[] body = Arrays.copyOfRange(part, at + 4, part.length);
     byte[] before = len == 0 ? new byte[SEAL] : sealBefore(table, off + len);
-    int definition = isTable(part, 0, part.length) ? len : Bytes.getInt(before, 0);
+    int definition = Bytes.getInt(part, 4) == MAGIC ? len : Bytes.getInt(before, 0);
     System.arraycopy(seal(before, body, definition), 0, part, at, SEAL);
   }
 
@@ -340,6 +335,16 @@ public final class TableLog {
   /** The seal that ends at an offset. */
   public static byte[] sealBefore(byte[] a, int end) {
     return Arrays.copyOfRange(a, end - SEAL, end);
+  }
+
+  /** Whether bytes are one part that was sealed to follow the given seal. */
+  public static boolean follows(byte[] seal, byte[] a, int off, int len) {
+    if (len < FRAME + 4 || Bytes.getInt(a, off) != len - FRAME) {
+      return false;
+    }
+    int at = off + len - SEAL;
+    byte[] expected = seal(seal, digest(a, off + 4, len - FRAME), Bytes.getInt(a, at));
+    return Bytes.equal(a, at, expected, 0, SEAL);
   }
 
   /** The length of the part at an offset; fails if it extends past the end of the data. */
@@ -432,10 +437,10 @@ public final class TableLog {
         check.run();
         int length = partLength(a, at, a.length);
         int end = at + length;
-        last = seal(last, digest(a, at + 4, length - FRAME), Bytes.getInt(a, end - SEAL));
-        if (!Bytes.equal(a, end - SEAL, last, 0, SEAL)) {
+        if (!follows(last, a, at, length)) {
           throw TableException.format("the table is damaged: a checksum is wrong");
         }
+        last = sealBefore(a, end);
         ByteReader in = body(a, at, length);
         switch (Bytes.getInt(a, at + 4)) {
           case MAGIC -> {
