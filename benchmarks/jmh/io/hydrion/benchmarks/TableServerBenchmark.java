@@ -7,7 +7,9 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
+import io.hydrion.table.data.Longs;
 import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.Packer;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.format.ArrowReader;
 import io.hydrion.table.format.ArrowWriter;
@@ -17,6 +19,9 @@ import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.LongBuffer;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
@@ -55,6 +60,7 @@ public final class TableServerBenchmark {
       benchmark.queries(rounds);
       benchmark.bystander(server.port(), rounds);
       benchmark.codecs(rounds);
+      benchmark.packing(rounds);
     }
   }
 
@@ -119,6 +125,25 @@ public final class TableServerBenchmark {
       rate("encode " + codec, data.length, rounds, () -> run("CODEC.ENCODE", name, data));
       rate("decode " + codec, data.length, rounds, () -> run("CODEC.DECODE", name, encoded));
     }
+  }
+
+  /** The part of DELTA that a GPU can take over, beside the copy that it would need instead. */
+  private void packing(int rounds) {
+    long[] times = new long[CODEC_BYTES / Long.BYTES];
+    Arrays.setAll(times, i -> 1_700_000_000_000L + 1000L * i + i * 48271L % 997);
+    ByteBuffer bytes = ByteBuffer.allocate(CODEC_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    bytes.asLongBuffer().put(times);
+    byte[] name = Bytes.utf8("DELTA");
+    byte[] encoded = (byte[]) run("CODEC.ENCODE", name, bytes.array());
+    rate("encode timestamps", CODEC_BYTES, rounds, () -> run("CODEC.ENCODE", name, bytes.array()));
+    rate("decode timestamps", CODEC_BYTES, rounds, () -> run("CODEC.DECODE", name, encoded));
+    Longs packed = Packer.CPU.pack(times.clone(), true, times[0]);
+    rate("pack alone", CODEC_BYTES, rounds, () -> Packer.CPU.pack(times.clone(), true, times[0]));
+    rate("unpack alone", CODEC_BYTES, rounds, () -> Packer.CPU.unpack(packed, true, times[0]));
+    LongBuffer stage =
+        ByteBuffer.allocateDirect(CODEC_BYTES).order(ByteOrder.nativeOrder()).asLongBuffer();
+    rate("copy off the heap", CODEC_BYTES, rounds, () -> stage.put(0, times.clone()));
+    rate("copy to the heap", CODEC_BYTES, rounds, () -> stage.get(0, new long[times.length]));
   }
 
   private static void rate(String name, int bytes, int rounds, Runnable task) {

@@ -157,7 +157,7 @@ public final class Engine implements AutoCloseable {
             replication.replicas(),
             scripts);
     events = new Events(settings, clock, environment.journal(), replication, pause);
-    tables = new Tables(clock);
+    tables = new Tables(clock, environment.keyspace()::memory);
     start();
   }
 

@@ -24,6 +24,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,7 +54,16 @@ public final class Tables implements AutoCloseable {
   /** The maximum length of a chain of tables waiting to be read. */
   private static final int DEPTH_MAX = 100;
 
+  /** Estimates for the objects around a table's values. */
+  private static final int TABLE_BYTES = 1024;
+
+  private static final int COLUMN_BYTES = 128;
+
+  private static final long STALE_BYTES_MIN = 1 << 20;
+
   private final Clock clock;
+  private final LongSupplier storeBytes;
+  private final OldGarbage garbage = new OldGarbage();
   private final int threads = Runtime.getRuntime().availableProcessors();
   private final long knownMax = Runtime.getRuntime().maxMemory() / KNOWN_SHARE;
   private final Memory memory = new Memory(Runtime.getRuntime().maxMemory() / QUERIES_SHARE);
@@ -65,10 +75,18 @@ public final class Tables implements AutoCloseable {
   @GuardedBy("known")
   private long knownBytes;
 
+  /** The total length of the strings behind the known tables. */
+  @GuardedBy("known")
+  private long knownLength;
+
   @GuardedBy("known")
   private @Nullable GpuEngine gpu;
 
-  Tables(Clock clock) {
+  /**
+   * @param storeBytes the memory that all keys use
+   */
+  Tables(Clock clock, LongSupplier storeBytes) {
+    this.storeBytes = storeBytes;
     this.clock = clock;
     pool =
         new ThreadPoolExecutor(
@@ -109,7 +127,11 @@ public final class Tables implements AutoCloseable {
       this.depth = before == null || before.version != null ? 0 : before.depth + 1;
       int from = before == null ? 0 : before.length;
       this.rest = Arrays.copyOfRange(a, off + from, off + length);
-      this.bytes = rest.length;
+      this.bytes = overhead() + rest.length;
+    }
+
+    private long overhead() {
+      return TABLE_BYTES + (long) key.key().bytes().length;
     }
 
     /** Whether a key's string still begins with this table. */
@@ -148,7 +170,9 @@ public final class Tables implements AutoCloseable {
         version = read;
         rest = null;
         before = null;
-        weigh(this, read.memoryBytes());
+        weigh(
+            this,
+            overhead() + (long) COLUMN_BYTES * read.schema().columns().size() + read.memoryBytes());
         return read;
       } finally {
         lock.unlock();
@@ -180,6 +204,7 @@ public final class Tables implements AutoCloseable {
     synchronized (known) {
       Stored old = known.put(key, now);
       knownBytes += now.bytes - (old == null ? 0 : old.bytes);
+      knownLength += len - (old == null ? 0 : old.length);
       shrink();
     }
     return now;
@@ -203,12 +228,18 @@ public final class Tables implements AutoCloseable {
     }
   }
 
-  /** Evicts the least recently used tables, but never the last one. */
+  /**
+   * Evicts the least recently used tables, but never the last one. If their strings add up to much
+   * more than the whole store, most of their keys must have been deleted.
+   */
   @GuardedBy("known")
   private void shrink() {
     Iterator<Stored> oldest = known.values().iterator();
-    while (knownBytes > knownMax && known.size() > 1) {
-      knownBytes -= oldest.next().bytes;
+    long lengthMax = 2 * storeBytes.getAsLong() + STALE_BYTES_MIN;
+    while ((knownBytes > knownMax || knownLength > lengthMax) && known.size() > 1) {
+      Stored table = oldest.next();
+      knownBytes -= table.bytes;
+      knownLength -= table.length;
       oldest.remove();
     }
   }
@@ -258,6 +289,7 @@ public final class Tables implements AutoCloseable {
                   return task.call();
                 } finally {
                   query.memory().giveAll();
+                  garbage.collectIfGrown(storeBytes.getAsLong());
                 }
               });
     } catch (RejectedExecutionException e) {
