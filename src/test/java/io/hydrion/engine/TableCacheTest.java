@@ -2,6 +2,7 @@ package io.hydrion.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.command.ManualClock;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.table.Schema;
 import io.hydrion.table.cpu.Query;
