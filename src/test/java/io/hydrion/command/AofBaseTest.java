@@ -232,6 +232,7 @@ class AofBaseTest {
     List<String[]> commands = dataset();
     String digest;
     try (RealRedis redis = redis(theirs)) {
+      redis.assumeReference(); // digests and rewrites differ between versions
       fill(commands, words -> assertThat(redis.call(words).getFirst()).doesNotStartWith("-"));
       digest = redis.call("DEBUG", "DIGEST").getFirst();
       redis.call("BGREWRITEAOF");

@@ -55,7 +55,7 @@ class ReplicationTest {
   private final List<AutoCloseable> servers = new ArrayList<>();
 
   /** Redis 7.0 prints scores with more digits, so its digests of sorted sets differ. */
-  private boolean hasOldRedis;
+  private boolean hasOtherDigests;
 
   @BeforeEach
   void tellSeed() {
@@ -78,7 +78,7 @@ class ReplicationTest {
       return server.port();
     }
     assumeTrue(RealRedis.isInstalled(make), make + " is not installed");
-    hasOldRedis |= make.equals(RealRedis.SYSTEM);
+
     int port = RealRedis.freePort();
     List<String> arguments = new ArrayList<>();
     arguments.addAll(List.of("--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
@@ -87,7 +87,9 @@ class ReplicationTest {
     for (int i = 0; i < settings.length; i += 2) {
       arguments.addAll(List.of("--" + settings[i], settings[i + 1]));
     }
-    servers.add(RealRedis.startProgram(make, own, port, arguments.toArray(String[]::new)));
+    RealRedis server = RealRedis.startProgram(make, own, port, arguments.toArray(String[]::new));
+    servers.add(server);
+    hasOtherDigests |= !make.equals(RealRedis.VALKEY) && !server.isReference();
     return port;
   }
 
@@ -128,7 +130,7 @@ class ReplicationTest {
       soon()
           .until(
               () ->
-                  hasOldRedis
+                  hasOtherDigests
                       ? difference(one, other).isEmpty()
                       : digest(one).equals(digest(other)));
     } catch (ConditionTimeoutException e) {

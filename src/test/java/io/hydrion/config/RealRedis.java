@@ -90,11 +90,12 @@ public final class RealRedis implements AutoCloseable {
 
   /** Skips the test that calls it unless this server has the version that Hydrion answers as. */
   public void assumeReference() throws IOException {
-    String info = String.join("", call("INFO", "server"));
-    String version = info.replaceAll("(?s).*redis_version:(\\S+).*", "$1");
-    assumeTrue(
-        version.startsWith(REFERENCE_VERSION),
-        "compares with Redis " + REFERENCE_VERSION + "x; this redis-server is " + version);
+    assumeTrue(isReference(), "compares with Redis " + REFERENCE_VERSION + "x");
+  }
+
+  /** Whether this server has the version that Hydrion answers as. */
+  public boolean isReference() throws IOException {
+    return String.join("", call("INFO", "server")).contains("redis_version:" + REFERENCE_VERSION);
   }
 
   public static int freePort() throws IOException {
