@@ -69,7 +69,7 @@
     <test.jvm>
       -Xmx3g -XX:+UseCompactObjectHeaders -Xlog:disable -Xlog:all=error:stderr
       --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow
-      --add-opens=java.base/java.nio=ALL-UNNAMED -da:org.apache.calcite...
+      --add-opens=java.base/java.nio=ALL-UNNAMED -da:org.apache.calcite... -Dhydrion.hash.seed=20240229
     </test.jvm>
     <test.jvm.instrumented>
       -Xshare:off -XX:+EnableDynamicAgentLoading

@@ -8,8 +8,9 @@ constexpr i64 EMPTY = -1;  // no key: keys are not negative
 // Looks at no more slots than this, so that a full table ends a kernel instead of stopping it.
 constexpr int PROBES_MAX = 4096;
 
-__device__ inline u64 hashOf(i64 key) {
-  u64 h = (u64)key;
+// The seed is secret, so that nobody can choose keys that collide.
+__device__ inline u64 hashOf(i64 key, u64 seed) {
+  u64 h = (u64)key ^ seed;
   h ^= h >> 32;
   h *= 0xd6e8feb86659fd93ULL;
   h ^= h >> 32;
@@ -18,8 +19,8 @@ __device__ inline u64 hashOf(i64 key) {
 }
 
 // The slot of a key, or -1. `mask` is the number of slots, a power of two, less one.
-__device__ inline i64 findKey(const i64* keys, i64 mask, i64 key) {
-  i64 slot = (i64)hashOf(key) & mask;
+__device__ inline i64 findKey(const i64* keys, i64 mask, u64 seed, i64 key) {
+  i64 slot = (i64)hashOf(key, seed) & mask;
   for (int i = 0; i < PROBES_MAX; i++) {
     i64 there = keys[slot];
     if (there == EMPTY) {
@@ -34,8 +35,8 @@ __device__ inline i64 findKey(const i64* keys, i64 mask, i64 key) {
 }
 
 // The slot of a key, which is put into the table when it is new; -1 when there is no room.
-__device__ inline i64 claimKey(i64* keys, i64 mask, i64 key, bool& isNew) {
-  i64 slot = (i64)hashOf(key) & mask;
+__device__ inline i64 claimKey(i64* keys, i64 mask, u64 seed, i64 key, bool& isNew) {
+  i64 slot = (i64)hashOf(key, seed) & mask;
   isNew = false;
   for (int i = 0; i < PROBES_MAX; i++) {
     i64 there = *(volatile i64*)&keys[slot];

@@ -94,6 +94,7 @@ struct Query {
   u32* emitted;            // how many there are, more than there is room for perhaps
   i64 room;
   int* failure;
+  u64 seed;
   unsigned char kinds[CELLS_MAX];  // the operation that each cell is made by
   Instruction code[CODE_MAX];
 };
@@ -216,7 +217,7 @@ struct Run {
     each([&](int i) {
       int row = -1;
       if (isAlive(i) && !(a.nulls >> i & 1)) {
-        i64 slot = findKey(join.keys, join.mask, a.of[i]);
+        i64 slot = findKey(join.keys, join.mask, query.seed, a.of[i]);
         row = slot < 0 ? -1 : (int)join.rows[slot];
       }
       found[number][i] = row;
@@ -231,7 +232,7 @@ struct Run {
         group[i] = (int)a.of[i];
       } else if (isAlive(i)) {
         bool isNew;
-        i64 slot = claimKey(query.keys, query.slots - 1, a.of[i], isNew);
+        i64 slot = claimKey(query.keys, query.slots - 1, query.seed, a.of[i], isNew);
         if (slot < 0) {
           *query.failure = TABLE_FULL;
           alive &= ~(1u << i);
@@ -486,6 +487,7 @@ struct Build {
   i64* rows;
   i64 mask;
   int* failure;
+  u64 seed;
 };
 
 // Builds the hash table of a join. Of rows with the same key any stays, and the failure says so.
@@ -493,7 +495,7 @@ KERNEL(buildJoin, Build) {
   for (i64 i = (i64)blockIdx.x * BLOCK + threadIdx.x; i < arguments.size;
        i += (i64)gridDim.x * BLOCK) {
     bool isNew;
-    i64 slot = claimKey(arguments.keys, arguments.mask, arguments.from[i], isNew);
+    i64 slot = claimKey(arguments.keys, arguments.mask, arguments.seed, arguments.from[i], isNew);
     if (isNew) {
       arguments.rows[slot] = i;
     } else {

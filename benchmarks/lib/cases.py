@@ -24,7 +24,7 @@ class Case:
         self.name, self.args, self.pipeline, self.target = name, args, pipeline, target
         self.keys, self.once, self.each, self.ops_max = keys, once, each, ops_max
         # A first burst that is short for commands on 100,000 elements, too.
-        self.first_ops = 100 if name.endswith("-100k") else 20_000 * pipeline ** 0.7
+        self.first_ops = 100 if name.endswith(("-100k", "-1m")) else 20_000 * pipeline ** 0.7
 
     def operations(self, wanted):
         """About so many, as redis-benchmark can spread them over its connections."""
@@ -183,4 +183,27 @@ SCRIPTS = [
     Case("new-text-p16", ["eval", "return " + ANY, "0"], 16, 1.50, 1_000 * MILLION),
 ]
 
-SUITES = {"core": CORE, "types": TYPES, "scripts": SCRIPTS}
+SIZES = {"1k": 1 << 10, "16k": 16 << 10, "100k": 100 << 10, "1m": 1 << 20}
+
+
+def cache(size, maxmemory):
+    """A preparation: 100 MiB of values of a size, or a cache of 256 MiB that is full of them."""
+    def prepare(server):
+        server.call("FLUSHALL")
+        server.call("CONFIG", "SET", "maxmemory", maxmemory, "maxmemory-policy", "allkeys-lru")
+        load(server, 0, ((300 if maxmemory else 100) << 20) // size, value=b"x" * size)
+    return prepare
+
+
+def sized(name, size):
+    pipeline, keys = 16 if size <= 1024 else 1, (100 << 20) // size
+    args = lambda test: ["-d", str(size), "-t", test]
+    return [Case(f"get-{name}", args("get"), pipeline, 1.0, keys, once=cache(size, 0)),
+            Case(f"set-{name}", args("set"), pipeline, 1.0, keys, once=cache(size, 0)),
+            Case(f"evict-{name}", args("set"), pipeline, 1.0, 1_000 * MILLION, once=cache(size, 256 << 20))]
+
+
+VALUES = [case for name, size in SIZES.items() for case in sized(name, size)]
+VALUES.append(Case("connect", ["-k", "0", "-t", "ping_mbulk"], 1, 1.3))
+
+SUITES = {"core": CORE, "types": TYPES, "scripts": SCRIPTS, "sizes": VALUES}

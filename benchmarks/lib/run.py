@@ -73,7 +73,7 @@ def main():
     p.add_argument("--seconds", type=float, help="length of one measurement (2)")
     p.add_argument("--quick", action="store_true", help="2 short rounds, no case of 5 M keys: a look, not a result")
     p.add_argument("--out", help="write the report there (default: results/run.md or types.md after a run of all cases)")
-    p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), or the other types")
+    p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), other types, scripts, or sizes of values")
     p.add_argument("--list", action="store_true", help="print the cases and their targets")
     a = p.parse_args()
     suite = SUITES[a.suite]
@@ -111,9 +111,12 @@ def main():
     if a_name == b_name:
         a_name, b_name = a_name + " (A)", b_name + " (B)"
     head = ["case"] + [f"{n}: {h}" for n in (a_name, b_name) for h in ("op/s", "µs/op", "user", "p50 / p99 / p99.9 ms")]
+    data = "values of 64 bytes, random keys of 1,000,000 (5m: 5,000,000), all present"
+    if a.suite == "sizes":
+        data = "100 MiB of values (evict: new keys in a full cache of 256 MiB), 1k in pipelines of 16"
     body = "\n\n".join([
-        f"Servers on core {cores()[0]}, load on core {cores()[1]}; 50 connections, values of 64 bytes, random keys of"
-        f" 1,000,000 (5m: 5,000,000), all present; persistence off; {rounds} interleaved rounds of {seconds:g} s, both servers running,"
+        f"Servers on core {cores()[0]}, load on core {cores()[1]}; 50 connections, {data};"
+        f" persistence off; {rounds} interleaved rounds of {seconds:g} s, both servers running,"
         f" over {launches} launches. Medians. µs/op is the server's CPU time per command, user is its part in user mode. The"
         f" ratio is that of µs/op, {b_name} / {a_name}, paired by round: median (min–max).",
         table(head + ["CPU ratio", "target", ""], rows),

@@ -17,10 +17,10 @@ import io.hydrion.server.ServerLog;
 import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
 import io.hydrion.util.FileDisk;
+import io.hydrion.util.SeededHash;
 import io.hydrion.util.Version;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.security.SecureRandom;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -112,12 +112,7 @@ public final class Hydrion implements AutoCloseable {
   }
 
   private static RandomGenerator randomGenerator() {
-    byte[] seed = new SecureRandom().generateSeed(8);
-    long entropy = 0;
-    for (byte b : seed) {
-      entropy = entropy << 8 | b & 0xff;
-    }
-    return new SplittableRandom(entropy);
+    return new SplittableRandom(SeededHash.newSeed());
   }
 
   /** Starts a server with the caller's source of randomness. */

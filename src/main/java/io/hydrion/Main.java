@@ -6,8 +6,10 @@ import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
+import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.persistence.rdb.RdbFormatException;
 import io.hydrion.server.ServerLog;
+import io.hydrion.store.StoreFullException;
 import io.hydrion.tools.CheckLog;
 import io.hydrion.tools.CheckRdb;
 import io.hydrion.tools.ClusterTool;
@@ -106,6 +108,7 @@ public final class Main {
     try (Hydrion server = Hydrion.listen(config)) {
       Path pidFile = writePid(config, pid);
       handleSignals(server, log);
+      HeapTrimmer.start();
       server.settings().onChange("loglevel", Main::changeLogLevel);
       try {
         if (server.load()) {
@@ -128,6 +131,12 @@ public final class Main {
     } catch (RdbFormatException e) {
       log.error("Fatal error loading the database file, exiting: {}", e.getMessage());
       log.error("Terminating server after rdb file reading failure.");
+      return 1;
+    } catch (StoreFullException e) {
+      log.error(
+          "The saved data does not fit into a heap of {} bytes, exiting. Its files are unchanged."
+              + " Start with more memory; a lower maxmemory applies after loading.",
+          Runtime.getRuntime().maxMemory());
       return 1;
     } catch (UncheckedIOException e) {
       log.warn("{}", OsErrors.textWithFile(requireNonNull(e.getCause())));

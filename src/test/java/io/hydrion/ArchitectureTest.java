@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.domain.JavaPackage;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.NullMarked;
@@ -28,7 +29,11 @@ class ArchitectureTest {
   /** A package, and which others of ours it may use. */
   record Layer(String name, Set<String> below) {
     static Layer of(String name, String... below) {
-      return new Layer(name, Set.of(below));
+      Set<String> all = new HashSet<>(Set.of(below));
+      if (all.contains("util")) {
+        all.add("memory");
+      }
+      return new Layer(name, all);
     }
 
     @Override
@@ -41,6 +46,7 @@ class ArchitectureTest {
   static final List<Layer> LAYERS =
       List.of(
           Layer.of("util"),
+          Layer.of("memory", "util"),
           Layer.of("config", "util"),
           Layer.of("protocol", "util"),
           Layer.of("model", "util"),
@@ -53,7 +59,13 @@ class ArchitectureTest {
           Layer.of("table.sql", "util", "table", "table.data", "table.expression", "table.plan"),
           Layer.of("table.cpu", "util", "table", "table.data", "table.expression", "table.plan"),
           Layer.of(
-              "table.gpu", "table", "table.data", "table.expression", "table.plan", "table.cpu"),
+              "table.gpu",
+              "util",
+              "table",
+              "table.data",
+              "table.expression",
+              "table.plan",
+              "table.cpu"),
           Layer.of("table.format", "util", "table", "table.data", "table.plan", "table.cpu"),
           Layer.of("table.typed", "util", "table.data"),
           Layer.of("store", "util", "config"),

@@ -5,6 +5,7 @@ import static io.hydrion.model.Flags.*;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Row;
+import io.hydrion.memory.Heap;
 import io.hydrion.model.KeyFinders;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -17,7 +18,6 @@ import io.hydrion.util.BitField;
 import io.hydrion.util.BitField.Overflow;
 import io.hydrion.util.Bits;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -528,7 +528,7 @@ final class BitmapCommands {
   private static byte[] zeros(int length) {
     byte[] zeros = Heap.tryBytes(length);
     if (zeros == null) {
-      throw new StoreFullException("no room on the heap for the result of BITOP");
+      throw new StoreFullException(length);
     }
     return zeros;
   }

@@ -1,8 +1,8 @@
 package io.hydrion.command;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;

@@ -1,9 +1,9 @@
 package io.hydrion.command;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.store.ScoredSource;
 import io.hydrion.store.StoreFullException;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import it.unimi.dsi.fastutil.ints.IntArrays;
 import it.unimi.dsi.fastutil.ints.IntComparator;
 import java.util.Arrays;
@@ -114,7 +114,7 @@ final class GeoHits {
 
   private static void reserve(long bytes) {
     if (bytes > LARGE && !Heap.hasRoomFor(bytes)) {
-      throw new StoreFullException("no room on the heap for what was found");
+      throw new StoreFullException(bytes);
     }
   }
 

@@ -9,7 +9,10 @@ import io.hydrion.durability.Rewriting;
 import io.hydrion.durability.Saving;
 import io.hydrion.durability.Snapshots;
 import io.hydrion.engine.Engine;
+import io.hydrion.execution.Reclaimer;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.model.Command;
 import io.hydrion.observation.Counters;
 import io.hydrion.observation.InstantaneousMetrics;
@@ -24,6 +27,7 @@ import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.session.Waiter;
+import io.hydrion.store.Defragmenter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
@@ -289,23 +293,27 @@ final class InfoSections {
     line("maxmemory_policy", settings.text("maxmemory-policy"));
     line("allocator_frag_ratio", decimals("%.2f", m.fragmentation()));
     line("allocator_frag_bytes", m.active() - m.allocated());
-    line("allocator_rss_ratio", decimals("%.2f", m.heapRatio()));
+    line("allocator_rss_ratio", decimals("%.2f", m.residentRatio()));
     line("allocator_rss_bytes", m.resident() - m.active());
     line("rss_overhead_ratio", decimals("%.2f", m.rssRatio()));
     line("rss_overhead_bytes", m.rss() - m.resident());
     line("mem_fragmentation_ratio", decimals("%.2f", m.totalRatio()));
     line("mem_fragmentation_bytes", m.rss() - m.used());
     long changes = engine.replication().history().memory();
-    zero("mem_not_counted_for_evict");
+    MemoryBudget budget = engine.budget();
+    line("mem_not_counted_for_evict", Math.max(0, budget.used() - budget.charged()));
     line("mem_replication_backlog", changes);
     line("mem_total_replication_buffers", changes);
     zero("mem_replica_full_sync_buffer", "mem_clients_slaves");
     line("mem_clients_normal", m.clients());
-    zero("mem_cluster_links", "mem_aof_buffer");
+    zero("mem_cluster_links");
+    line("mem_aof_buffer", budget.bytes(Part.LOG));
     line("mem_allocator", "hydrion-arena");
-    zero("mem_overhead_db_hashtable_rehashing", "active_defrag_running");
+    zero("mem_overhead_db_hashtable_rehashing");
+    line("active_defrag_running", engine.reclaimer().isDefragmenting() ? 1 : 0);
     zero("lazyfree_pending_objects");
     line("lazyfreed_objects", totals.lazyFreed() + engine.observation().errors().dropped());
+    line("maxmemory_effective", budget.limit());
     Runtime heap = Runtime.getRuntime();
     line("heap_used", heap.totalMemory() - heap.freeMemory());
     line("heap_committed", heap.totalMemory());
@@ -313,6 +321,17 @@ final class InfoSections {
     MemoryUsage other = ManagementFactory.getMemoryMXBean().getNonHeapMemoryUsage();
     line("non_heap_used", other.getUsed());
     line("non_heap_committed", other.getCommitted());
+  }
+
+  private void defragmentation() {
+    Reclaimer reclaimer = engine.reclaimer();
+    Defragmenter.Counts counts = reclaimer.defragCounts();
+    line("active_defrag_hits", counts.hits());
+    line("active_defrag_misses", counts.misses());
+    line("active_defrag_key_hits", counts.keyHits());
+    line("active_defrag_key_misses", counts.keyMisses());
+    line("total_active_defrag_time", reclaimer.totalDefragMillis());
+    line("current_active_defrag_time", reclaimer.currentDefragMillis());
   }
 
   private void scripts() {
@@ -439,9 +458,9 @@ final class InfoSections {
     zero("latest_fork_usec");
     line("total_forks", engine.snapshots().begunInBackground());
     zero("migrate_cached_sockets");
-    zero("slave_expires_tracked_keys", "active_defrag_hits", "active_defrag_misses");
-    zero("active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time");
-    zero("current_active_defrag_time", "tracking_total_keys", "tracking_total_items");
+    zero("slave_expires_tracked_keys");
+    defragmentation();
+    zero("tracking_total_keys", "tracking_total_items");
     zero("tracking_total_prefixes", "unexpected_error_replies");
     line("total_error_replies", engine.observation().errors().total());
     zero("dump_payload_sanitizations");

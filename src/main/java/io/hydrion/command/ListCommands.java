@@ -397,7 +397,7 @@ final class ListCommands {
       list.pop(front);
     }
     if (e.exists() && list.isEmpty()) {
-      q.db().delete(e, "del");
+      q.db().partition(e).delete(e); // no change to be logged
     }
   }
 

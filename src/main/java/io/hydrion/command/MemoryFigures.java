@@ -1,6 +1,8 @@
 package io.hydrion.command;
 
 import io.hydrion.engine.Engine;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.store.Keyspace;
 import io.hydrion.util.ProcessFigures;
 import java.util.Locale;
@@ -8,13 +10,13 @@ import java.util.Locale;
 /**
  * Memory use at one moment, in bytes.
  *
- * @param used keys, tables, clients and scripts: what maxmemory limits
+ * @param used all parts of the budget
  * @param peak the most that {@code used} has been
  * @param clients clients and their buffers
  * @param tables the tables that lead to the records
- * @param allocated the same as {@code used}: all of it is on the heap
- * @param active the same with what the arenas keep free
- * @param resident what the heap has taken from the system
+ * @param allocated the blocks of keys and values
+ * @param active the slabs that contain them
+ * @param resident the same with the empty slabs
  * @param rss what the process has taken from the system
  */
 record MemoryFigures(
@@ -27,10 +29,9 @@ record MemoryFigures(
     long resident,
     long rss,
     long keys) {
-  /** The heap that the JVM starts with, and all that an empty server takes: no fragmentation. */
-  private static final long EMPTY_HEAP = 64L << 20;
 
-  private static final long EMPTY_PROCESS = 2 * EMPTY_HEAP;
+  /** What an empty server takes, which is no fragmentation. */
+  private static final long EMPTY_PROCESS = 128L << 20;
 
   static MemoryFigures of(Engine engine) {
     Keyspace keyspace = engine.keyspace();
@@ -38,22 +39,24 @@ record MemoryFigures(
     for (int db = 0; db < keyspace.databases(); db++) {
       keys += keyspace.size(db);
     }
-    long used = engine.eviction().usedMemory();
+    MemoryBudget budget = engine.budget();
+    budget.refresh();
+    long used = budget.used();
     return new MemoryFigures(
         used,
         Math.max(used, engine.metrics().peakMemory()),
         engine.clientMemory().total(),
         keyspace.indexBytes(),
-        used,
-        used - keyspace.memory() + keyspace.reservedBytes(),
-        Runtime.getRuntime().totalMemory(),
+        budget.bytes(Part.KEYS),
+        keyspace.slabs().activeBytes(),
+        keyspace.slabs().reservedBytes(),
         ProcessFigures.residentBytes(),
         keys);
   }
 
   /** Everything except data: tables and buffers. */
   long overhead() {
-    return tables + clients;
+    return tables + used - allocated;
   }
 
   long dataset() {
@@ -72,8 +75,8 @@ record MemoryFigures(
     return ratio(active, allocated);
   }
 
-  double heapRatio() {
-    return ratio(resident, active + EMPTY_HEAP);
+  double residentRatio() {
+    return ratio(resident, active);
   }
 
   double rssRatio() {

@@ -1,6 +1,8 @@
 package io.hydrion.command;
 
 import io.hydrion.engine.Engine;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Scripts;
 import io.hydrion.store.Keyspace;
@@ -18,27 +20,33 @@ final class MemoryReport {
 
   private static final long BIG_BUFFER_BYTES = 200 * 1024;
 
+  private static final long NOTABLE_BYTES = 32 << 20;
+
+  /** What the JVM itself may take without being worth a remark. */
+  private static final long PROCESS_BYTES = 384 << 20;
+
   private MemoryReport() {}
 
   static void stats(Engine engine, RespWriter out) {
     MemoryFigures m = MemoryFigures.of(engine);
     Keyspace keyspace = engine.keyspace();
+    MemoryBudget budget = engine.budget();
     List<Integer> databases = new ArrayList<>();
     for (int db = 0; db < keyspace.databases(); db++) {
       if (keyspace.size(db) > 0) {
         databases.add(db);
       }
     }
-    out.map(33L + databases.size());
+    out.map(34L + Part.values().length + databases.size());
     number(out, "peak.allocated", m.peak());
     number(out, "total.allocated", m.used());
     number(out, "startup.allocated", 0);
-    number(out, "replication.backlog", engine.replication().history().memory());
+    number(out, "replication.backlog", budget.bytes(Part.BACKLOG));
     number(out, "replica.fullsync.buffer", 0);
-    number(out, "clients.slaves", 0);
+    number(out, "clients.slaves", budget.bytes(Part.REPLICAS));
     number(out, "clients.normal", m.clients());
     number(out, "cluster.links", 0);
-    number(out, "aof.buffer", 0);
+    number(out, "aof.buffer", budget.bytes(Part.LOG));
     Scripts scripts = engine.scripts();
     number(out, "lua.caches", scripts.codeBytes());
     number(out, "functions.caches", scripts.functions().codeBytes());
@@ -64,12 +72,20 @@ final class MemoryReport {
     number(out, "allocator.muzzy", 0);
     real(out, "allocator-fragmentation.ratio", m.fragmentation());
     number(out, "allocator-fragmentation.bytes", m.active() - m.allocated());
-    real(out, "allocator-rss.ratio", m.heapRatio());
+    real(out, "allocator-rss.ratio", m.residentRatio());
     number(out, "allocator-rss.bytes", m.resident() - m.active());
     real(out, "rss-overhead.ratio", m.rssRatio());
     number(out, "rss-overhead.bytes", m.rss() - m.resident());
     real(out, "fragmentation", m.totalRatio());
     number(out, "fragmentation.bytes", m.rss() - m.used());
+    number(out, "budget.limit", budget.limit());
+    for (Part part : Part.values()) {
+      number(out, label(part), budget.bytes(part));
+    }
+  }
+
+  private static String label(Part part) {
+    return "budget." + part.name().toLowerCase(Locale.ROOT);
   }
 
   private static void number(RespWriter out, String name, long value) {
@@ -90,21 +106,24 @@ final class MemoryReport {
           + " is in use.\n";
     }
     List<String> findings = new ArrayList<>();
-    if (m.peak() > m.used() * 3 / 2) {
-      findings.add(
-          "Memory use was at "
-              + MemoryFigures.human(m.peak())
-              + " once, far above the "
-              + MemoryFigures.human(m.used())
-              + " of now. The heap may still be as large as it was then; MEMORY PURGE shrinks it.");
-    }
-    if (m.fragmentation() > 1.4) {
+    if (m.fragmentation() > 1.25 && m.active() - m.allocated() > NOTABLE_BYTES) {
       findings.add(
           String.format(
               Locale.ROOT,
-              "The arenas hold %.2f times what is in use: values were deleted or changed their"
-                  + " sizes, and new ones do not fit their places.",
-              m.fragmentation()));
+              "Keys and values take %.2f times their size. %s",
+              m.fragmentation(),
+              engine.reclaimer().isDefragmenting()
+                  ? "Defragmentation is under way."
+                  : "A snapshot may hold old values, or a script may hold up defragmentation."));
+    }
+    if (m.rss() > 2 * (m.resident() + m.used() - m.allocated()) + PROCESS_BYTES) {
+      findings.add(
+          "The process takes "
+              + MemoryFigures.human(m.rss())
+              + ", far more than the "
+              + MemoryFigures.human(m.used())
+              + " in use. Free memory goes back within seconds, or with MEMORY PURGE; in an"
+              + " embedded server the host's JVM decides.");
     }
     if (m.clients() / Math.max(1, engine.sessions().size()) > BIG_BUFFER_BYTES) {
       findings.add(
@@ -113,12 +132,32 @@ final class MemoryReport {
               + ", more than 200 KB each: some client does not read its replies, or sends very"
               + " large commands. CLIENT LIST shows which.");
     }
-    long heapMax = Runtime.getRuntime().maxMemory();
-    if (m.active() > heapMax * 4 / 5) {
+    long limit = engine.budget().limit();
+    long maxmemory = engine.settings().maxmemory();
+    if (Long.compareUnsigned(maxmemory, limit) > 0) {
       findings.add(
-          "The data fills more than four fifths of the heap, which is at most "
-              + MemoryFigures.human(heapMax)
-              + ". Set maxmemory, or give the server a larger heap.");
+          "maxmemory is more than this machine or heap has room for. The limit in force is "
+              + MemoryFigures.human(limit)
+              + ".");
+    } else if (maxmemory == 0 && m.used() > limit / 5 * 4) {
+      findings.add(
+          "Writes will be refused at "
+              + MemoryFigures.human(limit)
+              + ", and over four fifths of that are in use. Set maxmemory and an eviction policy,"
+              + " or add memory.");
+    }
+    for (Part part : Part.values()) {
+      long bytes = engine.budget().bytes(part);
+      if (part != Part.KEYS && bytes > Math.max(SMALL_BYTES, limit / 4)) {
+        findings.add(
+            label(part)
+                + " in MEMORY STATS is "
+                + MemoryFigures.human(bytes)
+                + ", more than a quarter of the limit.");
+      }
+    }
+    if (!engine.eviction().admitsWrites()) {
+      findings.add("Memory is at its limit and nothing may be evicted, so writes are refused.");
     }
     if (findings.isEmpty()) {
       return "Nothing unusual about this server's memory.\n";
@@ -132,7 +171,7 @@ final class MemoryReport {
     Keyspace keyspace = engine.keyspace();
     text.append("arenas: in use ").append(keyspace.memory() - m.tables());
     text.append(", tables ").append(m.tables());
-    text.append(", reserved ").append(keyspace.reservedBytes()).append('\n');
+    text.append(", reserved ").append(m.resident()).append('\n');
     for (int i = 0; i < keyspace.shardCount(); i++) {
       text.append("shard ").append(i).append(": ");
       text.append(keyspace.shard(i).memory()).append('\n');

@@ -18,7 +18,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Future;
 
 /** Diagnostics: LATENCY, MEMORY and MONITOR. */
 final class ObserveCommands {
@@ -250,9 +249,9 @@ final class ObserveCommands {
         """);
   }
 
-  /** Asks for a garbage collection, which is what frees memory here, without waiting for it. */
+  /** Replies at once; the memory goes back within seconds. */
   private void memoryPurge(Request q, RespWriter out) {
-    Future<?> unused = engine.timers().after(0, System::gc);
+    engine.reclaimer().purge();
     out.ok();
   }
 

@@ -7,10 +7,10 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Row;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.PubSub;
-import io.hydrion.util.Heap;
 import java.util.List;
 
 /** Publish/subscribe: channels, patterns of channels, shard channels. */

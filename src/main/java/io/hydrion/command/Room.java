@@ -1,8 +1,8 @@
 package io.hydrion.command;
 
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Heap;
 import io.hydrion.store.StoreFullException;
-import io.hydrion.util.Heap;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
 final class Room {
@@ -27,7 +27,7 @@ final class Room {
    */
   static void forBytes(long bytes) {
     if (bytes > 2 * LARGE && !Heap.hasRoomFor(bytes)) {
-      throw new StoreFullException("no room on the heap for " + bytes + " bytes");
+      throw new StoreFullException(bytes);
     }
   }
 }

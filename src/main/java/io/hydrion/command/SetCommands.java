@@ -311,6 +311,7 @@ final class SetCommands {
             kept.addAbsent(a, at, n);
           }
         });
+    q.requireHeadroom(); // once the removals are named, they are logged
     out.set(count);
     long[] taken = {0};
     RandomSelection taking = new RandomSelection(count, size, new SplittableRandom(seed));

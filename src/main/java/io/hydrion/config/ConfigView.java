@@ -17,7 +17,8 @@ public interface ConfigView {
 
   /** The value of a numeric directive; memory in bytes, a percentage as a negative number. */
   default long number(String name) {
-    return (Long) value(Directive.of(name));
+    Object value = value(Directive.of(name));
+    return value instanceof Kind.MemoryShare share ? share.bytes() : (Long) value;
   }
 
   /** The value of a yes/no directive. */

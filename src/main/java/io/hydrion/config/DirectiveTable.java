@@ -187,7 +187,7 @@ final class DirectiveTable {
   }
 
   private static void memory(List<Directive> rows) {
-    rows.add(unsignedBytes("maxmemory", 0, ULONG_MAX, 0));
+    rows.add(row("maxmemory", new Kind.MemoryLimit(), "0"));
     rows.add(
         choice(
             "maxmemory-policy",

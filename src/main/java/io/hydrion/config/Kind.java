@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.ProcessFigures;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -210,6 +211,45 @@ abstract class Kind {
           notation == Notation.MEMORY || (notation == Notation.MEMORY_OR_PERCENT && number >= 0);
       String text = bytes ? CNumbers.formatMemory(number) : format(value);
       sink.line(name, name + " " + text, !value.equals(byDefault));
+    }
+  }
+
+  /** A percentage of the memory that the machine or container has. */
+  record MemoryShare(long percent) {
+    long bytes() {
+      return ProcessFigures.availableBytes() / 100 * percent;
+    }
+  }
+
+  /**
+   * An unsigned number of bytes, stored as a Long, or a {@link MemoryShare}. Clients expect bytes
+   * from CONFIG GET; a rewritten file keeps the percentage.
+   */
+  static final class MemoryLimit extends Kind {
+    private final Numeric bytes = new Numeric(Notation.MEMORY, true, 0, -1);
+
+    @Override
+    Object parse(List<String> args, Object current) throws BadValue {
+      String text = args.getFirst();
+      long percent = text.endsWith("%") ? -Numeric.readPercent(text).orElse(1) : -1;
+      if (percent > 100) {
+        throw new BadValue("percentage argument must be less or equal to 100");
+      }
+      return percent < 0 ? bytes.parse(args, current) : new MemoryShare(percent);
+    }
+
+    @Override
+    String format(Object value) {
+      return bytes.format(value instanceof MemoryShare share ? share.bytes() : value);
+    }
+
+    @Override
+    void rewrite(String name, Object value, Object byDefault, RewriteSink sink) {
+      if (value instanceof MemoryShare share) {
+        sink.line(name, name + " " + share.percent() + "%", true);
+      } else {
+        bytes.rewrite(name, value, byDefault, sink);
+      }
     }
   }
 

@@ -10,7 +10,7 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** The thread for the server's own background tasks. Thread-safe. */
+/** A thread for the server's own background tasks. Thread-safe. */
 final class Cron implements Timers, AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Cron.class);
 
@@ -19,14 +19,16 @@ final class Cron implements Timers, AutoCloseable {
 
   private final ScheduledThreadPoolExecutor executor =
       new ScheduledThreadPoolExecutor(1, this::newThread);
+  private final String name;
   private volatile @Nullable Thread thread;
 
-  Cron() {
+  Cron(String name) {
+    this.name = name;
     executor.setRemoveOnCancelPolicy(true);
   }
 
   private Thread newThread(Runnable task) {
-    Thread made = new Thread(task, "hydrion-cron");
+    Thread made = new Thread(task, name);
     made.setDaemon(true);
     thread = made;
     return made;

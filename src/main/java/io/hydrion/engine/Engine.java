@@ -21,10 +21,13 @@ import io.hydrion.execution.Execution;
 import io.hydrion.execution.Expiry;
 import io.hydrion.execution.KeyUsage;
 import io.hydrion.execution.Pause;
+import io.hydrion.execution.Reclaimer;
 import io.hydrion.execution.Row;
 import io.hydrion.execution.Timers;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.model.Command;
 import io.hydrion.model.CommandTable;
 import io.hydrion.observation.Counters;
@@ -32,6 +35,7 @@ import io.hydrion.observation.HotKeys;
 import io.hydrion.observation.InstantaneousMetrics;
 import io.hydrion.observation.Monitors;
 import io.hydrion.observation.Observation;
+import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
 import io.hydrion.replication.Replication;
@@ -48,6 +52,7 @@ import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
 import io.hydrion.util.FileDisk;
 import io.hydrion.util.Network;
+import io.hydrion.util.SeededHash;
 import io.hydrion.util.SharedRandom;
 import io.hydrion.util.SocketNetwork;
 import java.util.Collection;
@@ -62,7 +67,8 @@ import org.jspecify.annotations.Nullable;
 public final class Engine implements AutoCloseable {
   private static final long EXPIRY_NS_MAX = 25_000_000;
 
-  private final Cron cron = new Cron();
+  private final Cron cron = new Cron("hydrion-cron");
+  private final Cron memoryThread = new Cron("hydrion-memory");
   private final PubSub pubSub = new PubSub();
   private final Sessions sessions = new Sessions();
   private final Environment environment;
@@ -70,6 +76,7 @@ public final class Engine implements AutoCloseable {
   private final Pause pause;
   private final Execution execution;
   private final Eviction eviction;
+  private final Reclaimer reclaimer;
   private final Transactions transactions;
   private final Dispatcher dispatcher;
   private final Expiry expiry;
@@ -125,12 +132,14 @@ public final class Engine implements AutoCloseable {
     pause = new Pause(clock, cron, conditions);
     execution = new Execution(environment, rows, pause, cron);
     eviction = new Eviction(environment, execution, cron);
+    reclaimer = new Reclaimer(environment, eviction, memoryThread);
     transactions = new Transactions(environment, execution);
-    dispatcher = new Dispatcher(environment, execution, transactions, pause, eviction, sessions);
+    dispatcher =
+        new Dispatcher(environment, execution, transactions, pause, eviction, reclaimer, sessions);
     expiry = new Expiry(environment, execution);
     scripts = new Scripts(environment, execution, eviction, cron);
     loading = new Loading(environment, scripts.functions());
-    snapshots = new Snapshots(environment, disk, loading, eviction::usedMemory, runId);
+    snapshots = new Snapshots(environment, disk, loading, budget()::used, runId);
     saving = new Saving(environment, snapshots, loading, pause, cron, disk, runId);
     durability = new Durability(environment, execution, snapshots, saving, loading, cron, disk);
     replication =
@@ -157,7 +166,7 @@ public final class Engine implements AutoCloseable {
             replication.replicas(),
             scripts);
     events = new Events(settings, clock, environment.journal(), replication, pause);
-    tables = new Tables(clock, environment.keyspace()::memory);
+    tables = new Tables(clock, budget());
     start();
   }
 
@@ -167,7 +176,10 @@ public final class Engine implements AutoCloseable {
 
   private Environment environment(
       Settings settings, CommandTable table, Clock clock, RandomGenerator random) {
-    Keyspace keyspace = new Keyspace(shardCount(settings), settings.databases(), random.nextLong());
+    // Not from the generator: its state can be worked out from IDs that clients see.
+    long seed = Long.getLong("hydrion.hash.seed", SeededHash.newSeed());
+    Keyspace keyspace = new Keyspace(shardCount(settings), settings.databases(), seed);
+    MemoryBudget budget = new MemoryBudget(keyspace.slabs());
     Conditions conditions = new Conditions(settings);
     SharedRandom shared = new SharedRandom(random);
     HotKeys hotKeys = new HotKeys(clock, shared, conditions::setTracksKeys);
@@ -177,6 +189,7 @@ public final class Engine implements AutoCloseable {
         clock,
         shared,
         keyspace,
+        budget,
         table,
         conditions,
         new Users(settings, table, clock),
@@ -185,7 +198,7 @@ public final class Engine implements AutoCloseable {
         new Watches(keyspace, conditions::setWatched),
         new Waiters(keyspace),
         pubSub,
-        new ClientMemory(settings, sessions),
+        new ClientMemory(settings, sessions, budget),
         new Journal(),
         new Observation(settings, clock, new Counters(table.all().size()), monitors, hotKeys));
   }
@@ -216,9 +229,27 @@ public final class Engine implements AutoCloseable {
         "proto-max-bulk-len");
     planExpiry();
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
+    startBudget();
     saving.start();
     durability.rewriting().start();
     durability.follow();
+  }
+
+  private void startBudget() {
+    MemoryBudget budget = budget();
+    budget.register(Part.KEYS, keyspace()::memory);
+    budget.register(Part.EVENTS, events::memory);
+    budget.register(
+        Part.BACKLOG,
+        () -> Math.min(replication.history().memory(), settings().number("repl-backlog-size")));
+    budget.register(
+        Part.REPLICAS,
+        () -> Math.max(0, replication.history().memory() - settings().number("repl-backlog-size")));
+    budget.register(
+        Part.LOG, () -> environment.journal().log() instanceof AppendLog log ? log.memory() : 0);
+    budget.open();
+    reclaimer.start();
+    memoryThread.every(Worker.FORGET_MILLIS, execution::forgetValues);
   }
 
   private void planExpiry() {
@@ -238,7 +269,7 @@ public final class Engine implements AutoCloseable {
   }
 
   private void sample() {
-    metrics.noteMemory(eviction.usedMemory());
+    metrics.noteMemory(budget().used());
     environment
         .observation()
         .counters()
@@ -317,6 +348,14 @@ public final class Engine implements AutoCloseable {
 
   public Eviction eviction() {
     return eviction;
+  }
+
+  public MemoryBudget budget() {
+    return environment.budget();
+  }
+
+  public Reclaimer reclaimer() {
+    return reclaimer;
   }
 
   public Transactions transactions() {
@@ -455,6 +494,7 @@ public final class Engine implements AutoCloseable {
         environment,
         execution,
         eviction,
+        reclaimer,
         pause,
         durability::await,
         replication.confirmations()::await);
@@ -566,6 +606,7 @@ public final class Engine implements AutoCloseable {
     environment.users().log().resetCounts();
     sessions.resetCounts();
     eviction.resetCount();
+    reclaimer.resetCounts();
     clientMemory().resetCount();
     expiry.resetCounts();
     scripts.resetCount();
@@ -591,5 +632,7 @@ public final class Engine implements AutoCloseable {
     durability.close();
     pause.close();
     cron.close();
+    memoryThread.close();
+    budget().close();
   }
 }

@@ -221,4 +221,10 @@ public final class Events implements AutoCloseable {
       lock.unlock();
     }
   }
+
+  /** The memory of the store in bytes; 0 before it is opened. */
+  long memory() {
+    EventStore opened = store;
+    return opened == null ? 0 : opened.memory();
+  }
 }

@@ -72,6 +72,7 @@ public final class LocalConnection implements Outlet, AutoCloseable {
   /** Commands passed in one call, and their replies so far. */
   private static final class Call {
     final byte[] request;
+    final int length;
     final CompletableFuture<byte[]> result = new CompletableFuture<>();
     final ByteArrayOutputStream replies = new ByteArrayOutputStream();
     int at;
@@ -80,7 +81,8 @@ public final class LocalConnection implements Outlet, AutoCloseable {
     /** Which of the replies wait for replicas; null: none. */
     @Nullable Unconfirmed unconfirmed;
 
-    Call(byte[] request) {
+    Call(byte[] request, int length) {
+      this.length = length;
       this.request = request;
     }
   }
@@ -141,7 +143,12 @@ public final class LocalConnection implements Outlet, AutoCloseable {
    *     an {@link IllegalStateException} when the connection is closed before the commands have run
    */
   public CompletableFuture<byte[]> call(byte[] request) {
-    Call call = new Call(request);
+    return call(request, request.length);
+  }
+
+  /** As above, for the first bytes of an array. */
+  public CompletableFuture<byte[]> call(byte[] request, int length) {
+    Call call = new Call(request, length);
     executor.execute(
         () -> {
           calls.add(call);
@@ -177,12 +184,12 @@ public final class LocalConnection implements Outlet, AutoCloseable {
             ? null
             : (bytes, length) -> take(call, bytes, length, worker.takeUnconfirmed()));
     byte[] request = call.request;
-    call.at = engine.dispatcher().process(session, worker, request, call.at, request.length);
+    call.at = engine.dispatcher().process(session, worker, request, call.at, call.length);
     call.position = Math.max(call.position, worker.effects().takePosition());
     take(call, out.bytes(), out.length(), worker.takeUnconfirmed());
     out.clear();
     isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
-    boolean isTurnOver = worker.isTurnOver() && call.at < request.length && !session.isClosing();
+    boolean isTurnOver = worker.isTurnOver() && call.at < call.length && !session.isClosing();
     return !isHalted && !isTurnOver;
   }
 
@@ -274,7 +281,7 @@ public final class LocalConnection implements Outlet, AutoCloseable {
           if (isHalted && call != null) {
             takeServed(call);
             isHalted = false;
-            if (session.resume() && call.at < call.request.length) {
+            if (session.resume() && call.at < call.length) {
               run();
               return;
             }

@@ -1,6 +1,9 @@
 package io.hydrion.engine;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.table.TableVersion;
 import io.hydrion.table.cpu.Query;
@@ -10,7 +13,6 @@ import io.hydrion.table.format.TableLog;
 import io.hydrion.table.gpu.GpuEngine;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Clock;
-import io.hydrion.util.Heap;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -24,7 +26,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,11 +39,6 @@ public final class Tables implements AutoCloseable {
    * with a seal in the string; only the data appended since is then parsed. This class therefore
    * needs no notification when a key changes.
    */
-
-  /** The shares of the heap (one nth) for tables that have been read, and for all queries. */
-  private static final int KNOWN_SHARE = 8;
-
-  private static final int QUERIES_SHARE = 4;
 
   /** Smaller strings are copied without checking for free memory. */
   private static final int LARGE = 512 * 1024;
@@ -62,11 +58,9 @@ public final class Tables implements AutoCloseable {
   private static final long STALE_BYTES_MIN = 1 << 20;
 
   private final Clock clock;
-  private final LongSupplier storeBytes;
-  private final OldGarbage garbage = new OldGarbage();
+  private final MemoryBudget budget;
   private final int threads = Runtime.getRuntime().availableProcessors();
-  private final long knownMax = Runtime.getRuntime().maxMemory() / KNOWN_SHARE;
-  private final Memory memory = new Memory(Runtime.getRuntime().maxMemory() / QUERIES_SHARE);
+  private final Memory memory;
   private final ThreadPoolExecutor pool;
 
   @GuardedBy("known")
@@ -82,11 +76,9 @@ public final class Tables implements AutoCloseable {
   @GuardedBy("known")
   private @Nullable GpuEngine gpu;
 
-  /**
-   * @param storeBytes the memory that all keys use
-   */
-  Tables(Clock clock, LongSupplier storeBytes) {
-    this.storeBytes = storeBytes;
+  Tables(Clock clock, MemoryBudget budget) {
+    this.budget = budget;
+    memory = new Memory(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;
     pool =
         new ThreadPoolExecutor(
@@ -97,6 +89,16 @@ public final class Tables implements AutoCloseable {
             new ArrayBlockingQueue<>(WAITING_MAX),
             Thread.ofPlatform().daemon().name("hydrion-tables-", 0).factory());
     pool.allowCoreThreadTimeOut(true);
+    budget.register(Part.QUERIES, memory::used);
+    budget.register(Part.TABLES, this::trimCache);
+  }
+
+  /** Drops tables whose keys seem to be gone, and returns the size of the rest. */
+  private long trimCache() {
+    synchronized (known) {
+      shrink();
+      return knownBytes;
+    }
   }
 
   /** A key's table as it was at one moment; it is read when it is first asked for. */
@@ -229,14 +231,15 @@ public final class Tables implements AutoCloseable {
   }
 
   /**
-   * Evicts the least recently used tables, but never the last one. If their strings add up to much
-   * more than the whole store, most of their keys must have been deleted.
+   * Evicts the least recently used tables; the last one stays however large it is. If their strings
+   * add up to much more than the whole store, most of their keys must have been deleted.
    */
   @GuardedBy("known")
   private void shrink() {
     Iterator<Stored> oldest = known.values().iterator();
-    long lengthMax = 2 * storeBytes.getAsLong() + STALE_BYTES_MIN;
-    while ((knownBytes > knownMax || knownLength > lengthMax) && known.size() > 1) {
+    long lengthMax = 2 * budget.bytes(Part.KEYS) + STALE_BYTES_MIN;
+    long knownMax = budget.allowance(Part.TABLES) / 2;
+    while ((knownBytes > knownMax && known.size() > 1) || knownLength > lengthMax) {
       Stored table = oldest.next();
       knownBytes -= table.bytes;
       knownLength -= table.length;
@@ -289,7 +292,6 @@ public final class Tables implements AutoCloseable {
                   return task.call();
                 } finally {
                   query.memory().giveAll();
-                  garbage.collectIfGrown(storeBytes.getAsLong());
                 }
               });
     } catch (RejectedExecutionException e) {

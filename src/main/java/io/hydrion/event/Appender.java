@@ -603,4 +603,9 @@ final class Appender {
       threads.maintain(this::flushIndex); // so that the next start finds it
     }
   }
+
+  /** The size of the requests in the queue, in bytes. */
+  long waitingBytes() {
+    return waiting.get();
+  }
 }

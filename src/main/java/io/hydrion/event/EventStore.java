@@ -529,4 +529,9 @@ public final class EventStore implements Closeable {
       writer.close();
     }
   }
+
+  /** The estimated memory of the index and of appends that wait, in bytes. */
+  public long memory() {
+    return index.memory() + appender.waitingBytes();
+  }
 }

@@ -37,6 +37,9 @@ final class Index {
   /** How many parts may await flushing before appends stall. */
   private static final int WAITING_MAX = 3;
 
+  /** The estimated size of a stream's entry in a map. */
+  static final int STREAM_BYTES = 128;
+
   private static final String SUFFIX = ".index";
   private static final String TEMPORARY = "index.temp";
 
@@ -348,5 +351,11 @@ final class Index {
         files.forget(file.path());
       }
     }
+  }
+
+  /** The estimated size in memory, in bytes; for any thread. */
+  long memory() {
+    return parts.stream().mapToLong(IndexPart::memory).sum()
+        + (long) STREAM_BYTES * deletions.size();
   }
 }

@@ -39,7 +39,7 @@ final class IndexFile implements IndexPart {
    */
   record Footer(long first, long end, Digest seed, long ids, long idsEnd) {
     private static final long MAGIC = 0x3158444e49445948L; // HYDINDX1
-    private static final byte[] PROBE = Bytes.of("Hydrion");
+    private static final byte[] PROBE = Bytes.of("Hydrion: long enough for every step of the hash");
 
     /** Tells whether hashes are still computed as when the file was written. */
     private long probe() {
@@ -110,7 +110,8 @@ final class IndexFile implements IndexPart {
   }
 
   /** Its approximate memory use in bytes. */
-  long memory() {
+  @Override
+  public long memory() {
     return 8L * filter.words.length + streamFences.memory() + idFences.memory();
   }
 

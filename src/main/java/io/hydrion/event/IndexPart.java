@@ -12,6 +12,9 @@ interface IndexPart {
   /** The position after the last. */
   long end();
 
+  /** The estimated size in memory, in bytes; for any thread. */
+  long memory();
+
   /** A stream's events in the range; null when there are none. */
   @Nullable Versions find(Digest stream) throws IOException;
 

@@ -12,6 +12,9 @@ import org.jspecify.annotations.Nullable;
  * streams' positions; ids and deletions are read by others only when nobody changes it any more.
  */
 final class RecentIndex implements IndexPart {
+  /** A position and an ID, with the free room of their tables. */
+  private static final int EVENT_BYTES = 48;
+
   private final long first;
   private volatile long end;
   private final ConcurrentHashMap<Digest, Positions> streams;
@@ -194,5 +197,10 @@ final class RecentIndex implements IndexPart {
         return first + (sorted[at] & ~(-1L << Digest.SPARE_BITS));
       }
     };
+  }
+
+  @Override
+  public long memory() {
+    return (end - first) * EVENT_BYTES + streams.mappingCount() * Index.STREAM_BYTES;
   }
 }

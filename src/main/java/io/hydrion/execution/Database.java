@@ -44,6 +44,7 @@ public final class Database implements AggregateValue.Owner {
   private final Watches watches;
   private final Waiters waiters;
   private final Keyspace keyspace;
+  private final List<Draft> drafts = new ArrayList<>();
   private int index;
   private @Nullable SetValue set;
   private @Nullable SetValue otherSet;
@@ -472,9 +473,30 @@ public final class Database implements AggregateValue.Owner {
     partition(e).delete(e);
   }
 
-  /** A value under construction, to be stored at a key of this database. */
+  /**
+   * A value under construction, to be stored at a key of this database. It ends with the command.
+   */
   public Draft draft() {
-    return new Draft(limits(), keyspace.seed());
+    drafts.add(new Draft(limits(), keyspace));
+    return drafts.getLast();
+  }
+
+  void closeDrafts() {
+    while (!drafts.isEmpty()) {
+      drafts.removeLast().close();
+    }
+  }
+
+  /** See {@link Worker#forgetValues}. */
+  void forgetValues() {
+    set = null;
+    otherSet = null;
+    hash = null;
+    stream = null;
+    array = null;
+    sortedSet = null;
+    list = null;
+    otherList = null;
   }
 
   /**

@@ -37,6 +37,7 @@ public final class DirectAccess {
   private final Environment environment;
   private final Execution execution;
   private final Eviction eviction;
+  private final Reclaimer reclaimer;
   private final Pause pause;
   private final LongConsumer awaitLog;
   private final Consumer<Unconfirmed> awaitReplicas;
@@ -54,12 +55,14 @@ public final class DirectAccess {
       Environment environment,
       Execution execution,
       Eviction eviction,
+      Reclaimer reclaimer,
       Pause pause,
       LongConsumer awaitLog,
       Consumer<Unconfirmed> awaitReplicas) {
     this.environment = environment;
     this.execution = execution;
     this.eviction = eviction;
+    this.reclaimer = reclaimer;
     this.pause = pause;
     this.awaitLog = awaitLog;
     this.awaitReplicas = awaitReplicas;
@@ -114,11 +117,9 @@ public final class DirectAccess {
     return caller;
   }
 
-  /** As {@link #begin}, for a change: waits until writes are allowed, and makes room. */
+  /** As {@link #begin}, for a change: waits until writes are allowed. */
   private Caller beginChange(byte[] key) {
-    if (!eviction.isWithinLimit()) {
-      makeRoom();
-    }
+
     String error = environment.conditions().writeError();
     if (error != null) {
       throw new UncheckedIOException(new IOException(error));
@@ -159,6 +160,9 @@ public final class DirectAccess {
         changes.takeOver(w.changes());
       }
     } finally {
+      if (caller.entry.valueLength() > Reclaimer.LARGE_BYTES) {
+        caller.entry.letGo();
+      }
       caller.shard.unlock();
     }
     if (changes != null) {
@@ -184,11 +188,21 @@ public final class DirectAccess {
     }
   }
 
-  private void makeRoom() {
-    synchronized (settler) {
-      if (!eviction.makeRoom(settler)) {
+  private void makeRoom(int bytes) {
+
+    boolean isLarge = bytes > Reclaimer.LARGE_BYTES;
+    if (eviction.isWithinLimit() && !isLarge && !reclaimer.needsAssistance()) {
+      return;
+    }
+    Worker worker = execution.spareWorkers().take();
+    try {
+      reclaimer.assist(worker, bytes);
+      if (!eviction.makeRoom(worker, bytes)
+          || (isLarge && !reclaimer.makeRoomToStore(worker, bytes))) {
         throw new StoreFullException("used memory is above maxmemory");
       }
+    } finally {
+      execution.spareWorkers().giveBack(worker);
     }
   }
 
@@ -229,6 +243,7 @@ public final class DirectAccess {
 
   /** Sets a key; {@code ttlMillis} 0 means no expiry. */
   public void set(byte[] key, byte[] value, long ttlMillis) {
+    makeRoom(value.length);
     Caller caller = beginChange(key);
     try {
       Entry e = caller.entry;

@@ -1,7 +1,6 @@
 package io.hydrion.execution;
 
 import io.hydrion.model.Command;
-import io.hydrion.model.Flags;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespDecoder;
@@ -15,11 +14,15 @@ import org.jspecify.annotations.Nullable;
  * read them. Thread-safe.
  */
 public final class Dispatcher {
+  /** How often a command runs again after it has found no memory. */
+  private static final int REPEATS_MAX = 3;
+
   private final Environment environment;
   private final Execution execution;
   private final Conditions conditions;
   private final Eviction eviction;
   private final Sessions sessions;
+  private final Reclaimer reclaimer;
   private final Gate gate;
 
   public Dispatcher(
@@ -28,13 +31,15 @@ public final class Dispatcher {
       Transactions transactions,
       Pause pause,
       Eviction eviction,
+      Reclaimer reclaimer,
       Sessions sessions) {
     this.environment = environment;
     this.execution = execution;
     this.eviction = eviction;
+    this.reclaimer = reclaimer;
     this.sessions = sessions;
     conditions = environment.conditions();
-    gate = new Gate(environment, execution, transactions, pause, eviction);
+    gate = new Gate(environment, execution, transactions, pause, eviction, reclaimer);
   }
 
   /**
@@ -54,6 +59,7 @@ public final class Dispatcher {
     w.begin(s, end - from, a.length - end);
     eviction.makeRoom(w); // clients' buffers count too, and reads make them grow
     int at = from;
+    long changes = w.stats().dirty;
     try {
       while (at < end) {
         batch.clear();
@@ -94,6 +100,9 @@ public final class Dispatcher {
         s.noteReplies(out.length(), w.nowMillis(), sessions.replyPeakResetMs());
       }
       w.end();
+      if (w.stats().dirty != changes) {
+        reclaimer.assist(w, end - from);
+      }
     }
     return at;
   }
@@ -148,7 +157,8 @@ public final class Dispatcher {
   private boolean isUnrestricted(Session s, Command command, Request q) {
     return (s.restrictions() | conditions.restrictions() | command.restrictions()) == 0
         && command.accepts(q.argc())
-        && (!command.has(Flags.DENYOOM) || eviction.isWithinLimit());
+        && q.byteCount() <= Reclaimer.LARGE_BYTES
+        && ((command.flags() & Gate.MAY_GROW) == 0 || eviction.isWithinLimit());
   }
 
   private static Request point(Session s, Worker w, byte[] a, int i, @Nullable Command command) {
@@ -171,6 +181,7 @@ public final class Dispatcher {
    * runs.
    */
   private void runChecked(Session s, Worker w, byte[] a, int i, @Nullable Command command) {
+    int failures = 0;
     while (true) {
       Request q = point(s, w, a, i, command);
       int restrictions = conditions.restrictions();
@@ -185,6 +196,15 @@ public final class Dispatcher {
         case BUSY -> {
           gate.reject(s, w, passed, Errors.BUSY);
           return;
+        }
+        case NO_MEMORY -> {
+          // A command may need several such allocations at once.
+          if (++failures > REPEATS_MAX
+              || !reclaimer.makeRoomOnHeap(
+                  w, failures * (w.lackingBytes + Reclaimer.LARGE_BYTES))) {
+            gate.reject(s, w, passed, Errors.OUT_OF_MEMORY);
+            return;
+          }
         }
         case CHECK_AGAIN -> {}
       }

@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.model.Arguments;
 import io.hydrion.model.Command;
 import io.hydrion.model.CommandTable;
@@ -29,6 +30,9 @@ public final class Effects {
   /** The maximum length of a number with its length prefix and line ends. */
   private static final int NUMBER_MAX = 32;
 
+  /** Room for the small arguments after a large one, and for the journal's tail. */
+  private static final int OPTIONS_BYTES = 256;
+
   private final Journal journal;
   private final Settings settings;
   private final boolean isRenaming;
@@ -48,6 +52,10 @@ public final class Effects {
       byte[] bytes, int commands, int firstDatabase, int lastDatabase, int targets) {}
 
   private byte[] bytes = new byte[1024];
+
+  /** The worker's own array, while {@link #bytes} is a larger one from the pool. */
+  private byte[] kept = bytes;
+
   private int length = Journal.HEAD;
   private int commands;
   private int firstDatabase;
@@ -311,8 +319,19 @@ public final class Effects {
   /** Makes room for this many bytes, and for what the journal appends to them. */
   private void reserve(int more) {
     if (bytes.length - length < more + Journal.TAIL) {
-      long wanted = Math.max((long) length + more + Journal.TAIL, 2L * bytes.length);
-      bytes = Arrays.copyOf(bytes, (int) Math.min(wanted, Integer.MAX_VALUE - 16));
+      long wanted = Math.max((long) length + more + OPTIONS_BYTES, bytes.length * 3L / 2);
+      grow((int) Math.min(wanted, Integer.MAX_VALUE - 128));
+    }
+  }
+
+  private void grow(int capacity) {
+    byte[] old = bytes;
+    bytes = capacity <= KEPT_MAX ? new byte[capacity] : BufferPool.take(capacity);
+    System.arraycopy(old, 0, bytes, 0, length);
+    if (old != kept) {
+      BufferPool.release(old);
+    } else if (capacity <= KEPT_MAX) {
+      kept = bytes;
     }
   }
 
@@ -433,8 +452,9 @@ public final class Effects {
     missing = 0;
     length = Journal.HEAD;
     isAwaited = false;
-    if (bytes.length > KEPT_MAX) {
-      bytes = new byte[1024];
+    if (bytes != kept) {
+      BufferPool.release(bytes);
+      bytes = kept;
     }
   }
 

@@ -2,6 +2,7 @@ package io.hydrion.execution;
 
 import io.hydrion.access.Users;
 import io.hydrion.config.Settings;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.model.CommandTable;
 import io.hydrion.observation.Observation;
 import io.hydrion.persistence.log.Journal;
@@ -20,6 +21,7 @@ public record Environment(
     Clock clock,
     RandomGenerator random,
     Keyspace keyspace,
+    MemoryBudget budget,
     CommandTable commands,
     Conditions conditions,
     Users users,

@@ -2,37 +2,41 @@ package io.hydrion.execution;
 
 import io.hydrion.config.MaxmemoryPolicy;
 import io.hydrion.config.Settings;
-import io.hydrion.session.ClientMemory;
+import io.hydrion.execution.EvictionPool.Candidate;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import io.hydrion.util.Bytes;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.LongSupplier;
-import java.util.random.RandomGenerator;
-import org.jspecify.annotations.Nullable;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
- * Keeps memory use below maxmemory, with Redis's eviction policies. Thread-safe; callers hold no
- * shard's lock.
+ * Keeps memory use within the budget, with Redis's eviction policies. Thread-safe; callers are not
+ * in the middle of a command.
  */
 public final class Eviction {
   /*
-   * Redis's approximation: sample a few random keys, keep the best candidates of many samples in a
-   * small pool sorted by score, and evict the best. A candidate is a copy of the key, so nothing is
-   * locked between samples; if the key no longer exists, the next candidate is taken.
+   * Redis's approximation: sample a few keys, keep the best candidates of many samples in a small
+   * pool sorted by score, and evict the best. Each worker has its own pool and locks one shard at a
+   * time, so threads evict in parallel. A shard that another thread holds for long is passed over.
    */
-  private static final int POOL_SIZE = 16;
 
   /** The clock is read once per this many evictions. */
   private static final int EVICTIONS_PER_LOOK = 16;
 
+  /** After this many attempts that found their shards locked, a worker waits for the lock. */
+  private static final int ATTEMPTS_WITHOUT_WAITING = 16;
+
+  /** How many partitions are sampled for one eviction while the pool is nearly empty. */
+  private static final int DRAWS_MAX = 16;
+
   private static final long TENACITY_STEP_NS = 50_000;
 
-  private record Candidate(int database, byte[] key, long score) {}
+  // Results of evictOne besides a number of bytes.
+  private static final long NOTHING_LEFT = -1;
+  private static final long TRY_AGAIN = -2;
 
   private final Environment environment;
   private final Execution execution;
@@ -40,64 +44,64 @@ public final class Eviction {
   private final Conditions conditions;
   private final KeyUsage usage;
   private final Keyspace keyspace;
-  private final RandomGenerator random;
-  private final ClientMemory clientMemory;
+  private final MemoryBudget budget;
   private final Timers timers;
 
   /** For evictions that no client's command triggers; belongs to the timers' thread. */
   private final Worker shrinker;
 
-  /** What others hold, in bytes. */
-  private volatile LongSupplier others = () -> 0;
-
   private final AtomicBoolean shrinking = new AtomicBoolean();
-  private final @Nullable Candidate[] pool = new Candidate[POOL_SIZE];
-  private final AtomicLong evictedKeys = new AtomicLong();
-  private int poolSize;
-  private MaxmemoryPolicy poolPolicy = MaxmemoryPolicy.NOEVICTION;
-  private int nextShard;
+  private final LongAdder evictedKeys = new LongAdder();
 
   public Eviction(Environment environment, Execution execution, Timers timers) {
     this.environment = environment;
     this.execution = execution;
-    clientMemory = environment.clientMemory();
     this.timers = timers;
     settings = environment.settings();
     conditions = environment.conditions();
     usage = environment.usage();
     keyspace = environment.keyspace();
-    random = environment.random();
+    budget = environment.budget();
     shrinker = new Worker(environment);
-    settings.follow(this::shrinkSoon, "maxmemory", "maxmemory-policy");
-  }
-
-  /** Bytes in use: keys, clients and scripts. */
-  public long usedMemory() {
-    return keyspace.memory() + clientMemory.total() + clientMemory.idleBytes() + others.getAsLong();
-  }
-
-  /** Counts more bytes as in use; the supplier is asked often. */
-  public void countToo(LongSupplier bytes) {
-    others = bytes;
   }
 
   /** How many keys have been evicted since the start. */
   public long evictedKeys() {
-    return evictedKeys.get();
+    return evictedKeys.sum();
   }
 
   public void resetCount() {
-    evictedKeys.set(0);
+    evictedKeys.reset();
   }
 
-  /** Whether memory use is within maxmemory. */
+  /** Whether memory use is within the limit. */
   public boolean isWithinLimit() {
-    long limit = settings.maxmemory();
-    return limit == 0 || usedMemory() <= limit;
+    return budget.isWithinLimit();
   }
 
   /**
-   * Evicts keys on the timers' thread until memory use is within maxmemory, as far as the policy
+   * Whether a script may write. Other threads keep a full cache slightly above its limit, which is
+   * no reason to refuse while there is something to evict.
+   */
+  public boolean admitsWrites() {
+    if (isWithinLimit()) {
+      return true;
+    }
+    boolean allKeys = settings.maxmemoryPolicy().allKeys();
+    for (int database = 0; isEnabled() && database < keyspace.databases(); database++) {
+      if ((allKeys ? keyspace.size(database) : keyspace.expiring(database)) > 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private boolean isEnabled() {
+    return settings.maxmemoryPolicy() != MaxmemoryPolicy.NOEVICTION && settings.maxmemory() != 0;
+  }
+
+  /**
+   * Evicts keys on the timers' thread until memory use is within the limit, as far as the policy
    * allows; each step takes a bounded time.
    */
   void shrinkSoon() {
@@ -109,48 +113,64 @@ public final class Eviction {
   private void shrink() {
     shrinking.set(false);
     boolean unused = makeRoom(shrinker);
+    shrinker.forgetValues();
+    Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
+  }
+
+  /** As {@link #makeRoom(Worker, long)}, for a caller that adds little or nothing. */
+  public boolean makeRoom(Worker worker) {
+    return makeRoom(worker, 0);
   }
 
   /**
-   * Evicts keys until memory use is within maxmemory or the time limit is reached; then the timers'
-   * thread continues. Nothing is evicted while clients are paused, since the dataset must not
-   * change.
+   * Evicts keys until memory use is within the limit or the time is up; then the timers' thread
+   * continues. Nothing is evicted while clients are paused, since the dataset must not change.
    *
+   * @param addedBytes about how much the caller will add. The time is not up before twice as much
+   *     has been freed, or large writes would outrun the eviction of small keys.
    * @return false when there is nothing more to evict
    */
-  public boolean makeRoom(Worker w) {
-    if (!isNeeded()) {
-      return true;
-    }
-    MaxmemoryPolicy policy = settings.maxmemoryPolicy();
-    if (policy == MaxmemoryPolicy.NOEVICTION) {
-      return false;
-    }
-    w.locks().release();
-    w.readClock();
-    long began = environment.clock().nanos();
-    boolean enough = evictMany(w, policy, began);
-    execution.settle(w);
-    environment.observation().took("eviction-cycle", environment.clock().nanos() - began);
-    return enough;
+  public boolean makeRoom(Worker worker, long addedBytes) {
+    return !isNeeded() || evict(worker, 2 * addedBytes, false) || !isNeeded();
+  }
+
+  /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
+  boolean evictBytes(Worker worker, long bytes) {
+    return evict(worker, bytes, true) && conditions.expiresKeys();
   }
 
   private boolean isNeeded() {
     return !isWithinLimit() && conditions.expiresKeys();
   }
 
-  private synchronized boolean evictMany(Worker w, MaxmemoryPolicy policy, long began) {
-    long most = timeLimitNs(settings.maxmemoryEvictionTenacity());
-    for (int i = 1; isNeeded(); i++) {
-      if (!evictOne(w, policy)) {
-        return isWithinLimit();
-      }
-      if (i % EVICTIONS_PER_LOOK == 0 && environment.clock().nanos() - began > most) {
+  private boolean evict(Worker worker, long bytes, boolean isForced) {
+    MaxmemoryPolicy policy = settings.maxmemoryPolicy();
+    if (policy == MaxmemoryPolicy.NOEVICTION || !isEnabled()) {
+      return false;
+    }
+    worker.locks().release();
+    worker.readClock();
+    long began = environment.clock().nanos();
+    long owed = bytes;
+    long freed = 0;
+    for (int i = 1;
+        freed >= 0 && (isForced ? owed > 0 && conditions.expiresKeys() : isNeeded());
+        i++) {
+      freed = evictOne(worker, policy, isForced);
+      owed -= freed;
+      if (i % EVICTIONS_PER_LOOK == 0 && owed <= 0 && isTimeUp(began)) {
         shrinkSoon();
-        return true;
+        break;
       }
     }
-    return true;
+    execution.settle(worker);
+    environment.observation().took("eviction-cycle", environment.clock().nanos() - began);
+    return freed != NOTHING_LEFT;
+  }
+
+  private boolean isTimeUp(long beganNs) {
+    return environment.clock().nanos() - beganNs
+        > timeLimitNs(settings.maxmemoryEvictionTenacity());
   }
 
   /** The time limit of one call: half a millisecond by default, none with a tenacity of 100. */
@@ -163,147 +183,106 @@ public final class Eviction {
         : (long) (10 * TENACITY_STEP_NS * Math.pow(1.15, tenacity - 10.0));
   }
 
-  /** Evicts one key, unless that has become unnecessary; false when there is none to evict. */
-  private boolean evictOne(Worker w, MaxmemoryPolicy policy) {
-    if (policy == MaxmemoryPolicy.ALLKEYS_RANDOM || policy == MaxmemoryPolicy.VOLATILE_RANDOM) {
-      return evictRandom(w, !policy.allKeys());
-    }
-    if (policy != poolPolicy) {
-      poolSize = 0;
-      poolPolicy = policy;
-    }
-    while (true) {
-      boolean any = fillPool(w, policy);
-      while (poolSize > 0) {
-        Candidate best = pool[--poolSize];
-        pool[poolSize] = null;
-        if (best != null && evict(w, best, policy)) {
-          return true;
+  /** Evicts a key, unless that has become unnecessary; returns its size, or NOTHING_LEFT. */
+  private long evictOne(Worker worker, MaxmemoryPolicy policy, boolean isForced) {
+    EvictionPool pool = worker.evictionPool();
+    for (int attempt = 0; ; attempt++) {
+      boolean waits = attempt >= ATTEMPTS_WITHOUT_WAITING;
+      boolean samples = pool.isSampleDue();
+      for (int draws = 1; samples; draws++) {
+        if (!pool.drawPartition(!policy.allKeys())) {
+          return NOTHING_LEFT;
         }
+        sample(worker, policy, waits);
+        samples = pool.isLow() && !isRandom(policy) && draws < DRAWS_MAX;
       }
-      if (!any) {
-        return false;
+      Candidate best = pool.poll();
+      long freed = best == null ? TRY_AGAIN : remove(worker, best, policy, waits, isForced);
+      if (freed != TRY_AGAIN) {
+        return freed;
       }
     }
   }
 
-  private boolean evictRandom(Worker w, boolean volatileOnly) {
-    Entry e = new Entry();
-    for (int i = 0; i < keyspace.shardCount(); i++) {
-      Shard shard = keyspace.shard(nextShard++ & (keyspace.shardCount() - 1));
-      execution.begin(w, shard.index());
-      try {
-        for (int db = 0; db < keyspace.databases(); db++) {
-          Partition partition = shard.partition(db);
-          if (partition != null && partition.random(e, random, volatileOnly)) {
-            remove(w, db, partition, e);
-            return true;
-          }
-        }
-      } finally {
-        execution.end(w);
-      }
-    }
-    return false;
+  private static boolean isRandom(MaxmemoryPolicy policy) {
+    return policy == MaxmemoryPolicy.ALLKEYS_RANDOM || policy == MaxmemoryPolicy.VOLATILE_RANDOM;
   }
 
-  /** Samples keys of one shard, or of the next that has any; false when all are empty. */
-  private boolean fillPool(Worker w, MaxmemoryPolicy policy) {
-    Entry e = new Entry();
-    for (int i = 0; i < keyspace.shardCount(); i++) {
-      Shard shard = keyspace.shard(nextShard++ & (keyspace.shardCount() - 1));
-      boolean any = false;
+  private static boolean lock(Worker worker, Shard shard, boolean waits) {
+    if (waits) {
       shard.lock();
-      try {
-        for (int db = 0; db < keyspace.databases(); db++) {
-          Partition partition = shard.partition(db);
-          int samples = settings.maxmemorySamples();
-          for (int s = 0; partition != null && s < samples; s++) {
-            if (!partition.random(e, random, !policy.allKeys())) {
-              break;
-            }
-            any = true;
-            offer(db, e, score(e, policy, w.nowMillis()));
-          }
-        }
-      } finally {
-        shard.unlock();
-      }
-      if (any) {
-        return true;
-      }
     }
-    return false;
+    return waits || worker.evictionPool().tryLock(shard);
+  }
+
+  /** Offers keys of the drawn partition to the worker's pool. */
+  private void sample(Worker worker, MaxmemoryPolicy policy, boolean waits) {
+    EvictionPool pool = worker.evictionPool();
+    Shard shard = keyspace.shard(pool.drawnShard());
+    if (!lock(worker, shard, waits)) {
+      return;
+    }
+    try {
+      Partition partition = shard.partition(pool.drawnDatabase());
+      boolean volatileOnly = !policy.allKeys();
+      if (partition == null || (volatileOnly ? partition.expiring() : partition.size()) == 0) {
+        pool.recount();
+      } else if (!isRandom(policy)) {
+        partition.sample(
+            settings.maxmemorySamples() * EvictionPool.EVICTIONS_PER_SAMPLE,
+            volatileOnly,
+            pool.entry,
+            key -> pool.offer(key, score(key, policy, worker.nowMillis())));
+      } else if (partition.random(pool.entry, pool.random, volatileOnly)) {
+        pool.offer(pool.entry, Long.MIN_VALUE);
+      }
+    } finally {
+      shard.unlock();
+    }
   }
 
   /** The eviction score of a key: the highest goes first. */
-  private long score(Entry e, MaxmemoryPolicy policy, long now) {
+  private long score(Entry key, MaxmemoryPolicy policy, long now) {
     if (policy == MaxmemoryPolicy.VOLATILE_TTL) {
-      return Long.MAX_VALUE - e.expireAt();
+      return Long.MAX_VALUE - key.expireAt();
     }
-    return policy.lfu() ? 255 - usage.frequency(e, now) : usage.idleSeconds(e, now);
+    // Another thread may have used the key in the next second, which must not look like 194 days.
+    return policy.lfu() ? 255 - usage.frequency(key, now) : usage.idleSeconds(key, now + 60_000);
   }
 
-  /** Adds a key to the pool, which is sorted by ascending score, if it scores high enough. */
-  private void offer(int db, Entry e, long score) {
-    int at = poolSize;
-    while (at > 0 && pool[at - 1] != null && pool[at - 1].score >= score) {
-      at--;
+  /** Evicts a candidate, if it still is one; returns its size, or TRY_AGAIN. */
+  private long remove(
+      Worker worker, Candidate candidate, MaxmemoryPolicy policy, boolean waits, boolean isForced) {
+    Shard shard = keyspace.shardOfSlot(candidate.slot);
+    if (!lock(worker, shard, waits)) {
+      return TRY_AGAIN;
     }
-    if (at == 0 && poolSize == POOL_SIZE) {
-      return;
-    }
-    for (int i = 0; i < poolSize; i++) {
-      Candidate other = pool[i];
-      if (other != null
-          && other.database == db
-          && other.key.length == e.keyLength()
-          && Bytes.equal(other.key, 0, e.keyBytes(), e.keyOffset(), e.keyLength())) {
-        return;
-      }
-    }
-    Candidate candidate = new Candidate(db, e.copyKey(), score);
-    if (poolSize == POOL_SIZE) {
-      System.arraycopy(pool, 1, pool, 0, at - 1);
-      pool[at - 1] = candidate;
-    } else {
-      System.arraycopy(pool, at, pool, at + 1, poolSize - at);
-      pool[at] = candidate;
-      poolSize++;
-    }
-  }
+    execution.begin(worker, shard.index());
+    shard.unlock(); // begin holds it now
 
-  /** Evicts a key from the pool, if the policy still allows it. */
-  private boolean evict(Worker w, Candidate candidate, MaxmemoryPolicy policy) {
-    Entry e = new Entry();
-    e.key(candidate.key, 0, candidate.key.length, keyspace.seed());
-    Shard shard = keyspace.shardOfSlot(e.slot());
-    execution.begin(w, shard.index());
     try {
+      Entry key = worker.evictionPool().entry;
       Partition partition = shard.partition(candidate.database);
       if (partition == null
-          || !partition.find(e)
-          || (!policy.allKeys() && !e.hasExpiry())) { // PERSIST may have run since
-        return false;
+          || !partition.findAgain(key, candidate.slot, candidate.element)
+          || (!policy.allKeys() && !key.hasExpiry())
+          || score(key, policy, worker.nowMillis()) < candidate.score) {
+        return TRY_AGAIN;
       }
-      remove(w, candidate.database, partition, e);
-      return true;
+      if (!(isForced ? conditions.expiresKeys() : isNeeded())) {
+        return 0;
+      }
+      long before = shard.memory();
+      Database db = worker.request().db();
+      int selected = db.index();
+      db.select(candidate.database);
+      db.noteEvicted(key);
+      db.select(selected);
+      partition.delete(key);
+      evictedKeys.increment();
+      return before - shard.memory();
     } finally {
-      execution.end(w);
+      execution.end(worker);
     }
-  }
-
-  /** Removes a key, unless the reason for it is gone; its lock is held. */
-  private void remove(Worker w, int database, Partition partition, Entry e) {
-    if (!isNeeded()) {
-      return;
-    }
-    Database db = w.request().db();
-    int before = db.index();
-    db.select(database);
-    db.noteEvicted(e);
-    db.select(before);
-    partition.delete(e);
-    evictedKeys.incrementAndGet();
   }
 }

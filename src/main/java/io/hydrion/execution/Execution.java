@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.model.Command;
 import io.hydrion.model.Flags;
 import io.hydrion.observation.Observation;
@@ -13,7 +15,6 @@ import io.hydrion.session.Transaction;
 import io.hydrion.session.Waiter;
 import io.hydrion.store.StoreFullException;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.concurrent.TimeUnit;
@@ -61,17 +62,21 @@ public final class Execution {
     /** Other restrictions are in force now than when it was checked; it has not run. */
     CHECK_AGAIN,
     /** Another thread has held its keys for too long; it has not run. */
-    BUSY
+    BUSY,
+    /** It found no room for {@link Worker#lackingBytes}; it has changed nothing and not replied. */
+    NO_MEMORY
   }
 
   private final Environment environment;
   private final Conditions conditions;
   private final Observation observation;
   private final Notifications notifications;
+  private final SlabAllocator slabs;
   private final Handler[] handlers;
   private final Blocking blocking;
   private final BackgroundWork background;
   private final LongCommands longCommands;
+  private final SpareWorkers workers;
   private final Pause pause;
   private final LocalExpiries localExpiries;
   private volatile @Nullable Guard guard;
@@ -81,6 +86,7 @@ public final class Execution {
    */
   public Execution(Environment environment, Collection<Row> rows, Pause pause, Timers timers) {
     this.pause = pause;
+    slabs = environment.keyspace().slabs();
     localExpiries = new LocalExpiries(environment.keyspace());
     this.environment = environment;
     conditions = environment.conditions();
@@ -89,7 +95,7 @@ public final class Execution {
     handlers = new Handler[environment.commands().all().size()];
     rows.forEach(this::add);
     blocking = new Blocking(environment, this, timers);
-    SpareWorkers workers = new SpareWorkers(environment);
+    workers = new SpareWorkers(environment);
     background = new BackgroundWork(environment, this, workers);
     longCommands = new LongCommands(environment, this, workers);
   }
@@ -109,6 +115,15 @@ public final class Execution {
 
   public BackgroundWork background() {
     return background;
+  }
+
+  SpareWorkers spareWorkers() {
+    return workers;
+  }
+
+  /** See {@link Worker#forgetValues}; for the workers that belong to no thread. */
+  public void forgetValues() {
+    workers.forgetValues();
   }
 
   /** Ends the threads that run commands for waiting clients. */
@@ -178,12 +193,12 @@ public final class Execution {
       locks.release();
       return Outcome.CHECK_AGAIN;
     }
-    invoke(w, q, handlers[command.id()], w.out());
+    Outcome outcome = invoke(w, q, handlers[command.id()], w.out(), true);
     if (!w.changes().isEmpty()) {
       locks.release();
       settle(w);
     }
-    return Outcome.DONE;
+    return outcome;
   }
 
   private Outcome runUnderMany(Worker w, Request q, int restrictions) {
@@ -200,16 +215,17 @@ public final class Execution {
     if (!locks.holdAll(shards(w, q), q.does(Flags.REACHES))) {
       return Outcome.BUSY;
     }
+    Outcome outcome;
     try {
       if (conditions.restrictions() != restrictions) {
         return Outcome.CHECK_AGAIN;
       }
-      invoke(w, q, handlers[q.command().id()], w.out());
+      outcome = invoke(w, q, handlers[q.command().id()], w.out(), true);
     } finally {
       locks.release();
     }
     settle(w);
-    return Outcome.DONE;
+    return outcome;
   }
 
   /**
@@ -394,6 +410,7 @@ public final class Execution {
     } catch (StoreFullException e) {
       throw new IOException("Out of memory while running the append only file again", e);
     } finally {
+      q.db().closeDrafts();
       w.locks().release();
       w.changes().clear();
     }
@@ -421,6 +438,11 @@ public final class Execution {
 
   /** Runs a handler whose locks are held, logs its effects, counts and times it. */
   private void invoke(Worker w, Request q, Handler handler, RespWriter out) {
+    Outcome unused = invoke(w, q, handler, out, false);
+  }
+
+  /** As above; {@code mayRepeat} if the caller can deal with {@link Outcome#NO_MEMORY}. */
+  private Outcome invoke(Worker w, Request q, Handler handler, RespWriter out, boolean mayRepeat) {
     Command command = q.command();
     long written = out.drained() + out.length();
     out.forgetErrors();
@@ -428,7 +450,10 @@ public final class Execution {
     Effects effects = w.effects();
     effects.begin();
     long changes = w.stats().dirty;
-    handle(q, handler, out, effects);
+    if (!handle(q, handler, out, effects, mayRepeat)) {
+      effects.append(); // keys that it found expired
+      return Outcome.NO_MEMORY;
+    }
     if (effects.hasSource() && !w.isNested()) {
       effects.passSource();
     }
@@ -454,7 +479,7 @@ public final class Execution {
     if (q.waits()) {
       w.timer().waits(command, isRetry);
       beginWaiting(w, q);
-      return;
+      return Outcome.DONE;
     }
     if (failed) {
       w.stats().failed[command.id()]++;
@@ -464,6 +489,7 @@ public final class Execution {
     if (elapsed != CommandTimer.IN_RUN) {
       observe(w, q, elapsed, replied);
     }
+    return Outcome.DONE;
   }
 
   /** Makes the reply to a command wait for replicas, if it has to. */
@@ -509,8 +535,14 @@ public final class Execution {
     }
   }
 
-  /** Runs a handler; whatever fails in it, there is a reply and a record that can be replayed. */
-  private void handle(Request q, Handler handler, RespWriter out, Effects effects) {
+  /**
+   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
+   *
+   * @return false when there is neither, and the command is to be repeated once there is memory
+   */
+  private boolean handle(
+      Request q, Handler handler, RespWriter out, Effects effects, boolean mayRepeat) {
+    long changes = q.worker().stats().dirty;
     int length = out.length();
     long drained = out.drained();
     Session s = q.session();
@@ -518,6 +550,9 @@ public final class Execution {
       Guard current = guard;
       String refusal = current == null ? null : current.refuse(q);
       if (refusal == null) {
+        if (slabs.isStarved() && q.command().has(Flags.DENYOOM)) {
+          q.requireHeadroom();
+        }
         handler.handle(q, out);
         assert out.drained() != drained
             || Replies.areWhole(out.bytes(), length, out.length(), mayReplyOften(q.command()));
@@ -526,6 +561,16 @@ public final class Execution {
       }
     } catch (StoreFullException e) {
       effects.dropUnfinished();
+      // A large allocation is a command's first change; a small one may follow uncounted others.
+      boolean isUntouched =
+          e.bytes() > Reclaimer.LARGE_BYTES
+              && q.worker().stats().dirty == changes
+              && out.drained() == drained;
+      if (mayRepeat && isUntouched && q.command().has(Flags.DENYOOM) && !s.isPrimary()) {
+        out.truncate(length);
+        q.worker().lackingBytes = e.bytes();
+        return false;
+      }
       replaceReply(s, out, length, drained, Errors.OUT_OF_MEMORY);
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
@@ -536,7 +581,10 @@ public final class Execution {
       effects.dropUnfinished();
       String text = "ERR internal error in '" + q.command().fullName() + "', see the server's log";
       replaceReply(s, out, length, drained, text);
+    } finally {
+      q.db().closeDrafts();
     }
+    return true;
   }
 
   private void refuse(Request q, String refusal, RespWriter out) {

@@ -87,6 +87,7 @@ public final class Expiry {
     long elapsed = environment.clock().nanos() - began;
     nanos = nanos + elapsed;
     worker.stats().cycled(elapsed, 0);
+    worker.forgetValues();
   }
 
   /** Removes what clients have created on a replica, for a short time. */

@@ -1,11 +1,12 @@
 package io.hydrion.execution;
 
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.model.Flags;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import java.io.IOException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -25,6 +26,9 @@ public final class Follower implements RecordedCommands.Target {
   private static final Logger LOG = LogManager.getLogger(Follower.class);
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int KEPT_MAX = 1024 * 1024;
+
+  /** A value is in the buffer, in the store, and on its way to log or backlog. */
+  private static final int COPIES = 3;
 
   /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
   private static final int BEHIND_BYTES = 32 * 1024;
@@ -193,15 +197,19 @@ public final class Follower implements RecordedCommands.Target {
     }
     byte[] from = buffer;
     if (buffer.length < kept + more || (buffer.length > KEPT_MAX && kept + more < KEPT_MAX / 2)) {
-      long wanted = Math.max(BUFFER_MIN, Math.max((long) kept + more, 2L * kept));
+      long wanted =
+          Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
       if (kept + (long) more > environment.settings().clientQueryBufferLimit()
-          || wanted > Integer.MAX_VALUE - 64
-          || (wanted > KEPT_MAX && !Heap.hasRoomFor(wanted))) {
+          || wanted > Integer.MAX_VALUE - 128
+          || (wanted > KEPT_MAX && !Heap.hasRoomFor(COPIES * wanted))) {
         throw new IOException("no room for a command of the primary");
       }
-      buffer = new byte[(int) wanted];
+      buffer = BufferPool.take((int) wanted);
     }
     System.arraycopy(from, start, buffer, 0, kept);
+    if (from != buffer) {
+      BufferPool.release(from);
+    }
     decoded -= start;
     end = kept;
     start = 0;

@@ -23,11 +23,15 @@ final class Gate {
   /** What clients in MONITOR or replica mode must not run. */
   private static final int KEYSPACE = Flags.READONLY | Flags.WRITE | Flags.MAY_REPLICATE;
 
+  /** Writes that need memory, and scripts, which are refused only when they try one. */
+  static final int MAY_GROW = Flags.DENYOOM | Flags.MAY_REPLICATE;
+
   private final Environment environment;
   private final Conditions conditions;
   private final Transactions transactions;
   private final Pause pause;
   private final Eviction eviction;
+  private final Reclaimer reclaimer;
   private final Execution execution;
 
   Gate(
@@ -35,7 +39,9 @@ final class Gate {
       Execution execution,
       Transactions transactions,
       Pause pause,
-      Eviction eviction) {
+      Eviction eviction,
+      Reclaimer reclaimer) {
+    this.reclaimer = reclaimer;
     this.environment = environment;
     this.execution = execution;
     this.transactions = transactions;
@@ -76,7 +82,7 @@ final class Gate {
       refuse(s, w, q, error);
       return null;
     }
-    if (q.does(Flags.DENYOOM) && !eviction.makeRoom(w)) {
+    if (!makeRoom(s, w, q)) {
       return reject(s, w, command, Errors.OUT_OF_MEMORY);
     }
     error = writeError(q);
@@ -115,6 +121,16 @@ final class Gate {
     return transaction != null && !command.has(Flags.NOT_QUEUED)
         ? queue(s, w, q, transaction)
         : command;
+  }
+
+  /** Makes room for what a command may store, in the budget and on the heap. */
+  private boolean makeRoom(Session s, Worker w, Request q) {
+    if ((q.flags() & MAY_GROW) == 0) {
+      return true;
+    }
+    long bytes = q.byteCount() + (q.command().has(Flags.LOCKS_QUEUED) ? s.queuedBytes() : 0);
+    return (eviction.makeRoom(w, bytes) || !q.does(Flags.DENYOOM))
+        && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(w, bytes));
   }
 
   private @Nullable Command queue(Session s, Worker w, Request q, Transaction transaction) {

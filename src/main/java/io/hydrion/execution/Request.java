@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.model.Arguments;
 import io.hydrion.model.Command;
 import io.hydrion.model.Flags;
@@ -13,6 +14,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.StoreFullException;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Clock;
@@ -172,6 +174,14 @@ public final class Request implements Arguments {
     for (Entry entry : entries) {
       entry.letGo();
     }
+  }
+
+  /** See {@link Worker#forgetValues}. */
+  void forgetValues() {
+    for (Entry entry : entries) {
+      entry.letGo();
+    }
+    db().forgetValues();
   }
 
   /**
@@ -376,6 +386,18 @@ public final class Request implements Arguments {
   public int byteCount() {
     int last = first + argc - 1;
     return argc == 0 ? 0 : offsets[last] + lengths[last] - offsets[first];
+  }
+
+  /**
+   * Refuses a command before it begins when the heap is so full that it might fail half-way.
+   *
+   * @throws StoreFullException in that case
+   */
+  public void requireHeadroom() {
+    long needed = Reclaimer.LARGE_BYTES + 1L + byteCount();
+    if (!worker.environment().keyspace().slabs().hasRoomFor(needed)) {
+      throw new StoreFullException(needed);
+    }
   }
 
   /** Writes the command as an array of bulk strings, which is how clients send it. */
@@ -712,7 +734,7 @@ public final class Request implements Arguments {
       copyLengths[i] = other == null ? length(i) : other.length;
       size += copyLengths[i];
     }
-    byte[] copy = new byte[size];
+    byte[] copy = BufferPool.take(size);
     for (int i = 0; i < argc; i++) {
       byte[] other = others[i];
       System.arraycopy(

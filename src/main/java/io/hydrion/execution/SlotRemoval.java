@@ -29,14 +29,18 @@ public final class SlotRemoval {
   /** Removes all keys of some slots, as long as a condition holds for the slot. */
   public void removeAll(BitSet slots, IntPredicate isUnwanted) {
     for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
-      Partition partition = keyspace.shardOfSlot(slot).partition(0);
       long cursor = 0;
-      while (partition != null && partition.slotSize(slot) > 0 && isUnwanted.test(slot)) {
+      while (hasKeys(slot) && isUnwanted.test(slot)) {
         cursor = removeSome(slot, cursor);
         // On a single core, clients would otherwise wait for the end of a time slice.
         Thread.yield();
       }
     }
+  }
+
+  private boolean hasKeys(int slot) {
+    Partition partition = keyspace.shardOfSlot(slot).partition(0);
+    return partition != null && partition.slotSize(slot) > 0;
   }
 
   /** Returns the cursor for the next step, which must not search the emptied buckets again. */

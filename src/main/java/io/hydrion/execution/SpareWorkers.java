@@ -29,4 +29,15 @@ final class SpareWorkers {
       w.retire();
     }
   }
+
+  /** See {@link Worker#forgetValues}. */
+  void forgetValues() {
+    for (int i = idle.size(); i > 0; i--) {
+      Worker worker = idle.poll();
+      if (worker != null) {
+        worker.forgetValues();
+        giveBack(worker);
+      }
+    }
+  }
 }

@@ -2,6 +2,8 @@ package io.hydrion.execution;
 
 import io.hydrion.access.AccessLog;
 import io.hydrion.access.Denial;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -9,7 +11,6 @@ import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.session.Watches;
-import io.hydrion.util.Heap;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -55,6 +56,7 @@ public final class Transactions {
    *
    * @return false when there is no memory for it; no reply has been written then
    */
+  @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
   boolean add(Session s, Transaction t, Request q) {
     if (t.hasFailed() || s.isDirty()) {
       return true;
@@ -63,6 +65,9 @@ public final class Transactions {
       return false;
     }
     t.add(q.queue());
+    if (q.byteCount() > LARGE) { // its query buffer is about to be released, and must not count too
+      s.queryCapacity = Math.max(0, s.queryCapacity - q.byteCount());
+    }
     clientMemory.update(s);
     if (t.memory() > environment.settings().clientQueryBufferLimit()) {
       LOG.warn("Closing client {} that queued too much in a transaction", s.address());
@@ -145,6 +150,7 @@ public final class Transactions {
       }
     } finally {
       discard(s);
+      t.commands().forEach(command -> BufferPool.release(command.bytes()));
     }
   }
 

@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * locks, and the counters. Belongs to that thread; others only read the counters.
  */
 public final class Worker implements Messenger {
+  /** How often to call {@link #forgetValues}. A busy worker does it by itself. */
+  public static final long FORGET_MILLIS = 1000;
+
   private final Environment environment;
   private final CommandBatch batch = new CommandBatch();
   private final Prefetch prefetch;
@@ -55,6 +58,12 @@ public final class Worker implements Messenger {
 
   private int inputBytes;
   private int inputFree;
+
+  private @Nullable EvictionPool evictionPool;
+  private long forgotMillis;
+
+  /** The size of the allocation for which the last command is to be repeated. */
+  long lackingBytes;
 
   /** Long commands of the current client that are about to start; null: none. */
   private LongCommands.@Nullable Turn longTurn;
@@ -230,8 +239,31 @@ public final class Worker implements Messenger {
     } finally {
       locks.release();
       request.letGo();
+      if (nowMillis - forgotMillis >= FORGET_MILLIS) {
+        forgetValues();
+      }
       current = null;
     }
+  }
+
+  /** Drops the flyweights' references into the store, which would keep freed slabs in memory. */
+  public void forgetValues() {
+    forgotMillis = nowMillis;
+    request.forgetValues();
+    nested.forEach(Request::forgetValues);
+    if (servingRequest != null) {
+      servingRequest.forgetValues();
+    }
+    if (evictionPool != null) {
+      evictionPool.entry.letGo();
+    }
+  }
+
+  EvictionPool evictionPool() {
+    if (evictionPool == null) {
+      evictionPool = new EvictionPool(environment.keyspace(), environment.random().nextLong());
+    }
+    return evictionPool;
   }
 
   /**

@@ -3,9 +3,10 @@ package io.hydrion.gateway;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
-import io.vertx.core.buffer.Buffer;
+import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
@@ -64,7 +65,7 @@ final class CacheRoutes implements Routes {
   private void get(RoutingContext context) {
     byte[] key = key(context.request());
     Output commands =
-        command(command(command(new Output(256), "GET", key), "GET", typeKey(key)), "PTTL", key);
+        command(command(command(transaction(0), "GET", key), "GET", typeKey(key)), "PTTL", key);
     Exchange exchange = Exchange.begin(context, gateway);
     runAtomically(
         exchange,
@@ -82,7 +83,9 @@ final class CacheRoutes implements Routes {
           response.putHeader("content-security-policy", "sandbox");
           String type = replies.get(1) instanceof byte[] known ? Bytes.string(known) : BINARY;
           exchange.respond(
-              200, TYPE.matcher(type).matches() ? type : BINARY, Buffer.buffer(document));
+              200,
+              TYPE.matcher(type).matches() ? type : BINARY,
+              BufferInternal.buffer(Unpooled.wrappedBuffer(document)));
         });
   }
 
@@ -97,11 +100,11 @@ final class CacheRoutes implements Routes {
     String type = request.getHeader("content-type");
     boolean isTyped = type != null && !type.equals(BINARY) && !type.equals(FORM);
     Exchange exchange = Exchange.begin(context, gateway);
-    exchange.body(
+    exchange.borrowBody(
         body -> {
-          Output commands = set(new Output(body.length + 256), key, body, millis);
+          Output commands = set(transaction(body.length() + 2 * key.length), key, body, millis);
           if (isTyped) {
-            set(commands, typeKey(key), Bytes.of(String.valueOf(type)), millis);
+            set(commands, typeKey(key), new Output(0).add(String.valueOf(type)), millis);
           } else {
             command(commands, "DEL", typeKey(key));
           }
@@ -114,7 +117,7 @@ final class CacheRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     runAtomically(
         exchange,
-        command(command(new Output(256), "DEL", key), "DEL", typeKey(key)),
+        command(command(transaction(0), "DEL", key), "DEL", typeKey(key)),
         replies -> {
           if (Long.valueOf(0).equals(replies.get(0))) {
             throw new HttpException(404, "ERR no such key");
@@ -123,12 +126,21 @@ final class CacheRoutes implements Routes {
         });
   }
 
+  /** Begins a transaction whose arguments have about this many bytes. */
+  private static Output transaction(int bytes) {
+    return new Output(bytes + 512).command("MULTI");
+  }
+
   private static Output command(Output commands, String name, byte[] key) {
     return commands.add("*2\r\n").bulk(Bytes.of(name)).bulk(key);
   }
 
-  private static Output set(Output commands, byte[] key, byte[] value, long millis) {
-    commands.add(millis == 0 ? "*3\r\n" : "*5\r\n").bulk(Bytes.of("SET")).bulk(key).bulk(value);
+  private static Output set(Output commands, byte[] key, Output value, long millis) {
+    commands
+        .add(millis == 0 ? "*3\r\n" : "*5\r\n")
+        .bulk(Bytes.of("SET"))
+        .bulk(key)
+        .bulk(value.array(), 0, value.length());
     return millis == 0
         ? commands
         : commands.bulk(Bytes.of("PX")).bulk(Bytes.of(Long.toString(millis)));
@@ -158,13 +170,14 @@ final class CacheRoutes implements Routes {
     return number * unit;
   }
 
-  /** Runs commands as a transaction, and passes their replies on if none is an error. */
+  /** Runs a transaction, and passes its replies on if none is an error. */
   private static void runAtomically(
       Exchange exchange, Output commands, Consumer<List<? extends @Nullable Object>> then) {
-    Output all = new Output(commands.length() + 64).command("MULTI").add(commands.toBytes());
+
     exchange.run(
-        all.command("EXEC"),
+        commands.command("EXEC"),
         bytes -> {
+          commands.release();
           RespReader reader = new RespReader(bytes, bytes.length);
           Object last = null;
           while (reader.hasNext()) {

@@ -52,6 +52,7 @@ final class Exchange {
       throw new HttpException(503, "ERR max number of clients reached");
     }
     session = acquired;
+    session.session().isHttp = true;
     session.session().login(user);
     context.addEndHandler(any -> end());
   }
@@ -124,33 +125,39 @@ final class Exchange {
 
   /** Reads the body, and passes it on; refuses one that is too large. */
   void body(Consumer<byte[]> then) {
+    borrowBody(body -> then.accept(body.toBytes()));
+  }
+
+  /** As {@link #body}, without a copy: the body is valid only during the call. */
+  void borrowBody(Consumer<Output> then) {
     HttpServerRequest request = context.request();
-    Buffer[] body = {null};
+    Output body = new Output(0);
     connection.awaitBody();
     request.handler(
         chunk -> {
-          int length = (body[0] == null ? 0 : body[0].length()) + chunk.length();
-          if (length > bodyMax) {
-            refuseBody(request);
-          } else if (body[0] == null) {
-            body[0] = chunk;
-          } else {
-            body[0].appendBuffer(chunk);
-            count(length, chunk.length());
+          try {
+            if ((long) body.length() + chunk.length() > bodyMax) {
+              throw new HttpException(413, "ERR the body exceeds http-max-body-size");
+            }
+            count(body.add(chunk).length(), chunk.length());
+          } catch (HttpException refusal) {
+            body.release();
+            refuseBody(request, refusal);
           }
         });
     request.endHandler(
         end -> {
           connection.bodyReceived();
-          guard(() -> then.accept(body[0] == null ? new byte[0] : body[0].getBytes()));
+          guard(() -> then.accept(body));
+          body.release();
         });
   }
 
   /** Reads and discards the rest of the body; otherwise the client might not see the response. */
-  private void refuseBody(HttpServerRequest request) {
+  private void refuseBody(HttpServerRequest request, HttpException why) {
     request.handler(rest -> {});
     request.endHandler(end -> {});
-    context.fail(413, new HttpException(413, "ERR the body exceeds http-max-body-size"));
+    context.fail(why.getStatusCode(), why);
   }
 
   private void count(int length, int more) {
@@ -169,7 +176,7 @@ final class Exchange {
   void run(Output commands, Consumer<byte[]> then) {
     isRunning = true;
     session
-        .call(commands.toBytes())
+        .call(commands.array(), commands.length())
         .whenComplete(
             (replies, failure) -> connection.execute(() -> finish(replies, failure, then)));
   }

@@ -1,7 +1,7 @@
 package io.hydrion.gateway;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.buffer.BufferInternal;
@@ -19,11 +19,22 @@ final class Output {
   private int length;
 
   Output(int capacity) {
-    bytes = new byte[capacity];
+    bytes = Bytes.EMPTY;
+    reserve(capacity);
   }
 
   int length() {
     return length;
+  }
+
+  /** The array whose first {@link #length} bytes have been written; valid until more are. */
+  byte[] array() {
+    return bytes;
+  }
+
+  /** Ends the use, so that a large array can be reused. */
+  void release() {
+    bytes = BufferPool.release(bytes);
   }
 
   Buffer toBuffer() {
@@ -36,12 +47,13 @@ final class Output {
 
   private void reserve(long more) {
     if (bytes.length - length < more) {
-      long wanted = Math.max(length + more, Math.min(bytes.length * 2L, Integer.MAX_VALUE - 16));
-      byte[] grown = wanted > Integer.MAX_VALUE - 16 ? null : Heap.tryBytes((int) wanted);
+      long wanted = Math.max(length + more, Math.min(bytes.length * 2L, Integer.MAX_VALUE - 128));
+      byte[] grown = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) wanted);
       if (grown == null) {
         throw new HttpException(503, "OOM no memory for a message of this size");
       }
       System.arraycopy(bytes, 0, grown, 0, length);
+      BufferPool.release(bytes);
       bytes = grown;
     }
   }
@@ -64,6 +76,13 @@ final class Output {
 
   Output add(byte[] a) {
     return add(a, 0, a.length);
+  }
+
+  Output add(Buffer buffer) {
+    reserve(buffer.length());
+    buffer.getBytes(bytes, length);
+    length += buffer.length();
+    return this;
   }
 
   Output add(byte[] a, int off, int len) {

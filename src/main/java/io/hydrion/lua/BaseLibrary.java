@@ -274,8 +274,8 @@ final class BaseLibrary {
   }
 
   private static LuaFunction compile(LuaState state, byte[] source, String name) {
-    return state.charged(
-        state.load(Chunk.parse(source, name)), Chunk.bytesFor(source) + name.length());
+    Chunk chunk = Chunk.parse(source, name);
+    return state.charged(state.load(chunk), chunk.bytes() + name.length());
   }
 
   /** Only levels 0 (all programs) and 1 (the caller) are supported. */

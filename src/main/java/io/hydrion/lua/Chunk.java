@@ -1,25 +1,28 @@
 package io.hydrion.lua;
 
-import io.hydrion.util.Heap;
+import io.hydrion.memory.Heap;
 
 /** A parsed program, ready to run. It is immutable for its users; states may share it. */
 public final class Chunk {
   /** The memory overhead of a program, excluding its code, in bytes. */
   private static final int FIXED_BYTES = 300;
 
-  /** How many bytes of memory a byte of source takes: usually, and in the densest programs. */
-  private static final int USUAL_RATIO = 14;
+  /** The size of a token in the syntax tree and the code, besides its text. */
+  private static final int TOKEN_BYTES = 40;
 
+  /** How many bytes of memory a byte of source takes in the densest programs. */
   private static final int WORST_RATIO = 100;
 
   final Prototype prototype;
+  private final long bytes;
 
   /** The syntax tree of the main function. */
   public Syntax.Function syntax() {
     return prototype.function;
   }
 
-  private Chunk(Prototype prototype) {
+  private Chunk(Prototype prototype, long bytes) {
+    this.bytes = bytes;
     this.prototype = prototype;
   }
 
@@ -34,11 +37,13 @@ public final class Chunk {
     if (!Heap.hasRoomFor((long) WORST_RATIO * source.length)) {
       throw LuaError.outOfMemory();
     }
-    return new Chunk(new Prototype(Parser.parse(source, name)));
+    Lexer lexer = new Lexer(source, name);
+    Prototype main = new Prototype(Parser.parse(lexer));
+    return new Chunk(main, FIXED_BYTES + 2L * source.length + (long) TOKEN_BYTES * lexer.tokens());
   }
 
-  /** How many bytes of memory a typical program with this source takes. */
-  public static long bytesFor(byte[] source) {
-    return FIXED_BYTES + (long) USUAL_RATIO * source.length;
+  /** The estimated size in memory, with the source. */
+  public long bytes() {
+    return bytes;
   }
 }

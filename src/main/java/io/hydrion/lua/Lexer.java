@@ -81,6 +81,8 @@ final class Lexer {
   private int ahead;
   private Object aheadValue = LuaString.EMPTY;
 
+  private int tokens;
+
   Lexer(byte[] source, String name) {
     this.source = source;
     chunk = ChunkName.of(name);
@@ -88,7 +90,13 @@ final class Lexer {
 
   // ---- tokens
 
+  /** How many tokens have been read. */
+  int tokens() {
+    return tokens;
+  }
+
   void next() {
+    tokens++;
     lastLine = line;
     if (ahead != 0) {
       token = ahead;

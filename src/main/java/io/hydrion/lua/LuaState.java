@@ -68,7 +68,12 @@ public final class LuaState {
    * @param memoryLimit how many bytes a program may hold before it fails with "not enough memory"
    */
   public LuaState(long memoryLimit) {
-    account = new MemoryAccount(memoryLimit);
+    this(new LuaMemory(() -> memoryLimit));
+  }
+
+  /** A state that shares a limit with others. */
+  public LuaState(LuaMemory memory) {
+    account = new MemoryAccount(memory);
     globals = newTable();
     BaseLibrary.install(this);
     CoroutineLibrary.install(this);

@@ -1,7 +1,7 @@
 package io.hydrion.lua;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 

@@ -1,5 +1,6 @@
 package io.hydrion.lua;
 
+import io.hydrion.util.SeededHash;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,9 @@ public final class LuaTable {
    * are searched from the end; when there is none, both parts are resized.
    *
    * Nodes are stored as key-value pairs in one array; a chain is linked by 1-based indexes.
+   *
+   * Lua's hash functions have no secret. A table in which a chain grows far longer than by chance
+   * switches to seeded ones, and then has another order.
    */
   static final String READ_ONLY = "Attempt to modify a readonly table";
 
@@ -29,6 +33,8 @@ public final class LuaTable {
   private static final int ARRAY_BITS_MAX = 26;
   private static final int ARRAY_MAX = 1 << ARRAY_BITS_MAX;
   private static final int TABLE_BYTES = 40;
+
+  private static final int CHAIN_MAX = 64;
 
   /**
    * Both include 16 bytes for each number that may be stored: numbers are not counted separately.
@@ -47,6 +53,7 @@ public final class LuaTable {
 
   private @Nullable LuaTable metatable;
   private boolean isReadOnly;
+  private boolean isSeeded;
 
   /** Bits of the {@link Metamethod}s that this table is known not to have, as a metatable. */
   private int absent;
@@ -78,7 +85,7 @@ public final class LuaTable {
     if (n.length == 0) {
       return null;
     }
-    int at = key.hashCode() & links.length - 1;
+    int at = hash(key) & links.length - 1;
     while (true) {
       Object k = n[2 * at];
       if (k == key || (k instanceof LuaString s && s.equals(key))) {
@@ -204,7 +211,7 @@ public final class LuaTable {
     absent = 0;
     @Nullable Object[] n = nodes;
     if (n.length != 0) {
-      int at = key.hashCode() & links.length - 1;
+      int at = hash(key) & links.length - 1;
       do {
         Object k = n[2 * at];
         if (k == key || (k instanceof LuaString s && s.equals(key))) {
@@ -249,6 +256,10 @@ public final class LuaTable {
   }
 
   private void insert(Object key, @Nullable Object value) {
+    if (!isSeeded && links.length > CHAIN_MAX && isLongChain(place(key))) {
+      isSeeded = true;
+      resize(array.length, links.length);
+    }
     int at = nodes.length == 0 ? -1 : place(key);
     if (at < 0 || nodes[2 * at + 1] != null) {
       int empty = takeFree();
@@ -286,6 +297,18 @@ public final class LuaTable {
     return -1;
   }
 
+  private boolean isLongChain(int from) {
+    int length = 0;
+    for (int at = from; at >= 0; at = links[at] - 1) {
+      length++;
+    }
+    return length > CHAIN_MAX;
+  }
+
+  private int hash(LuaString key) {
+    return isSeeded ? (int) SeededHash.of(key.bytes()) : key.hashCode();
+  }
+
   /** The node at which the search for a key begins. */
   private int place(Object key) {
     if (key instanceof Double d) {
@@ -293,7 +316,7 @@ public final class LuaTable {
     }
     int mask = links.length - 1;
     if (key instanceof LuaString s) {
-      return s.hashCode() & mask;
+      return hash(s) & mask;
     } else if (key instanceof Boolean b) {
       return (b ? 1 : 0) & mask;
     }
@@ -305,6 +328,9 @@ public final class LuaTable {
       return 0;
     }
     long bits = Double.doubleToRawLongBits(key);
+    if (isSeeded) {
+      return (int) SeededHash.of(bits) & links.length - 1;
+    }
     return Integer.remainderUnsigned((int) bits + (int) (bits >>> 32), links.length - 1 | 1);
   }
 

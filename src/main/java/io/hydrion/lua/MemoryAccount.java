@@ -1,10 +1,9 @@
 package io.hydrion.lua;
 
-import io.hydrion.util.Heap;
+import io.hydrion.memory.Heap;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Estimates and limits the memory that a program holds. For every {@link #STEP} bytes that it
@@ -12,9 +11,10 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class MemoryAccount {
   /*
-   * The estimate includes garbage that has not been collected yet. So when it exceeds the limit, a
-   * full collection decides. The estimate may exceed the limit by an eighth before that: a program
-   * that stays just below the limit would otherwise cause one collection after the other.
+   * The estimate includes garbage, so only samples that have survived a collection count. When the
+   * estimate exceeds the limit by an eighth, a server with a JVM of its own waits for a concurrent
+   * cycle. An embedded one relies on the collections that happen anyway. These may not find old
+   * garbage for long, so a program that catches the error is believed once to have freed all.
    */
   private static final int STEP = 1 << 16;
 
@@ -24,23 +24,25 @@ final class MemoryAccount {
   /** A program that catches the error and frees nothing causes at most this many collections. */
   private static final int FUTILE_COLLECTIONS_MAX = 3;
 
-  /** The memory that all running programs, except small ones, hold or are about to allocate. */
-  private static final AtomicLong CLAIMED = new AtomicLong();
-
-  private final long limit;
-  private final long slack;
+  private final LuaMemory shared;
   private final List<Sample> samples = new ArrayList<>();
 
   /** Bytes until the next sample. */
   private long room = STEP;
 
-  /** The bytes of all samples, now and after the last review. */
+  /** The bytes of all samples, and of those that have survived a collection. */
   private long sampled;
 
-  private long reviewed;
+  private long survived;
   private int futileCollections;
 
-  /** This account's part of {@link #CLAIMED}. */
+  /** How much of what has survived is believed to be garbage. */
+  private long forgiven;
+
+  /** Cleared by the next collection. */
+  private WeakReference<Object> sentinel = new WeakReference<>(null);
+
+  /** This account's part of {@link LuaMemory#claimed}. */
   private long claimed;
 
   private static final class Sample extends WeakReference<Object> {
@@ -52,26 +54,30 @@ final class MemoryAccount {
     }
   }
 
-  MemoryAccount(long limit) {
-    this.limit = limit;
-    slack = limit / 8;
+  MemoryAccount(LuaMemory shared) {
+    this.shared = shared;
   }
 
   /** Forgets what earlier programs have allocated, none of which is reachable any more. */
   void clear() {
-    if (sampled >= SMALL) {
-      Heap.givenUp(sampled);
+    if (survived >= SMALL) {
+      Heap.recordFreed(2 * sampled); // with the unused ends of regions
     }
+
     claim(0);
     samples.clear();
     sampled = 0;
-    reviewed = 0;
+    survived = 0;
   }
 
-  /** A program has ended, so a collection may free something again. */
+  /** A program has ended. */
   void endRun() {
-    claim(0);
+    if (sampled >= SMALL && !shared.canCollect() && sampled > shared.limit() / 4) {
+      clear(); // its garbage must not make the next one fail
+    }
     futileCollections = 0;
+    forgiven = 0;
+    claim(0);
   }
 
   /**
@@ -102,38 +108,42 @@ final class MemoryAccount {
   }
 
   private void check(long bytes) {
-    checkHeld(futileCollections < FUTILE_COLLECTIONS_MAX ? bytes : sampled + bytes);
-    if (sampled + bytes > Math.min(reviewed, limit) + slack) {
-      review();
+    checkHeld(futileCollections < FUTILE_COLLECTIONS_MAX ? bytes : survived + bytes);
+    if (sampled + bytes < SMALL) {
+      return;
     }
-    if (sampled + bytes > limit + slack) {
-      futileCollections++;
-      System.gc();
-      review();
-      checkHeld(sampled + bytes);
+    long limit = shared.limit();
+    if (fits(bytes) && sampled + bytes <= limit + limit / 8) {
+      return;
+    }
+    shared.collect(sampled);
+    if (fits(bytes)) {
       futileCollections = 0;
+      return;
     }
-    if (sampled + bytes >= SMALL && !fitsInHeap(bytes)) {
-      review(); // the heap has just been collected
-      if (!fitsInHeap(bytes)) {
-        claim(sampled);
-        throw LuaError.outOfMemory();
-      }
+    claim(survived);
+    futileCollections++;
+    if (!shared.canCollect() && forgiven == 0) {
+      forgiven = survived;
     }
+    throw LuaError.outOfMemory();
   }
 
   /**
    * Programs leave as much free as they hold together. The JVM's figure of free memory includes the
    * gaps between large strings, and what other threads are just about to allocate.
    */
-  private boolean fitsInHeap(long bytes) {
-    claim(sampled + bytes);
-    return Heap.hasRoomFor(CLAIMED.get());
+  private boolean fits(long bytes) {
+    if (sentinel.refersTo(null)) {
+      review();
+    }
+    claim(survived + bytes);
+    return survived - forgiven + bytes <= shared.limit() && Heap.hasRoomFor(shared.claimed());
   }
 
   private void claim(long bytes) {
     if (bytes != claimed) {
-      CLAIMED.addAndGet(bytes - claimed);
+      shared.claim(bytes - claimed);
       claimed = bytes;
     }
   }
@@ -141,12 +151,13 @@ final class MemoryAccount {
   private void review() {
     samples.removeIf(sample -> sample.refersTo(null)); // get() would keep the object alive
     sampled = samples.stream().mapToLong(sample -> sample.bytes).sum();
-    reviewed = sampled;
+    survived = sampled;
+    sentinel = new WeakReference<>(new Object());
   }
 
   /** Refuses bytes that are certainly held all at once, if they exceed the limit. */
   void checkHeld(long bytes) {
-    if (bytes > limit) {
+    if (bytes > shared.limit()) {
       throw LuaError.outOfMemory();
     }
   }

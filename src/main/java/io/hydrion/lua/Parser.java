@@ -48,8 +48,8 @@ final class Parser {
    * @param name as {@code loadstring} takes it: {@code @file}, {@code =name} or the source
    * @throws LuaError with the message of the first error
    */
-  static Function parse(byte[] source, String name) {
-    Parser parser = new Parser(new Lexer(source, name));
+  static Function parse(Lexer lexer) {
+    Parser parser = new Parser(lexer);
     parser.scope.isVararg = true;
     parser.lexer.next();
     Block body = parser.block();

@@ -4,9 +4,9 @@ import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Finds the keys with the largest sums of weights among any number of keys, in bounded memory. Not
@@ -40,7 +40,7 @@ public final class HeavyKeys {
     }
   }
 
-  private final Map<ByteBuffer, Sum> sums = new HashMap<>();
+  private final Map<ByteBuffer, Sum> sums = new TreeMap<>(); // clients can make hash codes collide
   private long floor;
 
   /** Adds a weight to a key's sum. */

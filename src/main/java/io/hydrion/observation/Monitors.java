@@ -1,5 +1,6 @@
 package io.hydrion.observation;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.model.Arguments;
 import io.hydrion.model.Command;
 import io.hydrion.model.Flags;
@@ -7,7 +8,6 @@ import io.hydrion.session.Messenger;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Clock;
-import io.hydrion.util.Heap;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;

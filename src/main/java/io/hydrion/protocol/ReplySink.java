@@ -5,4 +5,13 @@ package io.hydrion.protocol;
 public interface ReplySink {
   /** Takes {@code length} bytes from the start of {@code bytes}, which the caller will reuse. */
   void take(byte[] bytes, int length);
+
+  /**
+   * Takes the buffer as above, and after it a large value from where that lies, which saves a copy.
+   *
+   * @return false when it has taken nothing, and the value has to go through the buffer
+   */
+  default boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+    return false;
+  }
 }

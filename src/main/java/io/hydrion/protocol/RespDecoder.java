@@ -26,6 +26,9 @@ public final class RespDecoder {
 
   private static final int KEPT_OPEN_MAX = 1024;
 
+  /** Room after a large argument, for what arrives together with its end. */
+  private static final int TRAILING_MAX = 256 * 1024;
+
   private long bulkLengthMax = 512L << 20;
   private boolean authenticated = true;
 
@@ -71,6 +74,32 @@ public final class RespDecoder {
   /** How many arguments of the incomplete command are complete. */
   public int openArguments() {
     return open;
+  }
+
+  /**
+   * How long the incomplete command is up to the end of its current argument, as declared; or 0.
+   */
+  public long declaredLength() {
+    return bulkLength < 0 ? 0 : (long) resume + bulkLength + 2;
+  }
+
+  /**
+   * The length for a buffer that has to grow. It aims for the end of a large argument, but is never
+   * more than four times what has arrived.
+   *
+   * @param before how many bytes precede the incomplete command
+   * @param received how many bytes the buffer has to hold now
+   */
+  public long bufferLength(int before, long received) {
+    long end = before + declaredLength();
+    if (bulkLength < end / 2 || end < received) {
+      return received + received / 2;
+    }
+    long length = end + Math.min(end / 16, TRAILING_MAX);
+    while (length > 4 * received) {
+      length = (length + 3) / 4;
+    }
+    return length;
   }
 
   /**

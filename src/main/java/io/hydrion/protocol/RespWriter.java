@@ -1,8 +1,8 @@
 package io.hydrion.protocol;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.DoubleText;
-import io.hydrion.util.Heap;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -16,6 +16,9 @@ public final class RespWriter {
 
   /** A buffer beyond this size is drained to the sink, if there is one, before it grows. */
   private static final int DRAIN_AT = 256 * 1024;
+
+  /** A value of this size is offered to the sink without being copied to the buffer. */
+  private static final int DIRECT_MIN = 32 * 1024;
 
   /** A buffer beyond this size is released after use. */
   private static final int KEPT_MAX = 1024 * 1024;
@@ -243,10 +246,8 @@ public final class RespWriter {
   }
 
   public void bulk(byte[] bytes, int off, int len) {
-    if (sink != null && len > DRAIN_AT) {
-      header('$', len);
-      raw(bytes, off, len);
-      raw(NEWLINE);
+    if (len >= DIRECT_MIN && sink != null && !muted) {
+      largeBulk(sink, bytes, off, len);
     } else if (ensure(len + 16L)) {
       int at = length;
       byte[] b = buffer;
@@ -267,6 +268,20 @@ public final class RespWriter {
       b[at++] = '\n';
       length = at;
     }
+  }
+
+  private void largeBulk(ReplySink to, byte[] bytes, int off, int len) {
+    if (len <= DRAIN_AT) {
+      ensure(len + 32L);
+    } // if it has to be buffered, then in one piece
+    header('$', len);
+    if (to.takeWith(buffer, length, bytes, off, len)) {
+      drained += (long) length + len;
+      length = 0;
+    } else {
+      raw(bytes, off, len);
+    }
+    raw(NEWLINE);
   }
 
   /** A bulk string with one byte per character. */

@@ -1,12 +1,11 @@
 package io.hydrion.replication;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.Heap;
 import io.hydrion.persistence.log.Journal;
-import io.hydrion.util.Heap;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -296,21 +295,29 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** Copies the next bytes and advances the position past them; null when there are none yet. */
   synchronized byte @Nullable [] read(Position position) {
+    byte[] piece =
+        new byte[(int) Math.clamp(end - position.offset, 0, BLOCK - position.offset % BLOCK)];
+    return read(position, piece) == 0 ? null : piece;
+  }
+
+  /** As above, into an array of {@link #BLOCK} bytes; returns how many there are. */
+  synchronized int read(Position position, byte[] into) {
     long from = position.offset;
     if (from == end || position.isLost) {
-      return null;
+      return 0;
     }
     byte[] block =
         position.loadedBlock == from / BLOCK ? position.loaded : blocks.get(from / BLOCK);
     if (block == null) {
       position.waits = from / BLOCK < onDisk;
       work();
-      return null;
+      return 0;
     }
     int at = (int) (from % BLOCK);
     int n = (int) Math.min(end - from, BLOCK - at);
     position.offset = from + n;
-    return Arrays.copyOfRange(block, at, at + n);
+    System.arraycopy(block, at, into, 0, n);
+    return n;
   }
 
   /** How many bytes of the stream a position has not reached. */

@@ -171,6 +171,12 @@ public final class History {
     adopt(id, offset, database, newBacklog());
   }
 
+  /** Starts over at offset 0 of a stream that nobody has, as an empty replica. */
+  synchronized void forget() {
+    rename();
+    adopt(ids.id(), 0, 0);
+  }
+
   private void adopt(String id, long offset, int database, Backlog next) {
     close();
     journal.follow(offset, database);

@@ -8,6 +8,7 @@ import io.hydrion.persistence.rdb.RdbString;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.session.NoOutlet;
 import io.hydrion.session.Session;
+import io.hydrion.store.StoreFullException;
 import io.hydrion.util.Addresses;
 import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
@@ -309,6 +310,11 @@ public final class PrimaryLink implements Runnable {
         replication.replaceKeys(follower, copy, answer);
         primary.selectDatabase(copy.database());
         retryMillis = RETRY_MILLIS_MIN;
+      } catch (IOException e) {
+        if (e.getCause() instanceof StoreFullException) {
+          replication.makeRoomForCopy(follower);
+        }
+        throw e;
       } finally {
         replication.environment().keyspace().dropLoaded(); // or what has been replaced
         replication.companion().drop();

@@ -33,6 +33,10 @@ public final class Replica {
   }
 
   private final Session session;
+
+  /** Carries bytes from the backlog to the connection; belongs to the connection's thread. */
+  private final byte[] piece = new byte[Backlog.BLOCK];
+
   private final LongConsumer onSent;
   private final AtomicBoolean isAwake = new AtomicBoolean();
   private volatile State state = State.NEW;
@@ -280,16 +284,17 @@ public final class Replica {
       return;
     }
     Outlet outlet = session.outlet();
-    while (outlet.pendingBytes() < PENDING_MAX) {
-      byte[] piece = from.read(at);
-      if (piece == null || isDisconnected) {
+    for (int sent = 0; sent < PENDING_MAX && outlet.pendingBytes() < PENDING_MAX; ) {
+      int length = from.read(at, piece);
+      if (length == 0 || isDisconnected) {
         if (at.isLost()) {
           outlet.close(false);
         }
         return;
       }
-      outlet.send(piece);
-      onSent.accept(piece.length);
+      outlet.sendCopy(piece, length);
+      onSent.accept(length);
+      sent += length;
     }
     outlet.whenDrained(this::wake);
   }

@@ -346,6 +346,27 @@ public final class Replication implements AutoCloseable {
     history.rename();
   }
 
+  /**
+   * Called when the primary's keys did not fit beside this replica's. A cache that may evict any
+   * key drops its outdated ones for the next attempt; other data is never given up unasked.
+   */
+  void makeRoomForCopy(Follower follower) throws IOException {
+    if (environment.keyspace().isEmpty()) {
+      return;
+    }
+    Settings limits = environment.settings();
+    if (limits.maxmemory() == 0 || !limits.maxmemoryPolicy().allKeys()) {
+      LOG.warn(
+          "There is no room for the primary's data beside this replica's. Add memory, or start the"
+              + " replica with an empty directory.");
+      return;
+    }
+    LOG.warn("There is no room for the primary's keys beside this replica's, which are evicted.");
+    environment.keyspace().dropLoaded();
+    replicas.disconnect();
+    durability.replaceKeys(() -> follower.replaceKeys(history::forget));
+  }
+
   /** Replaces all keys by the primary's, and continues its stream from there. */
   void replaceKeys(Follower follower, Loading.Copy copy, Handshake.Answer from) throws IOException {
     replicas.disconnect(); // theirs have to be replaced, too

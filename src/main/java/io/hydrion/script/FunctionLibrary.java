@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param code its source, including the first line that names it
  * @param functions by name, in the order in which they were registered
  */
-public record FunctionLibrary(String name, byte[] code, Map<String, Function> functions) {
+public record FunctionLibrary(
+    String name, byte[] code, Map<String, Function> functions, long memory) {
 
   /** A function that FCALL runs. */
   public record Function(

@@ -31,6 +31,7 @@ final class FunctionLoader {
   private static final LuaString INDEX = LuaString.of("__index");
 
   private final LuaState lua;
+  private long loadedBytes;
   private final Timers timers;
   private final LuaTable lookup;
   private final LuaTable whileRunning;
@@ -75,7 +76,9 @@ final class FunctionLoader {
   Map<String, Function> load(byte[] code, boolean isLimited) throws InvalidScriptException {
     LuaFunction main;
     try {
-      main = lua.load(Chunk.parse(code, "@user_function"));
+      Chunk chunk = Chunk.parse(code, "@user_function");
+      loadedBytes = chunk.bytes();
+      main = lua.load(chunk);
     } catch (LuaError e) {
       throw new InvalidScriptException("Error compiling function: " + e.getMessage());
     }
@@ -226,5 +229,10 @@ final class FunctionLoader {
       flags.add(flag);
     }
     return flags;
+  }
+
+  /** The memory for the code of the library loaded last. */
+  long loadedBytes() {
+    return loadedBytes;
   }
 }

@@ -2,7 +2,6 @@ package io.hydrion.script;
 
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Timers;
-import io.hydrion.lua.Chunk;
 import io.hydrion.model.Arguments;
 import io.hydrion.model.Flags;
 import io.hydrion.protocol.RespWriter;
@@ -91,14 +90,14 @@ public final class Functions {
     private void put(FunctionLibrary library) {
       libraries.put(library.name(), library);
       library.functions().forEach((name, function) -> functions.put(key(name), function));
-      codeBytes += Chunk.bytesFor(library.code());
+      codeBytes += library.memory();
     }
 
     @Nullable FunctionLibrary remove(String name) {
       FunctionLibrary library = libraries.remove(name);
       if (library != null) {
         library.functions().keySet().forEach(function -> functions.remove(key(function)));
-        codeBytes -= Chunk.bytesFor(library.code());
+        codeBytes -= library.memory();
       }
       return library;
     }
@@ -178,7 +177,8 @@ public final class Functions {
       target.loader = loader;
       target.host = host;
     }
-    return new FunctionLibrary(name, code, loader.load(shebang.rest(code), isLimited));
+    return new FunctionLibrary(
+        name, code, loader.load(shebang.rest(code), isLimited), loader.loadedBytes());
   }
 
   /** Drops a library; false when there is none of that name. */

@@ -5,6 +5,7 @@ import io.hydrion.execution.Execution;
 import io.hydrion.execution.Request;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
+import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
@@ -25,8 +26,8 @@ final class LuaHost {
   private final CommandCaller caller;
   private long preparedBytes;
 
-  LuaHost(Environment environment, Execution execution, Rand48 random) {
-    lua = Sandbox.open(environment.settings(), environment.clock(), random);
+  LuaHost(Environment environment, Execution execution, Rand48 random, LuaMemory memory) {
+    lua = Sandbox.open(environment.settings(), environment.clock(), random, memory);
     caller = new CommandCaller(environment, execution, lua);
     RedisLibrary.install(lua, caller);
   }

@@ -81,7 +81,7 @@ final class ReplyWriter {
 
   /** Writes the reply, or throws {@link ReplyTooLargeException}. */
   void write(@Nullable Object value) {
-    long end = out.drained() + out.length() + Sandbox.MEMORY_MAX;
+    long end = out.drained() + out.length() + Sandbox.REPLY_MAX;
     writeOne(value);
     while (!open.isEmpty()) {
       if (elementsLeft < 0 || out.drained() + out.length() > end) {

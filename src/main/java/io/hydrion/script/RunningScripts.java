@@ -3,7 +3,7 @@ package io.hydrion.script;
 import io.hydrion.execution.Conditions;
 import io.hydrion.execution.Environment;
 import io.hydrion.execution.Timers;
-import io.hydrion.util.Heap;
+import io.hydrion.memory.Heap;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;

@@ -6,6 +6,7 @@ import io.hydrion.lua.CjsonLibrary;
 import io.hydrion.lua.CmsgpackLibrary;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
+import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
@@ -25,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  * that can be reached from them, are read-only.
  */
 final class Sandbox {
-  /** How much of the heap one program may take: a quarter. */
-  static final long MEMORY_MAX = Runtime.getRuntime().maxMemory() / 4;
+  /** How much of the heap the reply of one program may take: a quarter. */
+  static final long REPLY_MAX = Runtime.getRuntime().maxMemory() / 4;
 
   private static final List<String> DEPRECATED = List.of("newproxy", "setfenv", "getfenv");
   private static final LuaString INDEX = LuaString.of("__index");
@@ -34,8 +35,8 @@ final class Sandbox {
   private Sandbox() {}
 
   /** A state with all libraries that Redis has; {@link #protect} must follow. */
-  static LuaState open(Settings settings, Clock clock, Rand48 random) {
-    LuaState lua = new LuaState(MEMORY_MAX);
+  static LuaState open(Settings settings, Clock clock, Rand48 random, LuaMemory memory) {
+    LuaState lua = new LuaState(memory);
     StringLibrary.install(lua);
     TableLibrary.install(lua);
     MathLibrary.install(lua, random);

@@ -69,7 +69,7 @@ final class ScriptCache {
       }
       byBody.put(body, script);
       bySha.put(script.sha, script);
-      codeBytes += Chunk.bytesFor(body.bytes());
+      codeBytes += script.chunk.bytes();
     } else if (forGood && script.isTransient) {
       script.isTransient = false;
       evaluated--;
@@ -86,7 +86,7 @@ final class ScriptCache {
             script -> {
               bySha.remove(script.sha);
               byBody.remove(script.body);
-              codeBytes -= Chunk.bytesFor(script.body.bytes());
+              codeBytes -= script.chunk.bytes();
               evaluated--;
               evicted.incrementAndGet();
             });

@@ -6,7 +6,9 @@ import io.hydrion.execution.Eviction;
 import io.hydrion.execution.Execution;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Timers;
+import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.Rand48;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.model.Arguments;
 import io.hydrion.model.Flags;
 import io.hydrion.observation.Monitors;
@@ -33,6 +35,7 @@ public final class Scripts {
   private static final int SHA_LENGTH = 40;
 
   private final Environment environment;
+  private final LuaMemory memory;
   private final Execution execution;
   private final Eviction eviction;
   private final ScriptCache cache;
@@ -43,12 +46,14 @@ public final class Scripts {
 
   public Scripts(Environment environment, Execution execution, Eviction eviction, Timers timers) {
     this.environment = environment;
+    memory = new LuaMemory(() -> environment.budget().allowance(Part.LUA));
     this.execution = execution;
     this.eviction = eviction;
     cache = new ScriptCache(environment.commands());
     running = new RunningScripts(environment, timers);
     functions = new Functions(this, timers);
-    eviction.countToo(() -> cache.codeBytes() + functions.codeBytes());
+    environment.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
+    environment.budget().register(Part.LUA, memory::claimed);
   }
 
   /** The functions that FCALL runs. */
@@ -62,7 +67,7 @@ public final class Scripts {
 
   /** Creates a Lua state that is bound to the server. */
   LuaHost newHost() {
-    return new LuaHost(environment, execution, random);
+    return new LuaHost(environment, execution, random, memory);
   }
 
   // ---- EVAL
@@ -213,9 +218,7 @@ public final class Scripts {
     String error = environment.conditions().writeError();
     if (error == null && isReadOnly) {
       error = "ERR Can not execute a script with write flag using *_ro command.";
-    } else if (error == null
-        && !flags.contains(ScriptFlag.ALLOW_OOM)
-        && !eviction.isWithinLimit()) {
+    } else if (error == null && !flags.contains(ScriptFlag.ALLOW_OOM) && !eviction.admitsWrites()) {
       error = Errors.OUT_OF_MEMORY;
     }
     if (error != null) {
@@ -230,7 +233,7 @@ public final class Scripts {
       Request q,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
-    return new ScriptRun(name, isFunction, q, flags, isReadOnly, eviction.isWithinLimit());
+    return new ScriptRun(name, isFunction, q, flags, isReadOnly, eviction.admitsWrites());
   }
 
   // ---- SCRIPT

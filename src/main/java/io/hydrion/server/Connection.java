@@ -2,7 +2,9 @@ package io.hydrion.server;
 
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.model.Command;
+import io.hydrion.model.Flags;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Confirmations;
@@ -11,7 +13,6 @@ import io.hydrion.session.OutputGuard;
 import io.hydrion.session.Session;
 import io.hydrion.session.Unconfirmed;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -35,7 +36,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** One client's socket: passes received bytes to the dispatcher and sends replies. */
-final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
+final class Connection extends ChannelInboundHandlerAdapter implements Outlet, ReplySink {
   /*
    * A read is copied once, from Netty's buffer into the loop's scratch array, and parsed and run
    * there. Only an incomplete command at its end moves to an array that belongs to the connection,
@@ -58,8 +59,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
   /** Arrays of the connection smaller than this are kept when empty. */
   private static final int KEPT_MAX = 32 * 1024;
 
-  /** Growing an array beyond this size first checks that the heap has room. */
-  private static final int LARGE = 1024 * 1024;
+  private static final int QUERY_BUFFER_MAX = Integer.MAX_VALUE - 128;
+
+  /** A large value is sent in pieces of this size, which stay in the processor's cache. */
+  private static final int PIECE_BYTES = 256 * 1024;
 
   /** Up to this size, replies waiting for the end of the current read are not counted. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
@@ -94,8 +97,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
   private byte[] pending = new byte[0];
   private int pendingFrom;
   private int pendingTo;
-  private final ReplySink sink = this::drain;
-  private int turnReplies;
+  private final ReadAllocator reads = new ReadAllocator();
+  private long turnReplies;
 
   /** Commands have been received that run in the loop's next round. */
   private boolean unfinished;
@@ -139,6 +142,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
     outputGuard = new OutputGuard(session, engine.sessions(), engine.settings(), engine.clock());
     session.decoder().setBulkLengthMax(engine.settings().protoMaxBulkLen());
     engine.admission().begin(session);
+    channel.config().setRecvByteBufAllocator(reads);
   }
 
   /** Creates a connection whose client is counted until the channel becomes inactive. */
@@ -155,7 +159,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
       runTurn(); // the input before the end has been processed
     }
     session.closeAfterReply();
-    pending = new byte[0];
+    pending = BufferPool.release(pending);
     pendingFrom = 0;
     pendingTo = 0;
     messages.clear();
@@ -199,11 +203,13 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
     }
     if (pendingTo == pendingFrom && session.halt() == Session.Halt.NONE) {
       // Nothing is pending, so nothing is unfinished either.
-      in.getBytes(in.readerIndex(), loop.scratch, 0, n);
+
+      byte[] scratch = loop.scratch(n);
+      in.getBytes(in.readerIndex(), scratch, 0, n);
       in.release();
-      int consumed = run(loop.scratch, 0, n);
+      int consumed = run(scratch, 0, n);
       if (consumed < n && !session.isClosing() && append(n - consumed)) {
-        System.arraycopy(loop.scratch, consumed, pending, pendingTo, n - consumed);
+        System.arraycopy(scratch, consumed, pending, pendingTo, n - consumed);
         pendingTo += n - consumed;
       }
       session.queryBytes = pendingTo - pendingFrom;
@@ -226,38 +232,57 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
       }
       runPending();
     }
+    reads.record(n, session.decoder().declaredLength());
     checkQueryBuffer();
   }
 
   /** Makes room for more bytes after the pending ones; false when there is no memory. */
   private boolean append(int more) {
     int length = pendingTo - pendingFrom;
+
     if (pending.length - pendingTo >= more) {
       return true;
     }
-    if (pending.length - length >= more && pendingFrom >= pending.length / 2) {
-      System.arraycopy(pending, pendingFrom, pending, 0, length);
-    } else {
-      long wanted = Math.max((long) length + more, Math.min(length * 2L, 1L << 30));
-      int size = (int) Math.min(Math.max(wanted, 1024), Integer.MAX_VALUE - 64);
-      if (size > LARGE && !Heap.hasRoomFor(size)) {
-        LOG.warn("Closing client {}: no room for its query buffer", session.address());
-        session.cutOff();
-        channel.close();
-        return false;
-      }
-      session.queryCapacity = size;
-      engine.clientMemory().update(session);
-      if (session.isCutOff()) {
-        return false;
-      }
-      byte[] grown = new byte[size];
-      System.arraycopy(pending, pendingFrom, grown, 0, length);
-      pending = grown;
+    boolean fits = pending.length - length >= more && pendingFrom >= length;
+    byte[] target = fits ? pending : newQueryBuffer((long) length + more);
+    if (target == null) {
+      return false;
+    }
+    System.arraycopy(pending, pendingFrom, target, 0, length);
+    if (!fits) {
+      BufferPool.release(pending);
+      pending = target;
     }
     pendingFrom = 0;
     pendingTo = length;
     return true;
+  }
+
+  /** An array for at least this many bytes; null when the client has been closed instead. */
+  private byte @Nullable [] newQueryBuffer(long needed) {
+    int size = Math.clamp(session.decoder().bufferLength(0, needed), 1024, QUERY_BUFFER_MAX);
+    // Nothing is allocated by a declared length, but an idle array of that length saves copies.
+    byte[] idle =
+        BufferPool.reuse(Math.clamp(session.decoder().declaredLength(), size, QUERY_BUFFER_MAX));
+    // No key is evicted for a request that will exceed the clients' allowance anyway.
+    if (idle == null
+        && Math.max(size, session.decoder().declaredLength()) < engine.budget().allowanceMax()) {
+      boolean unused = engine.reclaimer().makeRoomOnHeap(loop.worker, size);
+    }
+    session.queryCapacity =
+        idle == null ? size : Math.max(size, session.decoder().declaredLength());
+    engine.clientMemory().update(session);
+    if (session.isCutOff()) {
+      return null;
+    }
+    byte[] array = idle == null ? BufferPool.tryTake(size) : idle;
+    if (array == null || array.length < needed) {
+      LOG.warn("Closing client {}: no room for its query buffer", session.address());
+      session.cutOff();
+      channel.close();
+      return null;
+    }
+    return array;
   }
 
   /** Runs pending commands, unless they have to wait for the loop's next round. */
@@ -318,8 +343,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
     if (pendingFrom == pendingTo) {
       pendingFrom = 0;
       pendingTo = 0;
-      if (pending.length > KEPT_MAX) {
-        pending = new byte[0];
+      if (pending.length >= KEPT_MAX) {
+        pending = BufferPool.release(pending);
         session.queryCapacity = 0;
       }
     }
@@ -329,7 +354,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
     writeMessages();
     Worker worker = loop.worker;
     RespWriter out = worker.out();
-    out.setSink(sink);
+    out.setSink(this);
     turnReplies = 0;
     isReplica = session.peer() == Session.Peer.REPLICA;
     int consumed;
@@ -352,9 +377,39 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
   }
 
   /** Takes replies while more are being written. */
-  private void drain(byte[] bytes, int length) {
+  @Override
+  public void take(byte[] bytes, int length) {
     write(bytes, length);
-    turnReplies += length;
+    countReplies(length);
+  }
+
+  /** Declines when the reply may still have to be replaced by an error. */
+  @Override
+  public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+    Command command = loop.worker.running();
+    if (command == null
+        || !command.has(Flags.READONLY)
+        || isReplica
+        || isExpecting()
+        || engine.environment().conditions().holdsReplies()) {
+      return false;
+    }
+    write(bytes, length);
+    for (int done = 0; done < valueLength && !session.isCutOff(); done += PIECE_BYTES) {
+      int n = Math.min(PIECE_BYTES, valueLength - done);
+      ByteBuf piece = channel.alloc().directBuffer(n).writeBytes(value, offset + done, n);
+      if (done + n < valueLength || isExpecting()) {
+        write(piece, channel.voidPromise());
+      } else { // checked and sent together with the line end that follows
+        enqueue(piece, channel.voidPromise());
+      }
+    }
+    countReplies((long) length + valueLength);
+    return true;
+  }
+
+  private void countReplies(long bytes) {
+    turnReplies += bytes;
     if (turnReplies >= TURN_REPLIES_MAX) {
       loop.worker.endTurn();
     }
@@ -458,9 +513,13 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
     }
   }
 
-  private void writeNow(ByteBuf buffer, ChannelPromise promise) {
+  private void enqueue(ByteBuf buffer, ChannelPromise promise) {
     loop.worker.stats().netOutputBytes += buffer.readableBytes();
     channel.write(buffer, promise);
+  }
+
+  private void writeNow(ByteBuf buffer, ChannelPromise promise) {
+    enqueue(buffer, promise);
     long waiting = pendingBytes();
     checkOutput(waiting);
     if (waiting > UNCOUNTED_MAX) {
@@ -627,6 +686,20 @@ final class Connection extends ChannelInboundHandlerAdapter implements Outlet {
   @Override
   public void send(byte[] bytes) {
     send(bytes, () -> true);
+  }
+
+  @Override
+  public void sendCopy(byte[] bytes, int length) {
+    if (!channel.eventLoop().inEventLoop()) {
+      Outlet.super.sendCopy(bytes, length);
+      return;
+    }
+    writeMessages();
+    if (channel.isActive() && !session.isCutOff()) {
+      write(
+          channel.alloc().directBuffer(length).writeBytes(bytes, 0, length), channel.voidPromise());
+      loop.sendLater(this, channel.eventLoop());
+    }
   }
 
   @Override

@@ -19,8 +19,6 @@ import java.util.function.Consumer;
 
 /** What the connections of one event loop share. */
 final class LoopContext {
-  /** The most bytes that one read takes from a socket. */
-  static final int READ_BYTES = 32 * 1024;
 
   /** How long one client's commands run before the others get their turn. */
   private static final long TURN_NS_MAX = 2_000_000;
@@ -32,7 +30,8 @@ final class LoopContext {
   private static final long TURNS_NS_MAX = 4_000_000;
 
   final Worker worker;
-  final byte[] scratch = new byte[READ_BYTES];
+  private final byte[] scratch = new byte[ReadAllocator.SMALL_BYTES];
+  private byte[] largeScratch = {};
 
   /*
    * A loop runs its tasks after serving all ready sockets, which may produce gigabytes of replies.
@@ -74,6 +73,17 @@ final class LoopContext {
     this.clock = clock;
     this.durability = durability;
     worker.setTurnNsMax(TURN_NS_MAX);
+  }
+
+  /** The array in which a read of this many bytes is parsed and run. */
+  byte[] scratch(int bytes) {
+    if (bytes <= scratch.length) {
+      return scratch;
+    }
+    if (largeScratch.length < bytes) {
+      largeScratch = new byte[Math.max(bytes, ReadAllocator.LARGE_BYTES)];
+    }
+    return largeScratch;
   }
 
   /**

@@ -24,7 +24,6 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
-import io.netty.channel.FixedRecvByteBufAllocator;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.unix.DomainSocketAddress;
@@ -44,6 +43,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -76,9 +76,7 @@ public final class RespServer implements AutoCloseable {
     this.engine = engine;
     settings = engine.settings();
     transport = Transports.of(settings.transport());
-    long available =
-        Math.min(Runtime.getRuntime().maxMemory(), PlatformDependent.maxDirectMemory());
-    engine.clientMemory().setAvailable(available);
+    engine.clientMemory().setAvailable(PlatformDependent.maxDirectMemory());
     int threads = settings.ioThreads();
     loops =
         new MultiThreadIoEventLoopGroup(
@@ -238,9 +236,6 @@ public final class RespServer implements AutoCloseable {
             .channel(type)
             .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
             .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true) // replies are sent before closing
-            .childOption(
-                ChannelOption.RECVBUF_ALLOCATOR,
-                new FixedRecvByteBufAllocator(LoopContext.READ_BYTES).maxMessagesPerRead(1))
             .childHandler(
                 new ChannelInitializer<Channel>() {
                   @Override
@@ -296,6 +291,9 @@ public final class RespServer implements AutoCloseable {
         }
       }
       engine.clientMemory().updateAll();
+      contexts.forEach((loop, context) -> loop.execute(context.worker::forgetValues));
+    } catch (RejectedExecutionException e) {
+      // The loops have shut down with the server.
     } catch (RuntimeException | AssertionError e) {
       LOG.error("the periodic check of clients failed", e);
     }

@@ -1,6 +1,8 @@
 package io.hydrion.session;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -16,8 +18,8 @@ public final class ClientMemory {
    * With Redis's default of no limit, a client that sends commands but never reads replies would
    * fill the heap. Pausing its input until it reads is no solution: a client that writes a long
    * pipeline before it reads would wait forever. So the largest client is closed, as Redis does for
-   * maxmemory-clients, except with CLIENT NO-EVICT; a second, hard limit, a share of the JVM's
-   * memory, applies to all.
+   * maxmemory-clients, except with CLIENT NO-EVICT; a second, hard limit, their allowance in the
+   * budget, applies to all.
    *
    * Connections report what they hold when it changes. Sent replies are not reported, so the sum
    * may be too high, and it is recomputed before a client is closed.
@@ -25,7 +27,7 @@ public final class ClientMemory {
   private static final Logger LOG = LogManager.getLogger(ClientMemory.class);
 
   /** All clients together may hold this fraction (one nth) of the available memory. */
-  private static final int SHARE = 4;
+  private static final int SHARE = 3;
 
   /** What an idle client takes on the heap: its connection and its session. */
   private static final int CLIENT_BYTES = 2048;
@@ -37,7 +39,12 @@ public final class ClientMemory {
 
   private final Settings settings;
   private final Sessions sessions;
+  private final MemoryBudget budget;
   private final AtomicLong total = new AtomicLong();
+
+  /** The part of the total that clients of the HTTP port hold. */
+  private final AtomicLong http = new AtomicLong();
+
   private final AtomicLong evicted = new AtomicLong();
 
   /**
@@ -46,31 +53,30 @@ public final class ClientMemory {
    */
   private volatile long exhaustedUpTo;
 
-  private volatile long bound = Runtime.getRuntime().maxMemory() / SHARE;
+  private volatile long bufferLimit = Long.MAX_VALUE;
 
-  public ClientMemory(Settings settings, Sessions sessions) {
+  public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget) {
+    this.budget = budget;
     this.settings = settings;
     this.sessions = sessions;
+    budget.register(
+        Part.CLIENTS, () -> total.get() - http.get() + (long) CLIENT_BYTES * sessions.size());
+    budget.register(Part.HTTP, http::get);
   }
 
-  /** Sets how many bytes are available for buffers; clients get a quarter of them. */
+  /** Sets how many bytes are available for buffers; clients get a third of them. */
   public void setAvailable(long bytes) {
-    bound = bytes / SHARE;
+    bufferLimit = bytes / SHARE;
   }
 
   /** How many bytes all clients may hold, whatever the settings allow. */
   public long bound() {
-    return bound;
+    return Math.min(bufferLimit, budget.allowance(Part.CLIENTS));
   }
 
   /** How many bytes all clients hold, as last reported. */
   public long total() {
     return total.get();
-  }
-
-  /** How many bytes the connections themselves take, even while they are idle. */
-  public long idleBytes() {
-    return (long) CLIENT_BYTES * sessions.size();
   }
 
   /** How many clients have been closed for holding too much, since the start. */
@@ -87,7 +93,7 @@ public final class ClientMemory {
     count(s);
     long now = total.get();
     boolean mayHelp = now > exhaustedUpTo || (!s.isNoEvict() && s.heldBytes.get() > 0);
-    if (now > bound || (mayHelp && now > wantedLimit())) {
+    if ((now > 0 && now > bound()) || (mayHelp && now > wantedLimit())) {
       makeRoom();
     }
   }
@@ -102,7 +108,7 @@ public final class ClientMemory {
 
   /** Stops counting a client whose connection has ended. */
   public void forget(Session s) {
-    total.addAndGet(-Math.max(0, s.heldBytes.getAndSet(GONE)));
+    add(s, -Math.max(0, s.heldBytes.getAndSet(GONE)));
   }
 
   private void count(Session s) {
@@ -110,15 +116,22 @@ public final class ClientMemory {
     long old = s.heldBytes.get();
     while (old != bytes && old != GONE) {
       if (s.heldBytes.compareAndSet(old, bytes)) {
-        total.addAndGet(bytes - old);
+        add(s, bytes - old);
         return;
       }
       old = s.heldBytes.get();
     }
   }
 
+  private void add(Session s, long bytes) {
+    total.addAndGet(bytes);
+    if (s.isHttp) {
+      http.addAndGet(bytes);
+    }
+  }
+
   private long limit() {
-    return Math.min(bound, wantedLimit());
+    return Math.min(bound(), wantedLimit());
   }
 
   /** The value of maxmemory-clients: bytes, or a percentage of maxmemory as a negative number. */
@@ -135,7 +148,7 @@ public final class ClientMemory {
     sessions.all().forEach(this::count);
     long wanted = wantedLimit();
     evict(wanted, true);
-    evict(bound, false);
+    evict(bound(), false);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }

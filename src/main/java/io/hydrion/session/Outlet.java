@@ -1,5 +1,6 @@
 package io.hydrion.session;
 
+import java.util.Arrays;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +24,11 @@ public interface Outlet {
 
   /** Sends bytes after all that were sent before. */
   void send(byte[] bytes);
+
+  /** Sends the first bytes of an array that the caller will reuse. */
+  default void sendCopy(byte[] bytes, int length) {
+    send(Arrays.copyOf(bytes, length));
+  }
 
   /**
    * Sends the reply to a command that was blocked; {@link #resume} follows.

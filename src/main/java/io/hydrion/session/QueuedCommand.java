@@ -11,6 +11,7 @@ public record QueuedCommand(
     Command command, int flags, byte[] bytes, int[] offsets, int[] lengths) {
   /** Its size in bytes. */
   public long memory() {
-    return 64 + bytes.length + offsets.length * 8L;
+    int last = offsets.length - 1; // the array may be a longer one from the pool
+    return 64L + offsets[last] + lengths[last] + offsets.length * 8L;
   }
 }

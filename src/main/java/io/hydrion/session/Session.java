@@ -142,6 +142,10 @@ public final class Session {
   public volatile long queryBytes;
 
   public volatile long queryCapacity;
+
+  /** Whether its memory counts as that of the HTTP port; set before it holds any. */
+  public volatile boolean isHttp;
+
   public volatile long outputBytesMax;
 
   /** Not volatile: it is written on every read, and other threads only need a rough value. */

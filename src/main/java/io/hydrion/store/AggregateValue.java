@@ -116,6 +116,13 @@ public abstract class AggregateValue {
   /** Frees all blocks outside the record. */
   abstract void freeParts();
 
+  /**
+   * Moves the blocks outside the record out of chunks that are being evacuated.
+   *
+   * @return false when the cursor has paused, and this has to be called again
+   */
+  abstract boolean relocateParts(DefragCursor cursor);
+
   /** The length of the record's value when it is a root, in bytes. */
   abstract int rootBytes();
 
@@ -136,7 +143,7 @@ public abstract class AggregateValue {
 
   /** The array that contains the record. */
   protected byte[] record() {
-    return partition.record(e);
+    return e.chunk;
   }
 
   /** Creates the value's record, or changes its length. */

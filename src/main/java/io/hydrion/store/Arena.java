@@ -2,77 +2,104 @@ package io.hydrion.store;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
+import io.hydrion.memory.Fragmentation;
+import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Span;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory of one partition, or of one large value of it: blocks in large byte arrays, with
- * 32-bit addresses. Not thread-safe: the shard's lock guards it.
+ * The memory of one partition, or of one large value of it: blocks with 32-bit addresses. A block's
+ * array and offset are valid until it is freed or the shard's lock, which guards the arena, is
+ * released.
  */
 final class Arena {
   /*
-   * An address counts units of 8 bytes: its upper 15 bits are the chunk, its lower 17 bits the
-   * position in it, so an arena spans 32 GiB. Address 0 is never used. A shared chunk has 1 MiB
-   * less the array's header, so that it fills one G1 region and is never copied by the collector;
-   * the first one starts small and grows, so that an empty database costs nothing. New blocks are
-   * taken from the end of the newest chunk. A freed block goes to the free list of its size class,
-   * which is linked through the blocks themselves; an allocation first uses the list of its own
-   * class, then splits the smallest larger block, then takes a new one. A block above 64 KiB has a
-   * chunk to itself; it also has one of eight sizes per doubling, so that a value that grows byte
-   * by byte is copied only a few times. The first four bytes of a free block are the address of the
-   * next one in its list.
+   * An address counts units of 8 bytes: its upper 15 bits are the index of a chunk, its lower 17
+   * bits the position in it. Chunk 0 does not exist, so address 0 means none. Chunks are spans of
+   * the server's SlabAllocator, and go back to it when they are empty. They grow with the arena, so
+   * that a small one wastes little. A large block has a chunk to itself.
    *
-   * While an image of the arena is being made, chunks are null here until the image has them:
-   * access to a block goes through the image, which first saves what it still needs.
+   * Defragmentation has two levels. A whole chunk moves to another slab by a change to the tables
+   * here. Blocks move out of sparse chunks by `relocate`, which their owner has to call, since only
+   * it knows where their addresses are stored.
+   *
+   * While an image needs a chunk, its array is null in the table: access then goes through the
+   * image, which first saves what it needs.
    */
   private static final int CHUNK_SHIFT = 17;
-  private static final int CHUNK_UNITS_MASK = (1 << CHUNK_SHIFT) - 1;
-  static final int CHUNK_BYTES = (1 << (CHUNK_SHIFT + SizeClasses.UNIT_SHIFT)) - 16;
-  private static final int FIRST_CHUNK_BYTES = 1024;
-
-  /** The first chunk doubles up to this size, and then grows to full size at once. */
-  private static final int GROWN_MAX = 128 * 1024 - 16;
-
-  /** When the first chunk reaches this size, full chunks will soon be needed. */
-  private static final int SPARES_FROM = 16 * 1024 - 16;
-
+  private static final int UNIT_MASK = (1 << CHUNK_SHIFT) - 1;
   private static final int CHUNKS_MAX = 1 << (32 - CHUNK_SHIFT);
 
-  private static final int DEDICATED_STEP_SHIFT = 3;
+  private static final int CHUNK_FIRST = 1 << 10;
+  private static final int CHUNK_SMALL = 16 << 10;
+  private static final int CHUNK_USUAL = 256 << 10;
+  private static final int CHUNK_LARGE = 1 << 20;
+  private static final int DEDICATED_MIN = 32 << 10;
 
   /** The largest block, in bytes: nearly the maximum length of an array. */
-  static final int BLOCK_MAX = Integer.MAX_VALUE - 64;
+  static final int BLOCK_MAX = Integer.MAX_VALUE - 127;
 
-  private byte[][] chunks = new byte[1][];
+  private final SlabAllocator slabs;
+  private final FreeLists free = new FreeLists(this);
+  private final IntArrayList unusedIndexes = new IntArrayList();
+  private final Fragmentation fragmentation = new Fragmentation();
+
+  // By index. The array and base of each chunk are repeated, to save a cache miss per access.
+  private @Nullable ArenaChunk[] chunks = new ArenaChunk[2];
+  private byte[][] arrays = new byte[2][];
+  private int[] bases = new int[2];
+  private int indexes = 1;
+
   private @Nullable ArenaImage image;
 
-  /** The size of the largest block so far in a shared chunk, in units. */
+  /** The size of the largest block so far in a shared chunk. */
   private int largest;
 
-  private int chunkCount;
-  private int bumpChunk = -1;
-  private int bumpOffset;
-  private int bumpEnd;
-  private final int[] freeHeads = new int[SizeClasses.COUNT];
-  private final long[] freeClasses = new long[(SizeClasses.COUNT + 63) >> 6];
-  private int[] freeChunks = new int[4];
-  private int freeChunkCount;
   private long usedBytes;
+  private long freeBytes;
   private long reservedBytes;
   private LongConsumer account;
+
+  /** Chunks that the current pass has still to mark as evacuating, and those that it has. */
+  private final List<ArenaChunk> chosen = new ArrayList<>();
+
+  private final IntArrayList evacuating = new IntArrayList();
+  private int bookmark;
 
   /**
    * @param account receives every change of {@link #usedBytes}
    */
-  Arena(LongConsumer account) {
+  Arena(SlabAllocator slabs, LongConsumer account) {
+    this.slabs = slabs;
     this.account = account;
+  }
+
+  /** A read-only arena with these chunks, by index. */
+  static Arena readOnly(SlabAllocator slabs, @Nullable Span[] spans) {
+    Arena arena = new Arena(slabs, bytes -> {});
+    arena.arrays = new byte[spans.length][];
+    arena.bases = new int[spans.length];
+    for (int i = 0; i < spans.length; i++) {
+      Span span = spans[i];
+      if (span != null) {
+        arena.arrays[i] = span.array();
+        arena.bases[i] = span.offset();
+      }
+    }
+    return arena;
   }
 
   /** Switches to another account, and transfers the arena's bytes from the old one. */
   void moveTo(LongConsumer toAccount) {
+    endEvacuation();
     account.accept(-usedBytes);
     account = toAccount;
     account.accept(usedBytes);
@@ -93,299 +120,384 @@ final class Arena {
     return reservedBytes;
   }
 
-  /** The array that contains a block; valid until the next allocation. */
+  // ---- access
+
+  /** The array that contains a block. */
   byte[] chunk(int address) {
-    byte[] chunk = chunks[address >>> CHUNK_SHIFT];
-    return chunk != null ? chunk : imaged(address);
+    byte[] array = arrays[address >>> CHUNK_SHIFT];
+    return array != null ? array : imaged(address).array;
   }
 
-  /** As above for readers without the lock, whose address may be outdated; may be null. */
+  /** The position of a block in its array. */
+  int offset(int address) {
+    int base = bases[address >>> CHUNK_SHIFT];
+    return (base >= 0 ? base : imaged(address).base) + withinChunk(address);
+  }
+
+  private static int withinChunk(int address) {
+    return (address & UNIT_MASK) << SizeClasses.UNIT_SHIFT;
+  }
+
+  /** As {@link #chunk} for readers without the lock, whose address may be outdated; may be null. */
   byte @Nullable [] chunkOrNull(int address) {
-    byte[][] all = chunks;
-    int chunk = address >>> CHUNK_SHIFT;
-    return chunk < all.length ? all[chunk] : null;
+    byte[][] all = arrays;
+    int index = address >>> CHUNK_SHIFT;
+    return index < all.length ? all[index] : null;
   }
 
-  static int offset(int address) {
-    return (address & CHUNK_UNITS_MASK) << SizeClasses.UNIT_SHIFT;
+  /** As {@link #offset} for such readers: not negative, but possibly beyond the array's end. */
+  int offsetOrAny(int address) {
+    int[] all = bases;
+    int index = address >>> CHUNK_SHIFT;
+    return index < all.length ? Math.max(0, all[index]) + withinChunk(address) : 0;
   }
 
-  /** Whether a block of this many bytes has a chunk to itself. */
-  static boolean isDedicated(int bytes) {
-    return bytes > SizeClasses.UNITS_MAX << SizeClasses.UNIT_SHIFT;
+  ArenaChunk chunkOf(int address) {
+    return requireNonNull(chunks[address >>> CHUNK_SHIFT]);
   }
+
+  // ---- blocks
 
   /** The size of a block for this many bytes. */
   static int blockBytes(int bytes) {
-    if (isDedicated(bytes)) {
-      int step = Integer.highestOneBit(bytes) >> DEDICATED_STEP_SHIFT;
-      return (int) Math.min(BLOCK_MAX, ((long) bytes + step - 1) & -step);
-    }
-    return SizeClasses.units(SizeClasses.of(units(bytes))) << SizeClasses.UNIT_SHIFT;
-  }
-
-  private static int units(int bytes) {
-    return (bytes + SizeClasses.UNIT - 1) >> SizeClasses.UNIT_SHIFT;
+    int units = SizeClasses.roundUp(bytes + SizeClasses.UNIT - 1 >>> SizeClasses.UNIT_SHIFT);
+    return Math.min(units, BLOCK_MAX >> SizeClasses.UNIT_SHIFT) << SizeClasses.UNIT_SHIFT;
   }
 
   /**
    * Returns the address of a block of at least this many bytes; its content is undefined.
    *
-   * @throws StoreFullException when the heap has no room for it; nothing has changed then
+   * @throws StoreFullException when there is no room for it; nothing has changed then
    */
   int allocate(int bytes) {
-    if (isDedicated(bytes)) {
-      return allocateDedicated(blockBytes(bytes));
-    }
-    int sizeClass = SizeClasses.of(units(bytes));
-    int units = SizeClasses.units(sizeClass);
-    if (units > largest) {
-      largest = units;
-    }
-    int address = freeHeads[sizeClass] != 0 ? pop(sizeClass) : cut(sizeClass, units);
-    use((long) units << SizeClasses.UNIT_SHIFT);
-    return address;
-  }
-
-  /** Takes a block from a larger free one, or from new memory. */
-  private int cut(int sizeClass, int units) {
-    if (bumpEnd - bumpOffset < units << SizeClasses.UNIT_SHIFT) {
-      int address = split(sizeClass, units);
-      if (address != 0) {
-        return address;
+    int size = blockBytes(bytes);
+    int units = size >> SizeClasses.UNIT_SHIFT;
+    int address = free.take(units);
+    if (address == 0) {
+      ArenaChunk fresh = addChunkFor(size);
+      if (fresh.isDedicated()) {
+        use(size);
+        return fresh.address;
       }
-      newRoom(units << SizeClasses.UNIT_SHIFT);
+      address = free.take(units);
     }
-    int address = bumpChunk << CHUNK_SHIFT | bumpOffset >> SizeClasses.UNIT_SHIFT;
-    bumpOffset += units << SizeClasses.UNIT_SHIFT;
+    largest = Math.max(largest, size);
+    freeBytes -= size;
+    use(size);
     return address;
   }
 
-  /** Frees a block that was allocated for this many bytes. */
+  /** Frees a block that was allocated for this many bytes. Its content is lost at once. */
   void free(int address, int bytes) {
-    if (isDedicated(bytes)) {
-      int chunk = address >>> CHUNK_SHIFT;
-      use(-blockBytes(bytes));
-      int reserved = chunk(address).length;
-      reservedBytes -= reserved;
-      Heap.givenUp(reserved);
-      chunks[chunk] = Bytes.EMPTY;
-      if (freeChunkCount == freeChunks.length) {
-        freeChunks = Arrays.copyOf(freeChunks, freeChunkCount * 2);
-      }
-      freeChunks[freeChunkCount++] = chunk;
-      return;
+    if (address == bookmark) {
+      bookmark = 0;
     }
-    int sizeClass = SizeClasses.of(units(bytes));
-    int units = SizeClasses.units(sizeClass);
-    use(-((long) units << SizeClasses.UNIT_SHIFT));
-    push(address, sizeClass);
+    ArenaChunk chunk = chunkOf(address);
+    release(chunk, address, blockBytes(bytes));
+    if (usedBytes == 0) {
+      clear();
+    } else if (chunk.usedUnits == 0 && !isSpare(chunk)) {
+      removeChunk(chunk);
+    }
   }
 
   /** Frees the end of a block; the rest counts as allocated for {@code bytes}. */
   void shrink(int address, int oldBytes, int bytes) {
-    use((long) blockBytes(bytes) - blockBytes(oldBytes));
-    if (isDedicated(bytes)) {
-      return; // the array stays as it is
+    int kept = blockBytes(bytes);
+    if (kept < blockBytes(oldBytes)) {
+      int end = address + (kept >> SizeClasses.UNIT_SHIFT);
+      release(chunkOf(address), end, blockBytes(oldBytes) - kept);
     }
-    // If the block had a chunk to itself, that becomes a shared one.
-    int end = Math.min(CHUNK_UNITS_MASK, blockBytes(oldBytes) >> SizeClasses.UNIT_SHIFT);
-    int units = blockBytes(bytes) >> SizeClasses.UNIT_SHIFT;
-    release(address + units, end - units);
   }
 
-  private void push(int address, int sizeClass) {
-    byte[] chunk = chunk(address);
-    int at = offset(address);
-    Bytes.putInt(chunk, at, freeHeads[sizeClass]);
-    freeHeads[sizeClass] = address;
-    freeClasses[sizeClass >> 6] |= 1L << sizeClass;
-  }
-
-  private int pop(int sizeClass) {
-    int address = freeHeads[sizeClass];
-    int next = Bytes.getInt(chunk(address), offset(address));
-    freeHeads[sizeClass] = next;
-    if (next == 0) {
-      freeClasses[sizeClass >> 6] &= ~(1L << sizeClass);
+  private void release(ArenaChunk chunk, int address, int size) {
+    use(-size);
+    if (!chunk.isDedicated()) {
+      byte[] array = chunk(address); // an image saves the block before the lists overwrite it
+      assert Heap.poison(array, offset(address), size);
+      freeBytes += size;
+      chunk.usedUnits -= size >> SizeClasses.UNIT_SHIFT;
+      free.add(chunk, address & UNIT_MASK, size >> SizeClasses.UNIT_SHIFT);
     }
-    return address;
   }
 
-  /** Takes the first of the smallest larger free blocks; 0 when there is none. */
-  private int split(int sizeClass, int units) {
-    int larger = freeClass(sizeClass);
-    if (larger < 0) {
-      return 0;
-    }
-    int address = pop(larger);
-    release(address + units, SizeClasses.units(larger) - units);
-    return address;
-  }
-
-  /** The smallest class, starting at the given one, with a free block; -1 when there is none. */
-  private int freeClass(int from) {
-    int word = from >> 6;
-    long rest = freeClasses[word] & (-1L << from);
-    while (rest == 0) {
-      if (++word == freeClasses.length) {
-        return -1;
-      }
-      rest = freeClasses[word];
-    }
-    return (word << 6) + Long.numberOfTrailingZeros(rest);
-  }
-
-  /** Whether a block of this size can be allocated from freed memory. */
+  /** Whether a block of this size can be allocated without a new chunk. */
   boolean hasFree(int bytes) {
-    return !isDedicated(bytes) && freeClass(SizeClasses.of(units(bytes))) >= 0;
+    return free.has(blockBytes(bytes) >> SizeClasses.UNIT_SHIFT);
   }
 
-  /** Adds a range of free units, of any length, to the free lists. */
-  private void release(int address, int units) {
-    int at = address;
-    int left = units;
-    while (left > 0) {
-      int sizeClass = SizeClasses.of(Math.min(left, SizeClasses.UNITS_MAX));
-      int size = SizeClasses.units(sizeClass);
-      if (size > left) {
-        size = SizeClasses.units(--sizeClass);
-      }
-      push(at, sizeClass);
-      at += size;
-      left -= size;
-    }
-  }
-
-  /** Grows the small first chunk, or opens a new one. */
-  private void newRoom(int bytes) {
-    if (bumpChunk >= 0) {
-      byte[] chunk = chunk(bumpChunk << CHUNK_SHIFT);
-      if (chunk.length < CHUNK_BYTES) {
-        int grown = chunk.length;
-        while (grown < bumpOffset + bytes && grown < CHUNK_BYTES) {
-          grown = grown < GROWN_MAX ? grown * 2 + 16 : CHUNK_BYTES;
-        }
-        if (grown >= SPARES_FROM) {
-          SpareChunks.SHARED.prepare();
-        }
-        if (grown >= bumpOffset + bytes) {
-          byte[] copy = room(grown);
-          System.arraycopy(chunk, 0, copy, 0, bumpOffset);
-          chunks[bumpChunk] = copy;
-          reservedBytes += grown - chunk.length;
-          bumpEnd = grown & -SizeClasses.UNIT;
-          return;
-        }
+  /** Frees all blocks at once. */
+  void clear() {
+    use(-usedBytes);
+    for (int i = 1; i < indexes; i++) {
+      ArenaChunk chunk = chunks[i];
+      if (chunk != null) {
+        chunk.span.release();
+        chunks[i] = null;
+        arrays[i] = null;
       }
     }
-    boolean isFirst = chunkCount == 0;
-    int size = isFirst ? FIRST_CHUNK_BYTES - 16 : CHUNK_BYTES;
-    while (size < bytes + SizeClasses.UNIT) {
-      size = size < GROWN_MAX ? size * 2 + 16 : CHUNK_BYTES;
-    }
-    int fresh = addChunk(room(size));
-    if (bumpChunk >= 0) {
-      release(
-          bumpChunk << CHUNK_SHIFT | bumpOffset >> SizeClasses.UNIT_SHIFT,
-          (bumpEnd - bumpOffset) >> SizeClasses.UNIT_SHIFT);
-    }
-    bumpChunk = fresh;
-    bumpOffset = bumpChunk == 0 ? SizeClasses.UNIT : 0;
-    bumpEnd = size & -SizeClasses.UNIT;
+    indexes = 1;
+    freeBytes = 0;
+    reservedBytes = 0;
+    free.clear();
+    unusedIndexes.clear();
+    chosen.clear();
+    evacuating.clear();
   }
 
-  private int allocateDedicated(int bytes) {
-    int chunk = addChunk(room(bytes));
-    use(bytes);
-    if (chunk == 0) { // address 0 means none, so chunk 0 is left to small blocks
-      byte[] dedicated = chunks[0];
-      chunks[0] = new byte[FIRST_CHUNK_BYTES - 16];
-      reservedBytes += chunks[0].length - bytes;
-      bumpChunk = 0;
-      bumpOffset = SizeClasses.UNIT;
-      bumpEnd = chunks[0].length & -SizeClasses.UNIT;
-      chunk = addChunk(dedicated);
-    }
-    return chunk << CHUNK_SHIFT;
+  // ---- chunks
+
+  /** The size of the next shared chunk: about a sixteenth of the arena. */
+  private int chunkBytes(int blockBytes) {
+    boolean isCrowded = indexes - unusedIndexes.size() > CHUNKS_MAX / 16;
+    int most = isCrowded || blockBytes > CHUNK_USUAL / 16 ? CHUNK_LARGE : CHUNK_USUAL;
+    int least = Math.clamp(usedBytes, CHUNK_FIRST, CHUNK_SMALL);
+    return Integer.highestOneBit(Math.clamp(usedBytes / 16, least, most)) - Heap.ARRAY_HEADER;
   }
 
-  /** An array for a chunk; null when the heap has no room for one. */
-  static byte @Nullable [] tryRoom(int bytes) {
-    return bytes == CHUNK_BYTES ? SpareChunks.SHARED.take() : Heap.tryBytes(bytes);
+  private ArenaChunk addChunkFor(int blockBytes) {
+    int count = indexes - unusedIndexes.size();
+    if (count == CHUNKS_MAX) {
+      throw new StoreFullException("an arena has at most " + CHUNKS_MAX + " chunks");
+    }
+    int blockUnits = blockBytes >> SizeClasses.UNIT_SHIFT;
+    int units = ArenaChunk.unitsIn(chunkBytes(blockBytes));
+    // Large blocks pack better in slabs than in chunks, but each takes an index.
+    if (blockUnits > units / 2 || blockBytes >= Math.max(DEDICATED_MIN, 128 * count)) {
+      return addChunk(blockBytes, 0);
+    }
+    if (blockUnits > units / 64) {
+      units -= units % blockUnits; // more of this size are likely to follow
+    }
+    ArenaChunk chunk = addChunk(ArenaChunk.bytesFor(units), units);
+    free.add(chunk, 0, units);
+    freeBytes += (long) units << SizeClasses.UNIT_SHIFT;
+    return chunk;
   }
 
-  private static byte[] room(int bytes) {
-    byte[] room = tryRoom(bytes);
-    if (room == null) {
-      throw new StoreFullException("no room on the heap for " + bytes + " bytes");
+  private ArenaChunk addChunk(int bytes, int units) {
+    Span span = slabs.tryAllocate(bytes);
+    if (span == null) {
+      throw new StoreFullException(bytes);
     }
-    return room;
-  }
-
-  private int addChunk(byte[] chunk) {
-    int index;
-    if (freeChunkCount > 0) {
-      index = freeChunks[--freeChunkCount];
-    } else {
-      index = chunkCount;
-      if (index == CHUNKS_MAX) {
-        throw new StoreFullException("a shard's arena holds at most 32 GiB");
-      }
-      if (index == chunks.length) {
-        chunks = Arrays.copyOf(chunks, Math.min(CHUNKS_MAX, index * 2));
-      }
-      chunkCount++;
+    int index = unusedIndexes.isEmpty() ? indexes++ : unusedIndexes.popInt();
+    if (index == chunks.length) {
+      chunks = Arrays.copyOf(chunks, 2 * index);
+      bases = Arrays.copyOf(bases, 2 * index);
+      arrays = Arrays.copyOf(arrays, 2 * index);
     }
+    ArenaChunk chunk = new ArenaChunk(index << CHUNK_SHIFT, span, units);
     chunks[index] = chunk;
-    reservedBytes += chunk.length;
-    return index;
+    publish(chunk);
+    reservedBytes += span.length();
+    return chunk;
+  }
+
+  private void publish(ArenaChunk chunk) {
+    arrays[chunk.address >>> CHUNK_SHIFT] = chunk.array;
+    bases[chunk.address >>> CHUNK_SHIFT] = chunk.base;
+  }
+
+  /** Whether to keep an empty chunk, because the next allocation would need another. */
+  private boolean isSpare(ArenaChunk chunk) {
+    int bytes = chunk.span.length();
+    return !chunk.isDedicated()
+        && !chunk.isEvacuating
+        && freeBytes < bytes + bytes / 2
+        && bytes <= chunkBytes(0);
+  }
+
+  private void removeChunk(ArenaChunk chunk) {
+    int index = chunk.address >>> CHUNK_SHIFT;
+    free.setEvacuating(chunk, true);
+    freeBytes -= (long) chunk.units << SizeClasses.UNIT_SHIFT;
+    reservedBytes -= chunk.span.length();
+    chunks[index] = null;
+    arrays[index] = null;
+    unusedIndexes.add(index);
+    chunk.span.release();
+  }
+
+  /** Moves a chunk to a new span; false when there is no room. */
+  private boolean move(ArenaChunk chunk) {
+    Span target = slabs.tryAllocate(chunk.span.length());
+    if (target != null) {
+      reservedBytes += target.length() - chunk.span.length();
+      chunk.moveTo(target);
+      publish(chunk); // an image keeps the old span
+    }
+    return target != null;
+  }
+
+  // ---- defragmentation
+
+  /**
+   * Moves chunks out of slabs that are being evacuated.
+   *
+   * @return the index with which to continue; 0 at the end
+   */
+  int moveChunks(int from, DefragStep step) {
+    for (int i = from; i < indexes; i++) {
+      ArenaChunk chunk = chunks[i];
+      if (chunk != null && chunk.span.isEvacuating() && move(chunk)) {
+        step.moved(chunk.span.length());
+      }
+      step.spend(1);
+      if (step.isOver()) {
+        return i + 1;
+      }
+    }
+    return 0;
+  }
+
+  /** Whether a pass would be worth the effort. */
+  boolean isFragmented(Effort effort) {
+    return usedBytes > 0
+        && (effort == Effort.EVERYTHING || image == null || image.isClosed())
+        && fragmentation.isWorthAPass(
+            effort, freeBytes, usedBytes / 20 + Math.max(CHUNK_SMALL, chunkBytes(largest)));
+  }
+
+  /** Begins a pass by choosing the sparsest chunks; false when there are none. */
+  boolean beginEvacuation(Effort effort) {
+    chosen.clear();
+    for (ArenaChunk chunk : chunks) {
+      if (chunk != null && !chunk.isDedicated() && effort.isSparse(chunk.usedUnits, chunk.units)) {
+        chosen.add(chunk);
+      }
+    }
+    chosen.sort(Comparator.comparingDouble(chunk -> (double) chunk.usedUnits / chunk.units));
+    int count = 0;
+    long quota = Math.max(effort.quota(reservedBytes), 4L * CHUNK_LARGE);
+    for (; count < chosen.size() && quota > 0; count++) {
+      quota -= (long) chosen.get(count).usedUnits << SizeClasses.UNIT_SHIFT;
+    }
+    chosen.subList(count, chosen.size()).clear();
+    fragmentation.beginPass(freeBytes);
+    bookmark = 0;
+    if (count == 0) {
+      endEvacuation();
+    }
+    return count > 0;
+  }
+
+  /** Closes the chosen chunks for allocation; false when the step is over before that is done. */
+  boolean closeChosen(DefragStep step) {
+    while (!chosen.isEmpty() && !step.isOver()) {
+      ArenaChunk chunk = chosen.removeLast();
+      if (chunks[chunk.address >>> CHUNK_SHIFT] != chunk) {
+        continue;
+      }
+      if (chunk.usedUnits == 0) {
+        removeChunk(chunk);
+      } else {
+        free.setEvacuating(chunk, true);
+        evacuating.add(chunk.address >>> CHUNK_SHIFT);
+      }
+      step.spend(chunk.units / 32);
+    }
+    return chosen.isEmpty();
+  }
+
+  /** Whether {@link #relocate} would move a block. */
+  boolean isEvacuating(int address) {
+    return chunkOf(address).isEvacuating;
+  }
+
+  /**
+   * Moves a block if its chunk is being evacuated and there is room elsewhere.
+   *
+   * @return its address, which the caller stores wherever the old one was
+   */
+  int relocate(int address, int bytes, DefragStep step) {
+    if (!isEvacuating(address)) {
+      step.kept();
+      return address;
+    }
+    int fresh;
+    try {
+      fresh = allocate(bytes);
+    } catch (StoreFullException full) {
+      free.setEvacuating(chunkOf(address), false); // its holes take the blocks of other chunks
+      step.kept();
+      return address;
+    }
+    System.arraycopy(chunk(address), offset(address), chunk(fresh), offset(fresh), bytes);
+    free(address, bytes);
+    step.moved(bytes);
+    return fresh;
+  }
+
+  /** Ends a pass: the chunks that still have blocks serve allocations again. */
+  void endEvacuation() {
+    chosen.clear();
+    while (!evacuating.isEmpty()) {
+      ArenaChunk chunk = chunks[evacuating.popInt()];
+      if (chunk != null) {
+        free.setEvacuating(chunk, false);
+      }
+    }
+    fragmentation.endPass(freeBytes);
+  }
+
+  /** The block at which a pass over a linked list continues; 0 when that has been freed. */
+  int bookmark() {
+    return bookmark;
+  }
+
+  void setBookmark(int address) {
+    bookmark = address;
   }
 
   // ---- images
 
   /**
-   * Begins an image of all blocks at this moment; the previous one must have been closed.
+   * Begins an image of all blocks at this moment; the previous one must have been closed. {@link
+   * #protect} must follow before any block changes.
    *
-   * @param isRead whether the chunks themselves are being read, through a {@link #view}
+   * @param isReadInPlace whether the image reads the chunks themselves instead of copies
    */
-  ArenaImage newImage(boolean isRead) {
-    takeAllBack();
-    image = new ArenaImage(Arrays.copyOf(chunks, chunkCount), isRead);
-    Arrays.fill(chunks, 0, chunkCount, null);
+  ArenaImage newImage(boolean isReadInPlace) {
+    @Nullable Span[] spans = new Span[indexes];
+    for (int i = 1; i < indexes; i++) {
+      ArenaChunk chunk = chunks[i];
+      if (chunk != null) {
+        spans[i] = chunk.span.retain();
+        publish(chunk);
+      }
+    }
+    image = new ArenaImage(slabs, spans, isReadInPlace);
     return image;
   }
 
-  /**
-   * A read-only view of the same blocks, valid until they change or an image for reading is begun.
-   */
-  Arena view() {
-    takeAllBack();
-    return of(Arrays.copyOf(chunks, chunkCount));
-  }
-
-  private void takeAllBack() {
-    for (int i = 0; i < chunkCount; i++) {
-      byte[] unused = chunk(i << CHUNK_SHIFT);
+  /** Routes access to the current chunks through the image. */
+  void protect() {
+    Arrays.fill(arrays, null);
+    if (requireNonNull(image).isReadInPlace()) {
+      Arrays.fill(bases, -1);
     }
   }
 
-  /** The chunk of a block that an image may still need. */
-  private byte[] imaged(int address) {
-    ArenaImage of = requireNonNull(image);
+  /** Whether a snapshot is reading the blocks without the lock. */
+  boolean isReadInPlace() {
+    return image != null && image.isReadInPlace() && !image.isClosed();
+  }
+
+  /** Prepares a block that the image may still need for being changed, and returns its chunk. */
+  private ArenaChunk imaged(int address) {
+    ArenaImage current = requireNonNull(image);
+    ArenaChunk chunk = chunkOf(address);
     int index = address >>> CHUNK_SHIFT;
-    byte[] chunk = of.giveBack(index);
-    if (chunk == null) {
-      return of.use(index, offset(address), largest << SizeClasses.UNIT_SHIFT);
+    if (!current.isReadInPlace()) {
+      int bytes = chunk.isDedicated() ? chunk.span.length() : largest;
+      if (current.save(index, withinChunk(address), bytes)) {
+        return chunk;
+      }
+    } else if (!current.isClosed() && !move(chunk)) {
+      current.awaitClose();
     }
-    chunks[index] = chunk;
+    publish(chunk);
     return chunk;
-  }
-
-  /** A read-only arena with these chunks. */
-  static Arena of(byte[][] chunks) {
-    Arena arena = new Arena(bytes -> {});
-    arena.chunks = chunks;
-    return arena;
   }
 }

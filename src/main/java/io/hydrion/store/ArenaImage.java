@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
-import io.hydrion.util.Bytes;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Span;
 import io.hydrion.util.Uninterrupted;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -8,172 +9,177 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The chunks of an arena as they were at one moment. One thread copies them, while holders of the
- * arena's lock keep changing them. Thread-safe.
+ * The chunks of an arena as they were at one moment. One thread copies or reads them, while holders
+ * of the arena's lock keep changing the arena. Thread-safe.
  */
 final class ArenaImage {
   /*
    * Copy-on-write as with fork, but without a second process: before a block is used, its pages are
    * saved, unless they have been. When a chunk is copied, saved pages replace the current ones.
    *
-   * Chunks that are being read in place must not change: a thread that needs a block of one gets a
-   * copy of the whole chunk, which costs much more. That happens only when a change to the value
-   * begins at that moment.
+   * Chunks that are being read in place must not change: the arena moves to a copy of each chunk
+   * that it uses, which costs much more. That happens only when a change to the value begins at
+   * that moment.
    */
   private static final int PAGE_SHIFT = 12;
   private static final int PAGE = 1 << PAGE_SHIFT;
-  private static final int SAVED_IN_CHUNK = Arena.CHUNK_BYTES >> PAGE_SHIFT;
+  private static final int PAGES_PER_SPAN = 15;
 
-  /** The arena's chunks; empty once returned to it. */
-  private final byte[][] chunks;
+  private final SlabAllocator slabs;
 
-  private final byte[][] copies;
-  private final boolean isRead;
+  /** A reference to each chunk: a copy for the indexes below {@link #copied}, else the original. */
+  private final @Nullable Span[] spans;
 
-  /** For each chunk not copied yet, and each of its pages, the index among the saved pages. */
+  private final boolean isReadInPlace;
+
+  /** For each chunk not copied yet, and each of its pages, the number among the saved pages. */
   private final int[][] numbers;
 
-  private final List<byte[]> saved = new ArrayList<>();
+  private final List<Span> saved = new ArrayList<>();
   private int savedPages;
-  private boolean isClosed;
+  private int copied;
+  private volatile boolean isClosed;
 
-  /**
-   * @param isRead whether the chunks are read in place instead of being copied
-   */
-  ArenaImage(byte[][] chunks, boolean isRead) {
-    this.chunks = chunks;
-    this.isRead = isRead;
-    copies = new byte[chunks.length][];
-    numbers = new int[chunks.length][];
+  ArenaImage(SlabAllocator slabs, @Nullable Span[] spans, boolean isReadInPlace) {
+    this.slabs = slabs;
+    this.spans = spans;
+    this.isReadInPlace = isReadInPlace;
+    numbers = new int[spans.length][];
   }
 
-  /** Returns a chunk once, when the image no longer needs it; otherwise null. */
-  synchronized byte @Nullable [] giveBack(int index) {
-    if (copies[index] == null && !isClosed) {
-      return null;
-    }
-    byte[] chunk = chunks[index];
-    chunks[index] = Bytes.EMPTY;
-    return chunk;
+  boolean isReadInPlace() {
+    return isReadInPlace;
+  }
+
+  boolean isClosed() {
+    return isClosed;
+  }
+
+  /** The blocks: at once if they are read in place, otherwise after {@link #copyAll}. */
+  Arena blocks() {
+    return Arena.readOnly(slabs, spans);
   }
 
   /**
-   * The chunk with an index, some bytes of which are about to be used and possibly changed.
+   * Saves a range of a chunk that is about to be used and possibly changed.
    *
-   * @param bytes how many, at most, unless the chunk has one block only
+   * @return false when the image no longer needs the chunk
    */
-  synchronized byte[] use(int index, int offset, int bytes) {
-    byte[] chunk = chunks[index];
-    if (isRead) {
-      return isClosed ? chunk : copyToUse(index, chunk);
+  synchronized boolean save(int index, int offset, int bytes) {
+    Span chunk = spans[index];
+    if (chunk == null || index < copied) {
+      return false;
     }
-    if (copies[index] == null) {
-      boolean isShared = chunk.length == Arena.CHUNK_BYTES;
-      int end = isShared ? Math.min(chunk.length, offset + bytes) : chunk.length;
-      for (int page = isShared ? offset >> PAGE_SHIFT : 0; page << PAGE_SHIFT < end; page++) {
-        save(index, chunk, page);
+    if (numbers[index] == null) {
+      numbers[index] = new int[(chunk.length() >> PAGE_SHIFT) + 1];
+    }
+    int last = Math.min(chunk.length(), offset + bytes) - 1 >> PAGE_SHIFT;
+    for (int page = offset >> PAGE_SHIFT; page <= last; page++) {
+      if (numbers[index][page] == 0) {
+        if (!savePage(chunk, page << PAGE_SHIFT)) {
+          close(); // copyAll reports it
+          return false;
+        }
+        numbers[index][page] = savedPages;
       }
     }
-    return chunk;
+    return true;
   }
 
-  /** Gives the arena a copy, or, if there is no memory for it, waits until reading has ended. */
-  private byte[] copyToUse(int index, byte[] chunk) {
-    byte[] copy = Arena.tryRoom(chunk.length);
-    if (copy == null) {
-      Uninterrupted.run(
-          () -> {
-            while (!isClosed) {
-              wait();
-            }
-          });
-      return chunk;
-    }
-    System.arraycopy(chunk, 0, copy, 0, chunk.length);
-    copies[index] = chunk;
-    chunks[index] = copy;
-    return copy;
-  }
-
-  private void save(int index, byte[] chunk, int page) {
-    int[] ofChunk = numbers[index];
-    if (ofChunk == null) {
-      ofChunk = new int[(chunk.length >> PAGE_SHIFT) + 1];
-      numbers[index] = ofChunk;
-    }
-    if (ofChunk[page] != 0 || isClosed) {
-      return;
-    }
-    if (savedPages == saved.size() * SAVED_IN_CHUNK) {
-      byte[] room = SpareChunks.SHARED.take();
+  private boolean savePage(Span chunk, int at) {
+    if (savedPages == saved.size() * PAGES_PER_SPAN) {
+      Span room = slabs.tryAllocate(PAGES_PER_SPAN * PAGE);
       if (room == null) {
-        isClosed = true; // copyAll reports it
-        return;
+        return false;
       }
       saved.add(room);
     }
-    int at = page << PAGE_SHIFT;
-    int n = Math.min(PAGE, chunk.length - at);
-    System.arraycopy(chunk, at, saved.getLast(), placeOf(savedPages), n);
-    ofChunk[page] = ++savedPages;
+    Span to = saved.getLast();
+    int length = Math.min(PAGE, chunk.length() - at);
+    System.arraycopy(
+        chunk.array(), chunk.offset() + at, to.array(), offsetOf(savedPages++), length);
+    return true;
   }
 
-  private static int placeOf(int savedPage) {
-    return savedPage % SAVED_IN_CHUNK << PAGE_SHIFT;
+  private int offsetOf(int savedPage) {
+    return saved.get(savedPage / PAGES_PER_SPAN).offset() + savedPage % PAGES_PER_SPAN * PAGE;
   }
 
   /**
    * Copies all chunks.
    *
    * @param between runs repeatedly meanwhile
-   * @return the copies; null when there was no memory for them or for saved pages
+   * @return false when there was no memory for the copies or for saved pages
    */
-  byte @Nullable [] @Nullable [] copyAll(ImageMemory memory, Runnable between) {
-    for (int i = 0; i < copies.length; i++) {
-      byte[] copy = memory.take(length(i));
-      if (copy == null || !copy(i, copy)) {
-        return null;
+  boolean copyAll(Runnable between) {
+    for (int i = 0; i < spans.length; i++) {
+      int length = length(i);
+      if (length > 0) {
+        Span copy = slabs.tryAllocate(length);
+        if (copy == null) {
+          return false;
+        }
+        replace(i, copy);
+        between.run();
       }
-      between.run();
     }
-    return copies;
+    releaseSaved();
+    return !isClosed;
   }
 
   private synchronized int length(int index) {
-    return chunks[index].length;
+    Span chunk = spans[index];
+    return chunk == null ? 0 : chunk.length();
   }
 
-  private synchronized boolean copy(int index, byte[] to) {
-    if (isClosed) {
-      return false;
+  private synchronized void replace(int index, Span copy) {
+    Span chunk = spans[index];
+    if (chunk == null) {
+      copy.release();
+      return;
     }
-    byte[] chunk = chunks[index];
-    System.arraycopy(chunk, 0, to, 0, chunk.length);
-    int[] ofChunk = numbers[index];
-    for (int page = 0; ofChunk != null && page < ofChunk.length; page++) {
-      int number = ofChunk[page] - 1;
+    chunk.copyTo(copy);
+    int[] pages = numbers[index];
+    for (int page = 0; pages != null && page < pages.length; page++) {
+      int number = pages[page] - 1;
       if (number >= 0) {
         int at = page << PAGE_SHIFT;
-        int n = Math.min(PAGE, chunk.length - at);
-        System.arraycopy(saved.get(number / SAVED_IN_CHUNK), placeOf(number), to, at, n);
+        byte[] from = saved.get(number / PAGES_PER_SPAN).array();
+        int length = Math.min(PAGE, chunk.length() - at);
+        System.arraycopy(from, offsetOf(number), copy.array(), copy.offset() + at, length);
       }
     }
-    copies[index] = to;
+    chunk.release();
+    spans[index] = copy;
     numbers[index] = null;
-    return true;
+    copied = index + 1;
   }
 
-  /** Ends the image: all chunks return to the arena. */
-  synchronized void close(ImageMemory memory) {
+  private synchronized void releaseSaved() {
+    saved.forEach(Span::release);
+    saved.clear();
+  }
+
+  synchronized void awaitClose() {
+    Uninterrupted.run(
+        () -> {
+          while (!isClosed) {
+            wait();
+          }
+        });
+  }
+
+  /** Ends the image, and releases its memory. */
+  synchronized void close() {
     isClosed = true;
     notifyAll();
-    for (byte[] copy : copies) {
-      if (copy != null) {
-        memory.giveBack(copy);
+    for (Span span : spans) {
+      if (span != null) {
+        span.release();
       }
     }
-    saved.clear();
+    releaseSaved();
+    Arrays.fill(spans, null);
     Arrays.fill(numbers, null);
-    Arrays.fill(copies, null);
   }
 }

@@ -155,13 +155,13 @@ final class ArrayBlocks {
   /** Enters the block at the tree's cursor. */
   private void enter() {
     block = Bytes.getInt(tree.bytes(), tree.value());
-    bits = Bytes.getLong(parts.chunk(block), Arena.offset(block));
+    bits = Bytes.getLong(parts.chunk(block), parts.offset(block));
   }
 
   private boolean select(int newBit) {
     bit = newBit;
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     int rank = rank(bits, bit);
     int end = Bytes.getShort(a, at + HEAD + 2 * rank);
     int start = startOf(a, at, rank);
@@ -173,7 +173,7 @@ final class ArrayBlocks {
     } else {
       int address = Bytes.getInt(a, first + start);
       bytes = parts.chunk(address);
-      offset = Arena.offset(address);
+      offset = parts.offset(address);
       length = Bytes.getInt(a, first + start + 4);
     }
     return true;
@@ -208,7 +208,7 @@ final class ArrayBlocks {
     }
     int address = parts.allocate(len);
     try {
-      System.arraycopy(a, off, parts.chunk(address), Arena.offset(address), len);
+      System.arraycopy(a, off, parts.chunk(address), parts.offset(address), len);
       byte[] reference = new byte[FAR_BYTES];
       Bytes.putInt(reference, 0, address);
       Bytes.putInt(reference, 4, len);
@@ -247,7 +247,7 @@ final class ArrayBlocks {
       throw full;
     }
     Bytes.putInt(tree.bytes(), tree.value(), address);
-    System.arraycopy(a, off, parts.chunk(address), Arena.offset(address), n);
+    System.arraycopy(a, off, parts.chunk(address), parts.offset(address), n);
     addCount(Long.bitCount(Bytes.getLong(a, off)));
   }
 
@@ -257,7 +257,7 @@ final class ArrayBlocks {
    */
   private void splice(long range, byte @Nullable [] from, int off, int len, int far) {
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     int n = Long.bitCount(bits);
     int first = rank(bits, Long.numberOfTrailingZeros(range));
     int gone = Long.bitCount(bits & range);
@@ -302,16 +302,16 @@ final class ArrayBlocks {
     freeFar(first, gone);
     if (target != block) {
       parts.free(block, old);
-      tree.refresh();
+
       Bytes.putInt(tree.bytes(), tree.value(), target);
     }
-    System.arraycopy(by, 0, parts.chunk(target), Arena.offset(target), n);
+    System.arraycopy(by, 0, parts.chunk(target), parts.offset(target), n);
   }
 
   /** Frees the blocks of far elements, by their ranks in the block just entered. */
   private void freeFar(int first, int n) {
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     int elements = at + HEAD + 2 * Long.bitCount(bits);
     for (int i = first; i < first + n; i++) {
       if ((Bytes.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
@@ -355,7 +355,7 @@ final class ArrayBlocks {
 
   private void freeBlock() {
     freeFar(0, Long.bitCount(bits));
-    parts.free(block, blockBytes(parts.chunk(block), Arena.offset(block)));
+    parts.free(block, blockBytes(parts.chunk(block), parts.offset(block)));
   }
 
   // ---- the whole array
@@ -375,7 +375,7 @@ final class ArrayBlocks {
     for (boolean more = tree.first(); more; more = tree.next()) {
       enter();
       byte[] a = parts.chunk(block);
-      int at = Arena.offset(block);
+      int at = parts.offset(block);
       if (hasFar(a, at)) {
         for (long rest = bits; rest != 0; rest &= rest - 1) {
           select(Long.numberOfTrailingZeros(rest));
@@ -393,5 +393,25 @@ final class ArrayBlocks {
       any |= Bytes.getShort(a, at + HEAD + 2 * i);
     }
     return (any & FAR) != 0;
+  }
+
+  /** See {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    return tree.relocate(cursor, () -> relocateBlock(cursor));
+  }
+
+  private void relocateBlock(DefragCursor cursor) {
+    enter();
+    int size = blockBytes(parts.chunk(block), parts.offset(block));
+    block = parts.relocateAt(tree.bytes(), tree.value(), size, cursor);
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    int n = Long.bitCount(bits);
+    for (int i = 0; i < n; i++) {
+      if ((Bytes.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
+        int reference = at + HEAD + 2 * n + startOf(a, at, i);
+        parts.relocateAt(a, reference, Bytes.getInt(a, reference + 4), cursor);
+      }
+    }
   }
 }

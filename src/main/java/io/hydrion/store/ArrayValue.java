@@ -143,6 +143,11 @@ public final class ArrayValue extends AggregateValue {
   }
 
   @Override
+  boolean relocateParts(DefragCursor from) {
+    return blocks.relocate(from);
+  }
+
+  @Override
   void freeBuilt(Parts built) {
     new ArrayBlocks(built).clear();
   }

@@ -1,6 +1,8 @@
 package io.hydrion.store;
 
-import io.hydrion.util.Heap;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +14,8 @@ public final class BeforeImage {
   private final int database;
   private final Partition partition;
   private final Entry e = new Entry();
-  private final byte[] record;
+  private final byte[] key;
+  private byte[] record;
   private final long bytes;
   private @Nullable ArenaImage blocks;
   private @Nullable AggregateValue value;
@@ -22,16 +25,16 @@ public final class BeforeImage {
     this.database = database;
     this.partition = partition;
     this.record = record;
+    key = of.copyKey();
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
     e.load(record, 0, of.element());
     this.bytes = bytes + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
-  private static @Nullable BeforeImage ofRecord(
-      int database, Partition partition, Entry e, ImageMemory memory) {
-    partition.record(e);
+  private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry e) {
+
     int bytes = Entry.recordBytes(e.flags(), e.keyLength, e.valueLength);
-    byte[] record = e.isLinked() ? new byte[bytes] : memory.take(bytes);
+    byte[] record = BufferPool.tryTake(bytes);
     return record == null ? null : new BeforeImage(database, partition, e, bytes, record);
   }
 
@@ -39,11 +42,11 @@ public final class BeforeImage {
    * An image that can be read at once, of a {@linkplain Partition#isLarge large} record, which must
    * not change before {@link #release}. Null when there is no memory for it.
    */
-  public static @Nullable BeforeImage ofUnchanged(
-      int database, Partition partition, Entry e, ImageMemory memory) {
-    BeforeImage image = ofRecord(database, partition, e, memory);
+  public static @Nullable BeforeImage ofUnchanged(int database, Partition partition, Entry e) {
+    BeforeImage image = ofRecord(database, partition, e);
     if (image != null && e.isLinked()) {
-      image.value = AggregateValue.of(partition, image.e, partition.arenaOf(e).view());
+      image.blocks = partition.arenaOf(e).newImage(true);
+      image.value = AggregateValue.of(partition, image.e, image.blocks.blocks());
     }
     return image;
   }
@@ -51,7 +54,7 @@ public final class BeforeImage {
   /** Must be called before the image's record is changed. */
   public synchronized void release(Entry of) {
     if (of.isLinked() && !isClosed) {
-      blocks = partition.arenaOf(of).newImage(true);
+      partition.arenaOf(of).protect();
     }
   }
 
@@ -59,14 +62,14 @@ public final class BeforeImage {
    * An image that can be read after {@link #copy}, of a large record, which may change at once.
    * Null when there is no memory for it.
    */
-  public static @Nullable BeforeImage of(
-      int database, Partition partition, Entry e, ImageMemory memory) {
-    if (e.isLinked() && !Heap.hasRoomNowFor(partition.arenaOf(e).reservedBytes())) {
+  public static @Nullable BeforeImage of(int database, Partition partition, Entry e) {
+    if (e.isLinked() && !Heap.hasRoomFor(partition.arenaOf(e).reservedBytes())) {
       return null;
     }
-    BeforeImage image = ofRecord(database, partition, e, memory);
+    BeforeImage image = ofRecord(database, partition, e);
     if (image != null && e.isLinked()) {
       image.blocks = partition.arenaOf(e).newImage(false);
+      partition.arenaOf(e).protect();
     }
     return image;
   }
@@ -77,13 +80,12 @@ public final class BeforeImage {
    * @param between runs repeatedly meanwhile
    * @return false when there was no memory for that: the image is then useless
    */
-  public boolean copy(ImageMemory memory, Runnable between) {
+  public boolean copy(Runnable between) {
     if (blocks != null) {
-      byte[][] copies = blocks.copyAll(memory, between);
-      if (copies == null) {
+      if (!blocks.copyAll(between)) {
         return false;
       }
-      value = AggregateValue.of(partition, e, Arena.of(copies));
+      value = AggregateValue.of(partition, e, blocks.blocks());
     }
     return true;
   }
@@ -103,9 +105,11 @@ public final class BeforeImage {
     return value;
   }
 
-  /** Whether this is the image of a record, as long as that is unchanged. */
+  /** Whether this is the image of a key's record. */
   public boolean isOf(Partition ofPartition, Entry of) {
-    return partition == ofPartition && e.place() == of.place();
+    return partition == ofPartition
+        && key.length == of.keyLength
+        && Bytes.equal(key, 0, of.keyBytes, of.keyOffset, key.length);
   }
 
   /** The size of the record and its value in bytes. */
@@ -114,12 +118,12 @@ public final class BeforeImage {
   }
 
   /** Releases all memory once the image has been read. */
-  public synchronized void close(ImageMemory memory) {
+  public synchronized void close() {
     isClosed = true;
     value = null;
-    memory.giveBack(record);
+    record = BufferPool.release(record);
     if (blocks != null) {
-      blocks.close(memory);
+      blocks.close();
     }
   }
 }

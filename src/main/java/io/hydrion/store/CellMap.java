@@ -323,6 +323,11 @@ abstract class CellMap extends AggregateValue {
   }
 
   @Override
+  boolean relocateParts(DefragCursor from) {
+    return table.relocate(from);
+  }
+
+  @Override
   void freeBuilt(Parts built) {
     new Table(built).freeAll();
   }

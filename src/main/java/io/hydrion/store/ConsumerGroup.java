@@ -45,6 +45,9 @@ public final class ConsumerGroup {
   private static final int DELIVERIES = 12;
   private static final int PENDING_BYTES = 20;
 
+  /** A consumer with more pending entries is not relocated, since each has its address. */
+  private static final int RELOCATED_PENDING_MAX = 4096;
+
   /** The value of {@link #entriesRead} when it is unknown. */
   public static final long UNKNOWN = -1;
 
@@ -73,11 +76,11 @@ public final class ConsumerGroup {
   }
 
   private long getLong(int ofBlock, int field) {
-    return Bytes.getLong(parts.chunk(ofBlock), Arena.offset(ofBlock) + field);
+    return Bytes.getLong(parts.chunk(ofBlock), parts.offset(ofBlock) + field);
   }
 
   private void putLong(int ofBlock, int field, long value) {
-    Bytes.putLong(parts.chunk(ofBlock), Arena.offset(ofBlock) + field, value);
+    Bytes.putLong(parts.chunk(ofBlock), parts.offset(ofBlock) + field, value);
   }
 
   /** The array that contains the group's name. */
@@ -86,7 +89,7 @@ public final class ConsumerGroup {
   }
 
   public int nameOffset() {
-    return Arena.offset(block) + NAME;
+    return parts.offset(block) + NAME;
   }
 
   public int nameLength() {
@@ -163,7 +166,7 @@ public final class ConsumerGroup {
   }
 
   public int consumerNameOffset(int consumer) {
-    return Arena.offset(consumer) + CONSUMER_NAME;
+    return parts.offset(consumer) + CONSUMER_NAME;
   }
 
   public int consumerNameLength(int consumer) {
@@ -306,11 +309,11 @@ public final class ConsumerGroup {
   // ---- pending entries by the time of their last delivery
 
   private boolean hasTimes() {
-    return Bytes.getInt(parts.chunk(block), Arena.offset(block) + HAS_TIMES) != 0;
+    return Bytes.getInt(parts.chunk(block), parts.offset(block) + HAS_TIMES) != 0;
   }
 
   private void setHasTimes(boolean value) {
-    Bytes.putInt(parts.chunk(block), Arena.offset(block) + HAS_TIMES, value ? 1 : 0);
+    Bytes.putInt(parts.chunk(block), parts.offset(block) + HAS_TIMES, value ? 1 : 0);
   }
 
   private static long keyOf(long ms, long seq) {
@@ -481,5 +484,29 @@ public final class ConsumerGroup {
       own.at(consumers.get(last), OWN).clear();
       consumers.remove(last);
     }
+  }
+
+  /** Relocates all blocks except the group's own; see {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    return cursor.each(
+        2 + consumerCount(),
+        section ->
+            switch (section) {
+              case 0 -> pending.relocate(cursor);
+              case 1 -> times.relocate(cursor);
+              default -> relocateConsumer(section - 2, cursor);
+            });
+  }
+
+  private boolean relocateConsumer(int rank, DefragCursor cursor) {
+    int old = consumers.get(rank);
+    int consumer = pendingOf(old) > RELOCATED_PENDING_MAX ? old : consumers.relocate(rank, cursor);
+    if (consumer != old) {
+      for (boolean more = firstPendingOf(consumer, 0, 0); more; more = nextPendingOfConsumer()) {
+        Bytes.putInt(pending.bytes(), pending.value(), consumer);
+        cursor.step.spend(1);
+      }
+    }
+    return own.at(consumer, OWN).relocate(cursor);
   }
 }

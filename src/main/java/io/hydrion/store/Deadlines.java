@@ -42,11 +42,6 @@ final class Deadlines {
     return there == null ? 0 : there.tableBytes();
   }
 
-  /** Bytes outside the arena. */
-  long fixedBytes() {
-    return index == null ? 0 : KeyIndex.fixedBytes(slotMask + 1) + soonest.length * 8L;
-  }
-
   /** The memory for a key of a slot, in bytes. */
   long shareBytes(int ofSlot) {
     return index == null ? 0 : index.shareBytes(ofSlot);
@@ -90,6 +85,17 @@ final class Deadlines {
     KeyIndex from = index();
     from.remove(fromSlot, from.positionOf(fromSlot, element));
     size--;
+  }
+
+  /** Replaces the element of a record that has moved. */
+  void replace(int ofSlot, long old, long element) {
+    index().replace(ofSlot, index().positionOf(ofSlot, old), element);
+  }
+
+  void relocate(int ofSlot, DefragStep step) {
+    if (index != null) {
+      index.relocate(ofSlot, step);
+    }
   }
 
   /** The earliest possible deadline; {@link Partition#NEVER} when there is none. */

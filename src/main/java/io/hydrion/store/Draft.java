@@ -9,17 +9,19 @@ import io.hydrion.util.Slots;
  * complete. Until then it does not count towards maxmemory, though the heap must have room. Belongs
  * to the thread that created it.
  */
-public final class Draft implements AggregateValue.Owner {
+public final class Draft implements AggregateValue.Owner, AutoCloseable {
+  private final Shard alone;
   private final Partition partition;
   private final Entry entry = new Entry();
   private final ConfigView limits;
 
   /**
-   * @param seed the seed of the keyspace that the value is meant for
+   * @param keyspace the one that the value is meant for
    */
-  public Draft(ConfigView limits, long seed) {
+  public Draft(ConfigView limits, Keyspace keyspace) {
+    long seed = keyspace.seed();
     this.limits = limits;
-    Shard alone = new Shard(0, Slots.COUNT, 1, seed); // of one slot
+    alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.slabs()); // of one slot
     alone.lock();
     partition = alone.partitionForWrite(0);
     partition.find(entry.key(Bytes.EMPTY, 0, 0, seed));
@@ -71,5 +73,11 @@ public final class Draft implements AggregateValue.Owner {
   /** The entry of the value; its key has no meaning. */
   public Entry entry() {
     return entry;
+  }
+
+  /** Frees what is left of the value, whether or not it has been stored. */
+  @Override
+  public void close() {
+    alone.drop(0);
   }
 }

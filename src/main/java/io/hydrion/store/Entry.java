@@ -242,7 +242,8 @@ public final class Entry {
     return (header & (long) WIDE << FLAGS_SHIFT) != 0;
   }
 
-  long element() {
+  /** The hash and address of the record, for {@link Partition#findAgain}. */
+  public long element() {
     return KeyIndex.element(hash, address);
   }
 
@@ -350,6 +351,7 @@ public final class Entry {
   /** Writes the header and key of a new record at a position in a chunk, and points there. */
   void create(
       byte[] inChunk,
+      int at,
       int atAddress,
       int typeAndEncoding,
       int access,
@@ -357,7 +359,7 @@ public final class Entry {
       long expireAt,
       long fieldsExpireAt,
       int epoch) {
-    int at = Arena.offset(atAddress);
+
     int flags = flagsFor(keyLength, n, expireAt, fieldsExpireAt) | epoch;
     boolean wide = (flags & WIDE) != 0;
     long h =

@@ -154,12 +154,6 @@ abstract class HashTable {
     return payloadLength;
   }
 
-  /** Reloads the current cell after blocks have been allocated elsewhere. */
-  void refetch() {
-    chunk = parts.chunk(page);
-    payloadOfSlot(slot);
-  }
-
   /** Identifies the cell last found or drawn, until the next change. */
   long place() {
     return (long) page << 8 | slot;
@@ -231,7 +225,7 @@ abstract class HashTable {
     } else {
       int address = Bytes.getInt(a, behind);
       payloadChunk = parts.chunk(address);
-      payloadOffset = Arena.offset(address);
+      payloadOffset = parts.offset(address);
     }
   }
 
@@ -246,7 +240,7 @@ abstract class HashTable {
     int bytes = Arena.blockBytes(cellSize == 0 ? needed + PAGE_STEP - 1 & -PAGE_STEP : needed);
     int address = parts.allocate(bytes);
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     a[at] = (byte) (cellSize == 0 ? PAGE : EVEN_PAGE);
     a[at + 1] = (byte) bits;
     a[at + 2] = 0;
@@ -257,7 +251,7 @@ abstract class HashTable {
   }
 
   private void freePage(int address) {
-    parts.free(address, blockBytes(parts.chunk(address), Arena.offset(address)));
+    parts.free(address, blockBytes(parts.chunk(address), parts.offset(address)));
   }
 
   private static int roundSlots(int cells) {
@@ -284,7 +278,7 @@ abstract class HashTable {
   private void descend(long toHash) {
     int address = root();
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     int consumed = 0;
     int n = 0;
     while (a[at] == DIRECTORY) {
@@ -294,7 +288,7 @@ abstract class HashTable {
       indices[n++] = index;
       address = Bytes.getInt(a, at + HEAD + 4 * index);
       a = parts.chunk(address);
-      at = Arena.offset(address);
+      at = parts.offset(address);
       consumed += bits;
     }
     if (n > 0) {
@@ -309,7 +303,7 @@ abstract class HashTable {
 
   private int directoryBits(int level) {
     int address = directories[level];
-    return bits(parts.chunk(address), Arena.offset(address));
+    return bits(parts.chunk(address), parts.offset(address));
   }
 
   /** Replaces the address of the last descent's page everywhere. */
@@ -324,7 +318,7 @@ abstract class HashTable {
 
   private void fill(int directory, int from, int count, int address) {
     byte[] a = parts.chunk(directory);
-    int at = Arena.offset(directory) + HEAD;
+    int at = parts.offset(directory) + HEAD;
     for (int i = from; i < from + count; i++) {
       Bytes.putInt(a, at + 4 * i, address);
     }
@@ -334,14 +328,14 @@ abstract class HashTable {
     int bytes = HEAD + (4 << bits);
     int address = parts.allocate(bytes);
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     a[at] = DIRECTORY;
     a[at + 1] = (byte) bits;
     return address;
   }
 
   private void freeDirectory(int address) {
-    int bits = bits(parts.chunk(address), Arena.offset(address));
+    int bits = bits(parts.chunk(address), parts.offset(address));
     parts.free(address, HEAD + (4 << bits));
   }
 
@@ -384,7 +378,7 @@ abstract class HashTable {
   private static boolean goDown(Arena arena, long hash, long[] places, int i) {
     int address = (int) places[i];
     byte[] a = arena.chunkOrNull(address);
-    int at = Arena.offset(address);
+    int at = arena.offsetOrAny(address);
     if (a == null || address == 0 || a[at] != DIRECTORY) {
       return false;
     }
@@ -398,7 +392,7 @@ abstract class HashTable {
   /** Reads two cache lines of a page's first cell with a tag. */
   private static int touchCell(Arena arena, int address, int tag) {
     byte[] a = arena.chunkOrNull(address);
-    int at = Arena.offset(address);
+    int at = arena.offsetOrAny(address);
     if (a == null || address == 0 || a[at] == DIRECTORY) {
       return 0;
     }
@@ -425,7 +419,7 @@ abstract class HashTable {
   /** Reads the start of the block that a fixed-size cell refers to. */
   private static int touchBlock(Arena arena, int address) {
     byte[] a = arena.chunkOrNull(address);
-    return a == null ? 0 : a[Arena.offset(address)];
+    return a == null ? 0 : a[arena.offsetOrAny(address)];
   }
 
   // ---- cells
@@ -495,7 +489,7 @@ abstract class HashTable {
     } else {
       Bytes.putInt(chunk, behind, far);
       payloadChunk = parts.chunk(far);
-      payloadOffset = Arena.offset(far);
+      payloadOffset = parts.offset(far);
     }
   }
 
@@ -609,7 +603,7 @@ abstract class HashTable {
     int fresh = newPage(bits(chunk, base), slots, data);
     chunk = parts.chunk(page);
     byte[] a = parts.chunk(fresh);
-    int at = Arena.offset(fresh);
+    int at = parts.offset(fresh);
     int cells = cells(chunk, base);
     int oldSlots = slots(chunk, base);
     int used = dataBytes(chunk, base);
@@ -715,8 +709,8 @@ abstract class HashTable {
     int fresh = newDirectory(bits);
     byte[] from = parts.chunk(old);
     byte[] to = parts.chunk(fresh);
-    int fromAt = Arena.offset(old) + HEAD;
-    int toAt = Arena.offset(fresh) + HEAD;
+    int fromAt = parts.offset(old) + HEAD;
+    int toAt = parts.offset(fresh) + HEAD;
     boolean doubles = bits > bits(from, fromAt - HEAD);
     for (int i = 0; i < 1 << bits; i++) {
       Bytes.putInt(to, toAt + 4 * i, Bytes.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
@@ -745,7 +739,7 @@ abstract class HashTable {
       byte[] a = parts.chunk(to);
       int from = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
       int bytes = cellBytesAt(chunk, from);
-      int at = append(a, Arena.offset(to), chunk[base + HEAD + i], bytes);
+      int at = append(a, parts.offset(to), chunk[base + HEAD + i], bytes);
       System.arraycopy(chunk, from, a, at, bytes);
     }
   }
@@ -780,7 +774,7 @@ abstract class HashTable {
     int from = indices[level] & -run;
     int neighbour = addressAt(directories[level], from ^ run);
     byte[] a = parts.chunk(neighbour);
-    int at = Arena.offset(neighbour);
+    int at = parts.offset(neighbour);
     int cells = cells(chunk, base);
     int data = dataBytes(chunk, base);
     if (a[at] == DIRECTORY
@@ -794,7 +788,7 @@ abstract class HashTable {
     int merged = newPage(bits - 1, roundSlots(together), dataFor(together, both));
     for (int part : new int[] {page, neighbour}) {
       chunk = parts.chunk(part);
-      base = Arena.offset(part);
+      base = parts.offset(part);
       distribute(0, merged, merged);
     }
     fill(directories[level], from & ~run, 2 * run, merged);
@@ -815,7 +809,7 @@ abstract class HashTable {
     int bits = directoryBits(level);
     if (bits == 1) {
       int ofParent = level == 0 ? 0 : directoryBits(level - 1);
-      parts.chunk(merged)[Arena.offset(merged) + 1] = (byte) ofParent;
+      parts.chunk(merged)[parts.offset(merged) + 1] = (byte) ofParent;
       linkDirectory(level, merged);
       freeDirectory(directory);
       return;
@@ -829,7 +823,7 @@ abstract class HashTable {
   }
 
   private int addressAt(int directory, int index) {
-    return Bytes.getInt(parts.chunk(directory), Arena.offset(directory) + HEAD + 4 * index);
+    return Bytes.getInt(parts.chunk(directory), parts.offset(directory) + HEAD + 4 * index);
   }
 
   /** Frees all blocks, which leaves the table empty. */
@@ -844,7 +838,7 @@ abstract class HashTable {
 
   private void freeBelow(int address) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     if (a[at] == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {
@@ -869,8 +863,45 @@ abstract class HashTable {
   /** How many neighboring addresses of a directory refer to a child. */
   private int runOf(int child, int bits) {
     byte[] a = parts.chunk(child);
-    int at = Arena.offset(child);
+    int at = parts.offset(child);
     return a[at] == DIRECTORY ? 1 : 1 << bits - bits(a, at);
+  }
+
+  // ---- defragmentation
+
+  /** See {@link AggregateValue#relocateParts}. The cursor's position is a hash. */
+  boolean relocate(DefragCursor cursor) {
+    if (root() == 0) {
+      return true;
+    }
+    do {
+      descend(cursor.high);
+      for (int level = 0; level < levels; level++) {
+        directories[level] =
+            parts.relocate(directories[level], HEAD + (4 << directoryBits(level)), cursor);
+        linkDirectory(level, directories[level]);
+      }
+      page = parts.relocate(page, blockBytes(chunk, base), cursor);
+      chunk = parts.chunk(page);
+      base = parts.offset(page);
+      link(page, bits(chunk, base));
+      relocateFar(cursor);
+      cursor.high = depth == 0 ? 0 : (cursor.high >>> -depth) + 1 << -depth;
+    } while (cursor.high != 0 && !cursor.pauses());
+    return cursor.high == 0;
+  }
+
+  /** Relocates the far payloads of the current page. */
+  private void relocateFar(DefragCursor cursor) {
+    int slots = slots(chunk, base);
+    for (int i = 0; cellSize == 0 && i < cells(chunk, base); i++) {
+      int cell = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
+      long head = Varint.get(chunk, cell);
+      if ((head & 1) != 0) {
+        parts.relocateAt(chunk, cell + Varint.size(head), (int) (head >>> 1), cursor);
+      }
+    }
+    cursor.step.spend(slots / SLOTS_STEP);
   }
 
   // ---- iterating
@@ -884,7 +915,7 @@ abstract class HashTable {
 
   private void forEachBelow(int address, ElementVisitor visitor) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     if (a[at] == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {

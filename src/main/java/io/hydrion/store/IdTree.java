@@ -4,8 +4,8 @@ import io.hydrion.util.Bytes;
 
 /**
  * A B+-tree in the blocks of a value, from IDs (pairs of unsigned 64-bit numbers) to values of a
- * fixed length. Lookups move the cursor; data at the cursor is valid until the next change or
- * allocation. Not thread-safe.
+ * fixed length. Lookups move the cursor; data at the cursor is valid until the next change. Not
+ * thread-safe.
  */
 final class IdTree {
   /*
@@ -67,14 +67,14 @@ final class IdTree {
   private int getInt(int at) {
     return block == 0
         ? parts.getInt(field + at)
-        : Bytes.getInt(parts.chunk(block), Arena.offset(block) + field + at);
+        : Bytes.getInt(parts.chunk(block), parts.offset(block) + field + at);
   }
 
   private void putInt(int at, int value) {
     if (block == 0) {
       parts.putInt(field + at, value);
     } else {
-      Bytes.putInt(parts.chunk(block), Arena.offset(block) + field + at, value);
+      Bytes.putInt(parts.chunk(block), parts.offset(block) + field + at, value);
     }
   }
 
@@ -82,7 +82,7 @@ final class IdTree {
   long size() {
     return block == 0
         ? parts.getLong(field + SIZE)
-        : Bytes.getLong(parts.chunk(block), Arena.offset(block) + field + SIZE);
+        : Bytes.getLong(parts.chunk(block), parts.offset(block) + field + SIZE);
   }
 
   private void addSize(long n) {
@@ -90,7 +90,7 @@ final class IdTree {
     if (block == 0) {
       parts.putLong(field + SIZE, size);
     } else {
-      Bytes.putLong(parts.chunk(block), Arena.offset(block) + field + SIZE, size);
+      Bytes.putLong(parts.chunk(block), parts.offset(block) + field + SIZE, size);
     }
   }
 
@@ -114,15 +114,15 @@ final class IdTree {
   }
 
   private int count(int node) {
-    return count(parts.chunk(node), Arena.offset(node));
+    return count(parts.chunk(node), parts.offset(node));
   }
 
   private void setCount(int node, int n) {
-    Bytes.putShort(parts.chunk(node), Arena.offset(node), n);
+    Bytes.putShort(parts.chunk(node), parts.offset(node), n);
   }
 
   private int room(int node) {
-    return Bytes.getShort(parts.chunk(node), Arena.offset(node) + 2);
+    return Bytes.getShort(parts.chunk(node), parts.offset(node) + 2);
   }
 
   private int stride(int level) {
@@ -136,7 +136,7 @@ final class IdTree {
   private int newNode(int level, int entries) {
     int address = parts.allocate(nodeBytes(level, entries));
     byte[] a = parts.chunk(address);
-    Bytes.putLong(a, Arena.offset(address), (long) entries << 16);
+    Bytes.putLong(a, parts.offset(address), (long) entries << 16);
     return address;
   }
 
@@ -145,7 +145,7 @@ final class IdTree {
   }
 
   private int entryAt(int node, int level, int slot) {
-    return Arena.offset(node) + ENTRIES + stride(level) * slot;
+    return parts.offset(node) + ENTRIES + stride(level) * slot;
   }
 
   private int child(int node, int level, int slot) {
@@ -186,7 +186,7 @@ final class IdTree {
   private void enterLeaf(int address) {
     nodes[0] = address;
     chunk = parts.chunk(address);
-    base = Arena.offset(address);
+    base = parts.offset(address);
   }
 
   /** Descends to the leaf for an ID, and to the first entry there that is not below it. */
@@ -194,7 +194,7 @@ final class IdTree {
     int address = root();
     for (int level = height(); level > 0; level--) {
       byte[] a = parts.chunk(address);
-      int at = Arena.offset(address);
+      int at = parts.offset(address);
       int slot = Math.max(0, rank(a, at, ID_BYTES + 4, ms, seq, true) - 1);
       nodes[level] = address;
       slots[level] = slot;
@@ -202,11 +202,6 @@ final class IdTree {
     }
     enterLeaf(address);
     slots[0] = rank(chunk, base, leafStride, ms, seq, false);
-  }
-
-  /** Makes data at the cursor valid again after an allocation. */
-  void refresh() {
-    enterLeaf(nodes[0]);
   }
 
   private int entry() {
@@ -560,6 +555,44 @@ final class IdTree {
       }
     }
     freeNode(address, level);
+  }
+
+  // ---- defragmentation
+
+  /** Relocates the nodes; see {@link AggregateValue#relocateParts}. The position is an ID. */
+  boolean relocate(DefragCursor cursor) {
+    return relocate(cursor, () -> {});
+  }
+
+  /** As above, and runs {@code each} at every entry, to relocate what its value refers to. */
+  boolean relocate(DefragCursor cursor, Runnable each) {
+    int leaf = 0;
+    for (boolean more = ceiling(cursor.high, cursor.low); more; more = next()) {
+      if (leaf != 0 && cursor.pauses()) {
+        cursor.high = ms();
+        cursor.low = seq();
+        return false;
+      }
+      if (nodes[0] != leaf) {
+        relocatePath(cursor);
+        leaf = nodes[0];
+      }
+      each.run();
+    }
+    return true;
+  }
+
+  private void relocatePath(DefragCursor cursor) {
+    int height = height();
+    for (int level = height; level >= 0; level--) {
+      nodes[level] = parts.relocate(nodes[level], nodeBytes(level, room(nodes[level])), cursor);
+      if (level == height) {
+        setRoot(nodes[level], height);
+      } else {
+        setChild(nodes[level + 1], level + 1, slots[level + 1], nodes[level]);
+      }
+    }
+    enterLeaf(nodes[0]);
   }
 
   /** Checks the tree's invariants, for tests. */

@@ -2,6 +2,8 @@ package io.hydrion.store;
 
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.HashCommon;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 
@@ -41,6 +43,10 @@ final class KeyIndex {
   private final Arena arena;
   private final long[] tables;
   private long tableBytes;
+
+  // Where the last sample ended.
+  private int handSlot;
+  private long handCursor;
 
   KeyIndex(Arena arena, int slots) {
     this.arena = arena;
@@ -90,25 +96,20 @@ final class KeyIndex {
     return tableBytes;
   }
 
-  /** Bytes that the index takes outside the arena. */
-  static long fixedBytes(int slots) {
-    return slots * 8L;
-  }
-
   /** Looks up the entry's key and points the entry at its record, or at none. */
   boolean find(int slot, Entry e) {
     long table = tables[slot];
     if (table != 0) {
       int tableAddress = (int) (table >>> 32);
       byte[] chunk = arena.chunk(tableAddress);
-      int base = Arena.offset(tableAddress);
+      int base = arena.offset(tableAddress);
       int mask = mask(table);
       int hash = e.hash;
       int at = home(hash, mask);
       for (long element; (element = get(chunk, base, at)) != 0; at = (at + 1) & mask) {
         if (hash(element) == hash) {
           int address = address(element);
-          if (e.matches(arena.chunk(address), Arena.offset(address), address)) {
+          if (e.matches(arena.chunk(address), arena.offset(address), address)) {
             e.position = at;
             return true;
           }
@@ -139,7 +140,7 @@ final class KeyIndex {
     if (chunk == null) {
       return 0;
     }
-    int base = Arena.offset(tableAddress);
+    int base = arena.offsetOrAny(tableAddress);
     int mask = mask(table);
     if (base + (mask + 1 << 3) > chunk.length) {
       return 0;
@@ -156,7 +157,7 @@ final class KeyIndex {
   /** The element at a place. */
   long at(int slot, int position) {
     int address = (int) (tables[slot] >>> 32);
-    return get(arena.chunk(address), Arena.offset(address), position);
+    return get(arena.chunk(address), arena.offset(address), position);
   }
 
   /** Adds an element known to be absent, and returns its place. */
@@ -171,7 +172,7 @@ final class KeyIndex {
     table = tables[slot] + (1L << SIZE_SHIFT);
     tables[slot] = table;
     int address = (int) (table >>> 32);
-    return add(arena.chunk(address), Arena.offset(address), mask(table), element);
+    return add(arena.chunk(address), arena.offset(address), mask(table), element);
   }
 
   private static int add(byte[] chunk, int base, int mask, long element) {
@@ -191,14 +192,14 @@ final class KeyIndex {
     long old = tables[slot];
     int address = arena.allocate(8 << log);
     byte[] chunk = arena.chunk(address);
-    int base = Arena.offset(address);
+    int base = arena.offset(address);
     java.util.Arrays.fill(chunk, base, base + (8 << log), (byte) 0);
     tableBytes += 8L << log;
     int mask = (1 << log) - 1;
     if (old != 0) {
       int oldAddress = (int) (old >>> 32);
       byte[] from = arena.chunk(oldAddress);
-      int oldBase = Arena.offset(oldAddress);
+      int oldBase = arena.offset(oldAddress);
       for (int i = mask(old); i >= 0; i--) {
         long element = get(from, oldBase, i);
         if (element != 0) {
@@ -218,10 +219,19 @@ final class KeyIndex {
     tableBytes -= bytes;
   }
 
+  /** Moves a slot's table out of a chunk that is being evacuated. */
+  void relocate(int slot, DefragStep step) {
+    long table = tables[slot];
+    if (table != 0) {
+      int address = arena.relocate((int) (table >>> 32), mask(table) + 1 << 3, step);
+      tables[slot] = (long) address << 32 | table & 0xffffffffL;
+    }
+  }
+
   /** Replaces the element at a place by another with the same hash. */
   void replace(int slot, int position, long element) {
     int address = (int) (tables[slot] >>> 32);
-    put(arena.chunk(address), Arena.offset(address), position, element);
+    put(arena.chunk(address), arena.offset(address), position, element);
   }
 
   /** Removes the element at a place, which may move other elements of the slot. */
@@ -230,7 +240,7 @@ final class KeyIndex {
     tables[slot] = table;
     int address = (int) (table >>> 32);
     byte[] chunk = arena.chunk(address);
-    int base = Arena.offset(address);
+    int base = arena.offset(address);
     int mask = mask(table);
     int hole = position;
     int at = (hole + 1) & mask;
@@ -266,7 +276,7 @@ final class KeyIndex {
     }
     int address = (int) (table >>> 32);
     byte[] chunk = arena.chunk(address);
-    int base = Arena.offset(address);
+    int base = arena.offset(address);
     int mask = mask(table);
     int at = home(hash(element), mask);
     for (long found; (found = get(chunk, base, at)) != 0; at = (at + 1) & mask) {
@@ -290,7 +300,7 @@ final class KeyIndex {
     }
     int address = (int) (table >>> 32);
     byte[] chunk = arena.chunk(address);
-    int base = Arena.offset(address);
+    int base = arena.offset(address);
     int mask = mask(table);
     int bucket = (int) cursor & mask;
     int at = bucket;
@@ -331,5 +341,22 @@ final class KeyIndex {
       at = (at + 1) & mask;
     }
     return at(slot, at);
+  }
+
+  /**
+   * Continues a scan that goes round all slots like a clock's hand, until it has added at least
+   * this many elements to a list, and their slots to another. The index must not be empty.
+   */
+  void sample(int count, IntArrayList slots, LongArrayList elements) {
+    LongConsumer collector = elements::add;
+    while (elements.size() < count) {
+      handCursor = scan(handSlot, handCursor, collector);
+      while (slots.size() < elements.size()) {
+        slots.add(handSlot);
+      }
+      if (handCursor == 0) {
+        handSlot = handSlot + 1 & tables.length - 1;
+      }
+    }
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -28,12 +29,19 @@ public final class Keyspace {
   private final int slotShift;
   private final long seed;
   private final long[] touched;
+  private final SlabAllocator slabs;
+  private final Defragmenter defragmenter;
 
   /**
    * @param shardCount a power of two, at most {@value #SHARDS_MAX}
    * @param seed the secret of the key hash
    */
   public Keyspace(int shardCount, int databases, long seed) {
+    this(shardCount, databases, seed, new SlabAllocator());
+  }
+
+  /** As above, with the memory of the caller's allocator. */
+  public Keyspace(int shardCount, int databases, long seed, SlabAllocator slabs) {
     if (Integer.bitCount(shardCount) != 1 || shardCount > SHARDS_MAX) {
       throw new IllegalArgumentException("shards: " + shardCount);
     }
@@ -42,10 +50,12 @@ public final class Keyspace {
     slotShift = Integer.numberOfTrailingZeros(Slots.COUNT / shardCount);
     shards = new Shard[shardCount];
     for (int i = 0; i < shardCount; i++) {
-      shards[i] = new Shard(i, shardCount, databases, seed);
+      shards[i] = new Shard(i, shardCount, databases, seed, slabs);
     }
     locks = new ShardLocks(shards);
     touched = new long[1];
+    this.slabs = slabs;
+    defragmenter = new Defragmenter(this, slabs);
   }
 
   public int shardCount() {
@@ -83,6 +93,15 @@ public final class Keyspace {
     return locks;
   }
 
+  /** The memory that keys and values lie in. */
+  public SlabAllocator slabs() {
+    return slabs;
+  }
+
+  public Defragmenter defragmenter() {
+    return defragmenter;
+  }
+
   /** Reserves a number for a snapshot; -1 when {@value #SNAPSHOTS_MAX} are in use. */
   public int takeSnapshotNumber() {
     int taken = snapshots.getAndUpdate(bits -> bits | Integer.lowestOneBit(~bits & ALL_SNAPSHOTS));
@@ -115,7 +134,7 @@ public final class Keyspace {
   public void clear() {
     for (int i = 0; i < shardCount(); i++) {
       for (int db = 0; db < databases(); db++) {
-        Partition unused = shard(i).drop(db);
+        shard(i).drop(db);
       }
     }
   }
@@ -129,7 +148,7 @@ public final class Keyspace {
       shard.lock();
       try {
         for (int db = databases; db < 2 * databases; db++) {
-          Partition unused = shard.drop(db);
+          shard.drop(db);
         }
       } finally {
         shard.unlock();
@@ -193,11 +212,6 @@ public final class Keyspace {
       sum += shard.memory();
     }
     return sum;
-  }
-
-  /** Bytes taken from the heap for all keys, whether in use or not; for any thread. */
-  public long reservedBytes() {
-    return sum(Partition::reservedBytes);
   }
 
   /** Bytes of the index tables; for any thread. */

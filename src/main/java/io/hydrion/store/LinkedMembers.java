@@ -60,13 +60,13 @@ final class LinkedMembers {
     @Override
     boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
       int block = Bytes.getInt(a, at);
-      return ScoredMember.hasMember(parts.chunk(block), Arena.offset(block), key, off, len);
+      return ScoredMember.hasMember(parts.chunk(block), parts.offset(block), key, off, len);
     }
 
     @Override
     long hashOf(byte[] a, int at, int n) {
       int block = Bytes.getInt(a, at);
-      return hashOfBlock(parts.chunk(block), Arena.offset(block));
+      return hashOfBlock(parts.chunk(block), parts.offset(block));
     }
 
     int cell() {
@@ -96,7 +96,7 @@ final class LinkedMembers {
   }
 
   int offset() {
-    return Arena.offset(address);
+    return parts.offset(address);
   }
 
   /** Identifies the current member, until the next change. */
@@ -143,7 +143,7 @@ final class LinkedMembers {
       throw new StoreFullException("a member holds at most 2 GiB");
     }
     int block = parts.allocate((int) bytes);
-    ScoredMember.put(parts.chunk(block), Arena.offset(block), score, a, off, len);
+    ScoredMember.put(parts.chunk(block), parts.offset(block), score, a, off, len);
     return block;
   }
 
@@ -169,7 +169,7 @@ final class LinkedMembers {
       tree.freeMember(fresh);
       throw full;
     }
-    table.refetch();
+
     table.setCell(fresh);
     tree.remove(old);
     tree.freeMember(old);
@@ -225,10 +225,10 @@ final class LinkedMembers {
     int n = tree.next(nextBlocks);
     int sum = 0;
     for (int i = 0; i < n; i++) {
-      sum += parts.chunk(nextBlocks[i])[Arena.offset(nextBlocks[i])];
+      sum += parts.chunk(nextBlocks[i])[parts.offset(nextBlocks[i])];
     }
     for (int i = 0; i < n; i++) {
-      nextHashes[i] = hashOfBlock(parts.chunk(nextBlocks[i]), Arena.offset(nextBlocks[i]));
+      nextHashes[i] = hashOfBlock(parts.chunk(nextBlocks[i]), parts.offset(nextBlocks[i]));
     }
     if (n > 0) {
       touched[0] = sum + table.touch(nextHashes, n, nextPlaces);
@@ -277,7 +277,7 @@ final class LinkedMembers {
         count,
         (a, at, n) -> {
           int block = Bytes.getInt(a, at);
-          visitor.visit(parts.chunk(block), Arena.offset(block));
+          visitor.visit(parts.chunk(block), parts.offset(block));
         });
   }
 
@@ -354,5 +354,33 @@ final class LinkedMembers {
   void freeAll() {
     table.freeAll();
     tree.freeAll();
+  }
+
+  /** See {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    return cursor.each(2, section -> section == 0 ? table.relocate(cursor) : relocateTree(cursor));
+  }
+
+  /** The cursor's position is a rank. */
+  private boolean relocateTree(DefragCursor cursor) {
+    while (cursor.high < size()) {
+      cursor.high += tree.relocateLeaf(cursor.high, cursor, block -> relocateMember(block, cursor));
+      if (cursor.pauses()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private int relocateMember(int block, DefragCursor cursor) {
+    if (!parts.arena().isEvacuating(block)) {
+      cursor.step.kept();
+      return block;
+    }
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    boolean found = find(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
+    assert found;
+    return parts.relocateAt(table.bytes(), table.offset(), ScoredMember.end(a, at) - at, cursor);
   }
 }

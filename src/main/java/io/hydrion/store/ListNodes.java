@@ -114,11 +114,11 @@ final class ListNodes {
   }
 
   private int get(int ofNode, int field) {
-    return Bytes.getInt(parts.chunk(ofNode), Arena.offset(ofNode) + field);
+    return Bytes.getInt(parts.chunk(ofNode), parts.offset(ofNode) + field);
   }
 
   private void put(int ofNode, int field, int value) {
-    Bytes.putInt(parts.chunk(ofNode), Arena.offset(ofNode) + field, value);
+    Bytes.putInt(parts.chunk(ofNode), parts.offset(ofNode) + field, value);
   }
 
   private int used(int ofNode) {
@@ -132,7 +132,7 @@ final class ListNodes {
   }
 
   int offset() {
-    return Arena.offset(node) + body;
+    return parts.offset(node) + body;
   }
 
   int length() {
@@ -142,7 +142,7 @@ final class ListNodes {
   private void pointAt(int inNode, int place) {
     node = inNode;
     at = place;
-    length = ListElements.length(parts.chunk(inNode), Arena.offset(inNode) + place);
+    length = ListElements.length(parts.chunk(inNode), parts.offset(inNode) + place);
     body = ListElements.body(place, length);
   }
 
@@ -155,7 +155,7 @@ final class ListNodes {
       pointAt(toNode, get(toNode, START));
     } else {
       int end = get(toNode, END);
-      int n = ListElements.lengthBefore(parts.chunk(toNode), Arena.offset(toNode) + end);
+      int n = ListElements.lengthBefore(parts.chunk(toNode), parts.offset(toNode) + end);
       pointAt(toNode, end - ListElements.size(n));
     }
     return true;
@@ -193,7 +193,7 @@ final class ListNodes {
 
   private int placeOf(int ofNode, long rank) {
     byte[] a = parts.chunk(ofNode);
-    int base = Arena.offset(ofNode);
+    int base = parts.offset(ofNode);
     int from = base + Bytes.getInt(a, base + START);
     int to = base + Bytes.getInt(a, base + END);
     return ListElements.seek(a, from, to, rank, Bytes.getInt(a, base + COUNT)) - base;
@@ -214,7 +214,7 @@ final class ListNodes {
     if (at == get(node, START)) {
       return enter(get(node, PREVIOUS), false);
     }
-    int base = Arena.offset(node);
+    int base = parts.offset(node);
     int n = ListElements.lengthBefore(parts.chunk(node), base + at);
     pointAt(node, at - ListElements.size(n));
     return true;
@@ -226,7 +226,7 @@ final class ListNodes {
     long left = n;
     for (int in = node; in != 0 && left > 0; ) {
       byte[] a = parts.chunk(in);
-      int base = Arena.offset(in);
+      int base = parts.offset(in);
       int end = base + Bytes.getInt(a, base + END);
       left -= ListElements.show(a, base + from, end, left, visitor);
       in = Bytes.getInt(a, base + NEXT);
@@ -240,7 +240,7 @@ final class ListNodes {
   private int insertNode(int before, int behind, int capacity, int start) {
     int fresh = parts.allocate(capacity);
     byte[] a = parts.chunk(fresh);
-    int base = Arena.offset(fresh);
+    int base = parts.offset(fresh);
     Bytes.putInt(a, base + CAPACITY, capacity);
     Bytes.putInt(a, base + COUNT, 0);
     Bytes.putInt(a, base + START, start);
@@ -273,9 +273,9 @@ final class ListNodes {
   private void copy(int from, int to, int place) {
     System.arraycopy(
         parts.chunk(from),
-        Arena.offset(from) + get(from, START),
+        parts.offset(from) + get(from, START),
         parts.chunk(to),
-        Arena.offset(to) + place,
+        parts.offset(to) + place,
         used(from));
   }
 
@@ -320,7 +320,7 @@ final class ListNodes {
       to = makeRoom(to, need, front);
     }
     byte[] chunk = parts.chunk(to);
-    int base = Arena.offset(to);
+    int base = parts.offset(to);
     Bytes.putInt(chunk, base + COUNT, Bytes.getInt(chunk, base + COUNT) + 1);
     int field = base + (front ? START : END);
     int place = Bytes.getInt(chunk, field);
@@ -336,7 +336,7 @@ final class ListNodes {
 
   private boolean hasRoom(int inNode, int need, boolean front) {
     byte[] a = parts.chunk(inNode);
-    int base = Arena.offset(inNode);
+    int base = parts.offset(inNode);
     int room =
         front
             ? Bytes.getInt(a, base + START) - HEAD
@@ -382,7 +382,7 @@ final class ListNodes {
   void pop(boolean front) {
     int from = front ? first() : last();
     byte[] a = parts.chunk(from);
-    int base = Arena.offset(from);
+    int base = parts.offset(from);
     int count = Bytes.getInt(a, base + COUNT);
     addSize(-1);
     if (count == 1) {
@@ -413,7 +413,7 @@ final class ListNodes {
    */
   private int resize(int inNode, int place, int old, int n) {
     byte[] a = parts.chunk(inNode);
-    int base = Arena.offset(inNode);
+    int base = parts.offset(inNode);
     int start = Bytes.getInt(a, base + START);
     int end = Bytes.getInt(a, base + END);
     int more = n - old;
@@ -450,7 +450,7 @@ final class ListNodes {
 
   /** Writes an element where room has been made for it. */
   private void write(byte[] a, int off, int n) {
-    ListElements.put(parts.chunk(node), Arena.offset(node) + at, a, off, n);
+    ListElements.put(parts.chunk(node), parts.offset(node) + at, a, off, n);
     length = n;
     body = ListElements.body(at, n);
   }
@@ -502,8 +502,8 @@ final class ListNodes {
     int moved = get(left, END) - place;
     int right = insertNode(left, get(left, NEXT), HEAD + moved + moved / 4, HEAD);
     byte[] a = parts.chunk(left);
-    int base = Arena.offset(left);
-    System.arraycopy(a, base + place, parts.chunk(right), Arena.offset(right) + HEAD, moved);
+    int base = parts.offset(left);
+    System.arraycopy(a, base + place, parts.chunk(right), parts.offset(right) + HEAD, moved);
     int count = 0;
     for (int i = base + place; i < base + place + moved; count++) {
       i += ListElements.size(ListElements.length(a, i));
@@ -647,14 +647,14 @@ final class ListNodes {
   /** A copy of a single node's elements. */
   byte[] copySingle() {
     int only = first();
-    int from = Arena.offset(only) + get(only, START);
+    int from = parts.offset(only) + get(only, START);
     return Bytes.copy(parts.chunk(only), from, used(only));
   }
 
   /** Frees a single node whose root no longer exists. */
   static void freeSingle(Arena arena, int only) {
     byte[] a = arena.chunk(only);
-    arena.free(only, Bytes.getInt(a, Arena.offset(only) + CAPACITY));
+    arena.free(only, Bytes.getInt(a, arena.offset(only) + CAPACITY));
   }
 
   /** The single node. */
@@ -670,7 +670,7 @@ final class ListNodes {
   int begin(byte[] a, int from, int n, int count) {
     int start = HEAD + n / 4;
     int only = insertNode(0, 0, HEAD + n + n / 2, start);
-    System.arraycopy(a, from, parts.chunk(only), Arena.offset(only) + start, n);
+    System.arraycopy(a, from, parts.chunk(only), parts.offset(only) + start, n);
     put(only, END, start + n);
     put(only, COUNT, count);
     addSize(count);
@@ -691,9 +691,9 @@ final class ListNodes {
         int copy = to.insertNode(to.last(), 0, HEAD + used + room, HEAD + room / 2);
         System.arraycopy(
             parts.chunk(from),
-            Arena.offset(from) + get(from, START),
+            parts.offset(from) + get(from, START),
             to.parts.chunk(copy),
-            Arena.offset(copy) + HEAD + room / 2,
+            to.parts.offset(copy) + HEAD + room / 2,
             used);
         to.put(copy, END, HEAD + room / 2 + used);
         to.put(copy, COUNT, get(from, COUNT));
@@ -712,5 +712,24 @@ final class ListNodes {
       parts.free(gone, get(gone, CAPACITY));
       gone = next;
     }
+  }
+
+  /**
+   * See {@link AggregateValue#relocateParts}. A rank would take too long to find again, so this
+   * continues at the arena's bookmark.
+   */
+  boolean relocate(DefragCursor cursor) {
+    int next = parts.arena().bookmark() != 0 ? parts.arena().bookmark() : first();
+    while (next != 0) {
+      int moved = parts.relocate(next, get(next, CAPACITY), cursor);
+      next = get(moved, NEXT);
+      join(get(moved, PREVIOUS), moved);
+      join(moved, next);
+      if (cursor.pauses()) {
+        break;
+      }
+    }
+    parts.arena().setBookmark(next);
+    return next == 0;
   }
 }

@@ -430,6 +430,11 @@ public final class ListValue extends AggregateValue {
   }
 
   @Override
+  boolean relocateParts(DefragCursor from) {
+    return nodes.relocate(from);
+  }
+
+  @Override
   void copyTo(Parts to) {
     nodes.copyTo(new ListNodes(to, Parts.ROOT));
   }

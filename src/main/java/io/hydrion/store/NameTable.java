@@ -40,35 +40,35 @@ final class NameTable {
   private int table() {
     return block == 0
         ? parts.getInt(field)
-        : Bytes.getInt(parts.chunk(block), Arena.offset(block) + field);
+        : Bytes.getInt(parts.chunk(block), parts.offset(block) + field);
   }
 
   private void setTable(int address) {
     if (block == 0) {
       parts.putInt(field, address);
     } else {
-      Bytes.putInt(parts.chunk(block), Arena.offset(block) + field, address);
+      Bytes.putInt(parts.chunk(block), parts.offset(block) + field, address);
     }
   }
 
   int size() {
     int table = table();
-    return table == 0 ? 0 : Bytes.getInt(parts.chunk(table), Arena.offset(table) + 4);
+    return table == 0 ? 0 : Bytes.getInt(parts.chunk(table), parts.offset(table) + 4);
   }
 
   /** The block with this rank in the order of names. */
   int get(int rank) {
     int table = table();
-    return Bytes.getInt(parts.chunk(table), Arena.offset(table) + HEAD + 4 * rank);
+    return Bytes.getInt(parts.chunk(table), parts.offset(table) + HEAD + 4 * rank);
   }
 
   int nameLength(int named) {
-    return Bytes.getInt(parts.chunk(named), Arena.offset(named));
+    return Bytes.getInt(parts.chunk(named), parts.offset(named));
   }
 
   private int compare(int named, byte[] name, int off, int len) {
     byte[] a = parts.chunk(named);
-    int at = Arena.offset(named) + nameOffset;
+    int at = parts.offset(named) + nameOffset;
     return Bytes.compare(a, at, nameLength(named), name, off, len);
   }
 
@@ -113,13 +113,13 @@ final class NameTable {
       throw full;
     }
     byte[] a = parts.chunk(named);
-    int at = Arena.offset(named);
+    int at = parts.offset(named);
     Arrays.fill(a, at, at + nameOffset, (byte) 0);
     Bytes.putInt(a, at, len);
     System.arraycopy(name, off, a, at + nameOffset, len);
     int table = table();
     byte[] t = parts.chunk(table);
-    int head = Arena.offset(table);
+    int head = parts.offset(table);
     int n = Bytes.getInt(t, head + 4);
     int place = head + HEAD + 4 * rank;
     System.arraycopy(t, place, t, place + 4, 4 * (n - rank));
@@ -131,7 +131,7 @@ final class NameTable {
   private void makeRoom() {
     int old = table();
     int n = size();
-    int room = old == 0 ? 0 : Bytes.getInt(parts.chunk(old), Arena.offset(old));
+    int room = old == 0 ? 0 : Bytes.getInt(parts.chunk(old), parts.offset(old));
     if (n < room) {
       return;
     }
@@ -141,25 +141,29 @@ final class NameTable {
   private void resize(int old, int n, int room) {
     int table = parts.allocate(HEAD + 4 * room);
     byte[] t = parts.chunk(table);
-    int head = Arena.offset(table);
+    int head = parts.offset(table);
     Bytes.putInt(t, head, room);
     Bytes.putInt(t, head + 4, n);
     if (old != 0) {
-      System.arraycopy(parts.chunk(old), Arena.offset(old) + HEAD, t, head + HEAD, 4 * n);
+      System.arraycopy(parts.chunk(old), parts.offset(old) + HEAD, t, head + HEAD, 4 * n);
       freeTable(old);
     }
     setTable(table);
   }
 
   private void freeTable(int table) {
-    parts.free(table, HEAD + 4 * Bytes.getInt(parts.chunk(table), Arena.offset(table)));
+    parts.free(table, tableBytes(table));
+  }
+
+  private int tableBytes(int table) {
+    return HEAD + 4 * Bytes.getInt(parts.chunk(table), parts.offset(table));
   }
 
   /** Frees a block and removes its name. */
   void remove(int rank) {
     int table = table();
     byte[] t = parts.chunk(table);
-    int head = Arena.offset(table);
+    int head = parts.offset(table);
     int n = Bytes.getInt(t, head + 4) - 1;
     int place = head + HEAD + 4 * rank;
     int named = Bytes.getInt(t, place);
@@ -176,5 +180,14 @@ final class NameTable {
       } catch (StoreFullException full) { // it stays as it is
       }
     }
+  }
+
+  /** Relocates the table and the block with a rank, whose address is returned. */
+  int relocate(int rank, DefragCursor cursor) {
+    int table = parts.relocate(table(), tableBytes(table()), cursor);
+    setTable(table);
+    int bytes = nameOffset + nameLength(get(rank));
+    return parts.relocateAt(
+        parts.chunk(table), parts.offset(table) + HEAD + 4 * rank, bytes, cursor);
   }
 }

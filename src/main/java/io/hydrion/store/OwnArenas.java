@@ -3,6 +3,7 @@ package io.hydrion.store;
 import static java.util.Objects.requireNonNull;
 
 import java.util.Arrays;
+import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -13,9 +14,12 @@ import org.jspecify.annotations.Nullable;
 final class OwnArenas {
   private @Nullable Arena[] arenas = {};
 
+  /** All places before this one are in use. */
+  private int firstUnused;
+
   /** Returns the number that the arena gets. */
   int add(Arena arena) {
-    int at = 0;
+    int at = firstUnused;
     while (at < arenas.length && arenas[at] != null) {
       at++;
     }
@@ -23,6 +27,7 @@ final class OwnArenas {
       arenas = Arrays.copyOf(arenas, Math.max(4, at * 2));
     }
     arenas[at] = arena;
+    firstUnused = at + 1;
     return at + 1;
   }
 
@@ -34,6 +39,7 @@ final class OwnArenas {
   Arena remove(int number) {
     Arena arena = requireNonNull(arenas[number - 1]);
     arenas[number - 1] = null;
+    firstUnused = Math.min(firstUnused, number - 1);
     return arena;
   }
 
@@ -43,5 +49,18 @@ final class OwnArenas {
       sum += arena == null ? 0 : of.applyAsLong(arena);
     }
     return sum;
+  }
+
+  /** No arena has a higher number. */
+  int highest() {
+    return arenas.length;
+  }
+
+  void forEach(Consumer<Arena> action) {
+    for (Arena arena : arenas) {
+      if (arena != null) {
+        action.accept(arena);
+      }
+    }
   }
 }

@@ -3,8 +3,10 @@ package io.hydrion.store;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import io.hydrion.util.Slots;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.BitSet;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
@@ -33,14 +35,17 @@ public final class Partition {
   /** Bits of {@link Entry#EPOCHS}: the values that records have which all snapshots have taken. */
   private int epochs;
 
+  /** The bits of the snapshots that have begun since this partition exists. */
+  private int readers;
+
   private final int slotMask;
   private final long seed;
 
-  private Arena arena;
+  private final Arena arena;
 
   private final OwnArenas ownArenas = new OwnArenas();
 
-  private KeyIndex keys;
+  private final KeyIndex keys;
 
   /** The keys with an expiry. */
   private Deadlines expiries;
@@ -51,6 +56,14 @@ public final class Partition {
   private int size;
   private final SizeCounts sizes = new SizeCounts();
   private int newer;
+  private boolean isDropped;
+
+  /** The slots that have had a linked value since they were last empty. */
+  private final BitSet linkedSlots = new BitSet();
+
+  // Scratch space for samples.
+  private final IntArrayList sampledSlots = new IntArrayList();
+  private final LongArrayList sampled = new LongArrayList();
 
   /**
    * @param seed the secret seed of hashes within values
@@ -59,7 +72,7 @@ public final class Partition {
     this.shard = shard;
     this.seed = seed;
     slotMask = slots - 1;
-    arena = new Arena(shard::addMemory);
+    arena = new Arena(shard.slabs(), shard::addMemory);
     keys = new KeyIndex(arena, slots);
     expiries = new Deadlines(slots);
     fieldExpiries = new Deadlines(slots);
@@ -93,7 +106,6 @@ public final class Partition {
   /** Notes whether only Redis 8.8 and later can read an entry's value. */
   void setNewer(Entry e, boolean value) {
     if (e.exists() && e.isNewer() != value) {
-      record(e);
       e.turn(Entry.NEWER);
       newer += value ? 1 : -1;
     }
@@ -107,13 +119,9 @@ public final class Partition {
     return arena.usedBytes() + ownArenas.sum(Arena::usedBytes);
   }
 
-  /** Bytes that the arena has taken from the heap, whether in use or not. */
+  /** Bytes that the arena has taken from the slabs, whether in use or not. */
   public long reservedBytes() {
-    return arena.reservedBytes() + ownArenas.sum(Arena::reservedBytes) + fixedBytes();
-  }
-
-  private long fixedBytes() {
-    return KeyIndex.fixedBytes(slotMask + 1) + expiries.fixedBytes() + fieldExpiries.fixedBytes();
+    return arena.reservedBytes() + ownArenas.sum(Arena::reservedBytes);
   }
 
   // ---- blocks of values
@@ -128,7 +136,7 @@ public final class Partition {
 
   /** Creates an arena for a single value. */
   Arena newArena() {
-    return new Arena(shard::addMemory);
+    return new Arena(shard.slabs(), shard::addMemory);
   }
 
   /** Stores a value's own arena, and returns its number, at least 1. */
@@ -136,26 +144,15 @@ public final class Partition {
     return ownArenas.add(own);
   }
 
-  /** Drops a value's own arena with all its content, for the garbage collector. */
+  /** Frees a value's own arena with all its content. */
   void dropOwnArena(int number) {
-    Arena own = ownArenas.remove(number);
-    shard.addMemory(-own.usedBytes());
-    Heap.givenUp(own.reservedBytes());
+    ownArenas.remove(number).clear();
   }
 
   /** The arena that contains the blocks of an entry's value. */
   Arena arenaOf(Entry e) {
-    int own = Parts.ownArena(record(e), e.valueOffset);
+    int own = Parts.ownArena(e.chunk, e.valueOffset);
     return own == 0 ? arena : requireNonNull(ownArenas.get(own));
-  }
-
-  /** The array that currently contains an entry's record. */
-  byte[] record(Entry e) {
-    byte[] chunk = arena.chunk(e.address);
-    if (e.chunk != chunk) {
-      e.chunk = chunk;
-    }
-    return chunk;
   }
 
   /** Frees everything that an entry's value has outside its record. */
@@ -195,7 +192,7 @@ public final class Partition {
   /** The index element at such an address; 0 when there is none. */
   long touchHome(int address) {
     byte[] chunk = arena.chunkOrNull(address);
-    int at = Arena.offset(address);
+    int at = arena.offsetOrAny(address);
     return chunk == null || at + 8 > chunk.length ? 0 : Bytes.getLong(chunk, at);
   }
 
@@ -207,7 +204,7 @@ public final class Partition {
   /** Continues after {@link #touchIndex}: reads the first two cache lines of a record. */
   int touchRecord(long element) {
     byte[] chunk = arena.chunkOrNull(KeyIndex.address(element));
-    int at = Arena.offset(KeyIndex.address(element));
+    int at = arena.offsetOrAny(KeyIndex.address(element));
     return chunk == null || at >= chunk.length
         ? 0
         : chunk[at] + chunk[Math.min(at + CACHE_LINE, chunk.length - 1)];
@@ -222,7 +219,7 @@ public final class Partition {
   int touchElements(long element, long[] hashes, int from, int to, long[] places) {
     int address = KeyIndex.address(element);
     byte[] chunk = arena.chunkOrNull(address);
-    int value = chunk == null ? -1 : Entry.linkedValue(chunk, Arena.offset(address));
+    int value = chunk == null ? -1 : Entry.linkedValue(chunk, arena.offsetOrAny(address));
     if (chunk == null || value < 0) {
       return 0;
     }
@@ -277,6 +274,9 @@ public final class Partition {
       int access,
       boolean keep) {
     int layout = type.id() | encoding.id() << 4;
+    if (encoding == Encoding.LINKED) {
+      linkedSlots.set(e.slot & slotMask);
+    }
     boolean wasNewer = e.isNewer();
     if (!wasNewer && type != ValueType.ARRAY) {
       storeRecord(e, layout, n, expireAt, fieldsExpireAt, access, keep);
@@ -311,7 +311,7 @@ public final class Partition {
       if (releases) {
         releaseParts(e);
       }
-      record(e); // allocations since the lookup may have moved it
+
       e.reshape(layout, n);
       if (expireAt != NEVER) {
         e.storeExpireAt(expireAt);
@@ -350,7 +350,6 @@ public final class Partition {
         e.address,
         Entry.recordBytes(e.flags(), e.keyLength, e.valueLength),
         Entry.recordBytes(e.flags(), e.keyLength, n));
-    record(e);
     e.reshape(typeAndEncoding, n);
     return true;
   }
@@ -372,9 +371,9 @@ public final class Partition {
       arena.free(address, bytes);
       throw full;
     }
-    // Last, since growing a table may move a small arena's only chunk.
     byte[] chunk = arena.chunk(address);
-    e.create(chunk, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
+    int at = arena.offset(address);
+    e.create(chunk, at, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
     size++;
   }
 
@@ -429,13 +428,13 @@ public final class Partition {
     int kept = keep ? Math.min(n, e.valueLength) : 0;
     byte[] from = arena.chunk(oldAddress);
     byte[] into = arena.chunk(address);
-    e.create(into, address, typeAndEncoding, e.access(), n, expireAt, fieldsExpireAt, epochs);
+    int at = arena.offset(address);
+    e.create(into, at, address, typeAndEncoding, e.access(), n, expireAt, fieldsExpireAt, epochs);
     System.arraycopy(from, oldValueOffset, e.chunk, e.valueOffset, kept);
     arena.free(oldAddress, oldBytes);
     keys.replace(e.slot & slotMask, e.position, KeyIndex.element(e.hash, address));
     if (hadExpiry || hadFieldExpiry) {
       removeDeadlines(e.slot, oldElement, hadExpiry, hadFieldExpiry);
-      e.chunk = arena.chunk(address); // shrinking a table allocates too
     }
   }
 
@@ -453,9 +452,14 @@ public final class Partition {
     return epochs;
   }
 
+  int readers() {
+    return readers;
+  }
+
   /** Begins a snapshot, which has taken none of the records yet. */
   void beginEpoch(int epoch) {
     epochs ^= epoch;
+    readers |= epoch;
   }
 
   /**
@@ -465,7 +469,6 @@ public final class Partition {
    */
   public void beforeChange(Entry e) {
     if (shard.isListening() && e.exists()) {
-      record(e);
       shard.show(this, e);
     }
   }
@@ -473,7 +476,6 @@ public final class Partition {
   /** Passes the record of an entry's key to a snapshot, if it exists and has not been taken. */
   public void showTo(int snapshot, Entry e) {
     if (find(e)) {
-      record(e);
       shard.show(snapshot, this, e);
     }
   }
@@ -500,6 +502,9 @@ public final class Partition {
     }
     removeDeadlines(e.slot, e.element(), e.hasExpiry(), e.hasFieldExpiry());
     keys.remove(local, e.position);
+    if (keys.size(local) == 0) {
+      linkedSlots.clear(local);
+    }
     arena.free(e.address, Entry.recordBytes(e.flags(), e.keyLength, e.valueLength));
     e.absent();
     if (--size == 0) {
@@ -507,24 +512,83 @@ public final class Partition {
     }
   }
 
-  /** Frees all memory of an empty partition. */
+  /** Forgets what an empty partition knew about its former keys. */
   private void reset() {
-    assert arena.usedBytes() == 0;
-    Heap.givenUp(arena.reservedBytes());
-    arena = new Arena(shard::addMemory);
-    keys = new KeyIndex(arena, slotMask + 1);
+    assert arena.reservedBytes() == 0;
     expiries = new Deadlines(slotMask + 1);
     fieldExpiries = new Deadlines(slotMask + 1);
   }
 
+  /**
+   * Takes the keys out of the shard's account. Snapshots may still read them until {@link #free}.
+   */
+  void drop() {
+    isDropped = true;
+    arena.moveTo(bytes -> {});
+    ownArenas.forEach(own -> own.moveTo(bytes -> {}));
+  }
+
+  boolean isDropped() {
+    return isDropped;
+  }
+
+  /** Frees all memory of a dropped partition. */
+  void free() {
+    arena.clear();
+    ownArenas.forEach(Arena::clear);
+  }
+
+  // ---- defragmentation
+
+  KeyIndex keys() {
+    return keys;
+  }
+
+  OwnArenas ownArenas() {
+    return ownArenas;
+  }
+
+  /** Whether a slot may have values with blocks outside their records. */
+  boolean hasLinked(int local) {
+    return linkedSlots.get(local);
+  }
+
+  /** Moves the tables of a slot out of chunks that are being evacuated. */
+  void relocateTables(int local, DefragStep step) {
+    keys.relocate(local, step);
+    expiries.relocate(local, step);
+    fieldExpiries.relocate(local, step);
+  }
+
+  /** Moves a record out of a chunk that is being evacuated. For snapshots that is no change. */
+  void relocateRecord(Entry e, DefragStep step) {
+    int bytes = Entry.recordBytes(e.flags(), e.keyLength, e.valueLength);
+    long old = e.element();
+    long moved = KeyIndex.element(e.hash, arena.relocate(e.address, bytes, step));
+    if (moved == old) {
+      return;
+    }
+    int local = e.slot & slotMask;
+    keys.replace(local, e.position, moved);
+    if (e.hasExpiry()) {
+      expiries.replace(local, old, moved);
+    }
+    if (e.hasFieldExpiry()) {
+      fieldExpiries.replace(local, old, moved);
+    }
+    load(e, e.slot, moved);
+  }
+
+  // ---- scans and samples
+
   /** Points the entry at the record of an index element of a slot. */
   private void load(Entry e, int slot, long element) {
     int address = KeyIndex.address(element);
-    e.load(arena.chunk(address), Arena.offset(address), element);
+    e.load(arena.chunk(address), arena.offset(address), element);
     e.slot = slot;
   }
 
-  private void loadWithPosition(Entry e, int slot, long element) {
+  void loadWithPosition(Entry e, int slot, long element) {
     load(e, slot, element);
     e.position = keys.positionOf(slot & slotMask, element);
   }
@@ -559,7 +623,6 @@ public final class Partition {
     LongConsumer showing =
         element -> {
           load(e, slot, element);
-          record(e);
           shard.show(snapshot, this, e);
         };
     long next = cursor;
@@ -611,6 +674,43 @@ public final class Partition {
     }
     loadWithPosition(e, shard.firstSlot() + local, index.random(local, random));
     return true;
+  }
+
+  /**
+   * Passes about this many keys to the visitor. Successive calls go through all keys in the order
+   * of their hashes, so each is sampled equally often, however unevenly the slots are filled.
+   *
+   * @param volatileOnly whether only keys with an expiry are wanted
+   */
+  public void sample(int count, boolean volatileOnly, Entry e, Visitor visitor) {
+    assert shard.isHeld();
+    int available = volatileOnly ? expiries.size() : size;
+    if (available == 0) {
+      return;
+    }
+    sampledSlots.clear();
+    sampled.clear();
+    (volatileOnly ? expiries.index() : keys)
+        .sample(Math.min(count, available), sampledSlots, sampled);
+    for (int i = 0; i < sampled.size(); i++) {
+      int address = KeyIndex.address(sampled.getLong(i));
+      e.position +=
+          arena.chunk(address)[arena.offset(address)]; // only so that the waits for memory overlap
+    }
+    for (int i = 0; i < sampled.size(); i++) {
+      load(e, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
+      visitor.visit(e);
+    }
+  }
+
+  /** Points the entry at a record that was seen earlier; false when it is gone or has moved. */
+  public boolean findAgain(Entry e, int slot, long element) {
+    assert shard.isHeld();
+    e.position = keys.positionOf(slot & slotMask, element);
+    if (e.position >= 0) {
+      load(e, slot, element);
+    }
+    return e.position >= 0;
   }
 
   /** Receives each expired key before the partition removes it. */
@@ -693,7 +793,7 @@ public final class Partition {
    */
   public void storeCopy(Entry to, Partition fromPartition, Entry from, int access) {
     if (!from.isLinked()) {
-      byte[] value = fromPartition.record(from);
+      byte[] value = from.chunk;
       int offset = from.valueOffset;
       int n = from.valueLength;
       long fieldsAt = from.fieldsExpireAt();
@@ -733,7 +833,7 @@ public final class Partition {
       storeCopy(to, fromPartition, from, from.access());
       return;
     }
-    byte[] root = Bytes.copy(fromPartition.record(from), from.valueOffset, from.valueLength);
+    byte[] root = Bytes.copy(from.chunk, from.valueOffset, from.valueLength);
     int own = Parts.ownArena(root, 0);
     store(
         to,
@@ -746,7 +846,7 @@ public final class Partition {
         false);
     fromPartition.sizes.change(
         from.type(), SizeCounts.sizeOf(fromPartition, from), SizeCounts.NONE);
-    Bytes.putShort(fromPartition.record(from), from.valueOffset, 0); // an empty packed value
+    Bytes.putShort(from.chunk, from.valueOffset, 0); // an empty packed value
     from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
     Arena handedOver = own == 0 ? null : fromPartition.ownArenas.remove(own);
     if (handedOver != null) {
@@ -758,7 +858,7 @@ public final class Partition {
   }
 
   private void putRoot(Entry e, byte[] root, @Nullable Arena own) {
-    byte[] chunk = record(e);
+    byte[] chunk = e.chunk;
     System.arraycopy(root, 0, chunk, e.valueOffset, root.length);
     Parts.setOwnArena(chunk, e.valueOffset, own == null ? 0 : addOwnArena(own));
     sizes.change(e.type(), SizeCounts.NONE, SizeCounts.sizeOf(this, e));

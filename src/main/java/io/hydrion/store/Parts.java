@@ -89,9 +89,29 @@ final class Parts {
     return isOwn() ? arena.usedBytes() : getInt(BYTES);
   }
 
-  /** The array that contains a block; valid until the next allocation. */
+  /** The array that contains a block. */
   byte[] chunk(int address) {
     return arena.chunk(address);
+  }
+
+  /** The position of a block in its array. */
+  int offset(int address) {
+    return arena.offset(address);
+  }
+
+  /** See {@link Arena#relocate}. */
+  int relocate(int address, int bytes, DefragCursor cursor) {
+    return arena.relocate(address, bytes, cursor.step);
+  }
+
+  /**
+   * Relocates the block whose address is stored at a position, and nowhere else; returns the
+   * address.
+   */
+  int relocateAt(byte[] array, int at, int bytes, DefragCursor cursor) {
+    int address = relocate(Bytes.getInt(array, at), bytes, cursor);
+    Bytes.putInt(array, at, address);
+    return address;
   }
 
   /**
@@ -124,28 +144,24 @@ final class Parts {
 
   /** A field of the root, by its offset. */
   int getInt(int field) {
-    return hasRecord
-        ? Bytes.getInt(partition.record(e), e.valueOffset + field)
-        : Bytes.getInt(root, field);
+    return hasRecord ? Bytes.getInt(e.chunk, e.valueOffset + field) : Bytes.getInt(root, field);
   }
 
   void putInt(int field, int value) {
     if (hasRecord) {
-      Bytes.putInt(partition.record(e), e.valueOffset + field, value);
+      Bytes.putInt(e.chunk, e.valueOffset + field, value);
     } else {
       Bytes.putInt(root, field, value);
     }
   }
 
   long getLong(int field) {
-    return hasRecord
-        ? Bytes.getLong(partition.record(e), e.valueOffset + field)
-        : Bytes.getLong(root, field);
+    return hasRecord ? Bytes.getLong(e.chunk, e.valueOffset + field) : Bytes.getLong(root, field);
   }
 
   void putLong(int field, long value) {
     if (hasRecord) {
-      Bytes.putLong(partition.record(e), e.valueOffset + field, value);
+      Bytes.putLong(e.chunk, e.valueOffset + field, value);
     } else {
       Bytes.putLong(root, field, value);
     }

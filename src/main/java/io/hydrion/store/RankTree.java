@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.util.Bytes;
+import java.util.function.IntUnaryOperator;
 
 /**
  * The members of a sorted set, ordered by score and then by their bytes: a B+-tree in the blocks of
@@ -117,7 +118,7 @@ final class RankTree {
       return inclusive;
     }
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     if (target != Target.TEXT) {
       double there = ScoredMember.score(a, at);
       if (there != score) {
@@ -163,14 +164,14 @@ final class RankTree {
     int height = height();
     for (int level = 0; level < height; level++) {
       byte[] a = parts.chunk(address);
-      int at = Arena.offset(address);
+      int at = parts.offset(address);
       int i = search(a, at, 1, RankNode.count(a, at)) - 1;
       path[level] = address;
       places[level] = i;
       address = RankNode.child(a, at, i);
     }
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     path[height] = address;
     places[height] = search(a, at, 0, RankNode.count(a, at));
   }
@@ -181,7 +182,7 @@ final class RankTree {
     long rank = places[height];
     for (int level = 0; level < height; level++) {
       byte[] a = parts.chunk(path[level]);
-      rank += RankNode.sizes(a, Arena.offset(path[level]), 0, places[level]);
+      rank += RankNode.sizes(a, parts.offset(path[level]), 0, places[level]);
     }
     return rank;
   }
@@ -215,7 +216,7 @@ final class RankTree {
 
   private void setTargetBlock(int address, boolean includes) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     setTarget(Target.MEMBER, includes, ScoredMember.score(a, at));
     setText(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
     blockAddress = address;
@@ -230,7 +231,7 @@ final class RankTree {
     int height = height();
     for (int level = 0; level < height; level++) {
       byte[] a = parts.chunk(address);
-      int at = Arena.offset(address);
+      int at = parts.offset(address);
       int i = 0;
       for (int size; rest >= (size = RankNode.size(a, at, i)); i++) {
         rest -= size;
@@ -247,13 +248,13 @@ final class RankTree {
 
   /** The address of the current entry's block. */
   int address() {
-    return (int) RankNode.entry(parts.chunk(leaf), Arena.offset(leaf), place);
+    return (int) RankNode.entry(parts.chunk(leaf), parts.offset(leaf), place);
   }
 
   /** Moves to the next entry; false when there is none. */
   boolean next() {
     byte[] a = parts.chunk(leaf);
-    int at = Arena.offset(leaf);
+    int at = parts.offset(leaf);
     if (++place < RankNode.count(a, at)) {
       return true;
     }
@@ -270,7 +271,7 @@ final class RankTree {
    */
   int next(int[] blocks) {
     byte[] a = parts.chunk(leaf);
-    int at = Arena.offset(leaf);
+    int at = parts.offset(leaf);
     int count = RankNode.count(a, at);
     int n = blocks.length;
     int from;
@@ -292,11 +293,11 @@ final class RankTree {
     if (--place >= 0) {
       return true;
     }
-    leaf = RankNode.previous(parts.chunk(leaf), Arena.offset(leaf));
+    leaf = RankNode.previous(parts.chunk(leaf), parts.offset(leaf));
     if (leaf == 0) {
       return false;
     }
-    place = RankNode.count(parts.chunk(leaf), Arena.offset(leaf)) - 1;
+    place = RankNode.count(parts.chunk(leaf), parts.offset(leaf)) - 1;
     return true;
   }
 
@@ -316,7 +317,7 @@ final class RankTree {
     int i = places[height()];
     for (int node = path[height()]; node != 0; i = 0) {
       byte[] a = parts.chunk(node);
-      int at = Arena.offset(node);
+      int at = parts.offset(node);
       for (int count = RankNode.count(a, at); i < count; i++) {
         long entry = RankNode.entry(a, at, i);
         long upper = entry >>> 32;
@@ -334,7 +335,7 @@ final class RankTree {
 
   private boolean visit(int address, double end, ScoreWalk to) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     double there = ScoredMember.score(a, at);
     return there < end
         && to.visit(a, ScoredMember.member(a, at), ScoredMember.length(a, at), there);
@@ -349,11 +350,11 @@ final class RankTree {
    */
   void insert(int address) {
     byte[] block = parts.chunk(address);
-    double ofScore = ScoredMember.score(block, Arena.offset(address));
+    double ofScore = ScoredMember.score(block, parts.offset(address));
     long entry = entry(ofScore, address);
     if (top() == 0) {
       int fresh = newNode(false, SMALLEST_CAPACITY);
-      put(parts.chunk(fresh), Arena.offset(fresh), 0, entry);
+      put(parts.chunk(fresh), parts.offset(fresh), 0, entry);
       setTop(fresh, 0);
       return;
     }
@@ -363,14 +364,14 @@ final class RankTree {
     int height = height();
     int node = path[height];
     byte[] a = parts.chunk(node);
-    int at = Arena.offset(node);
+    int at = parts.offset(node);
     int i = places[height];
     if (spareCount == 0) {
       put(a, at, i, entry);
       addSizes(height, 1);
     } else if (RankNode.capacity(a, at) < RankNode.LEAF_MAX) {
       node = grow(height);
-      put(parts.chunk(node), Arena.offset(node), i, entry);
+      put(parts.chunk(node), parts.offset(node), i, entry);
       addSizes(height, 1);
     } else {
       splitLeaf(a, at, i, entry);
@@ -385,18 +386,18 @@ final class RankTree {
   /** Changes the sizes of all nodes above a level of the last path. */
   private void addSizes(int level, int n) {
     for (int i = 0; i < level; i++) {
-      RankNode.addSize(parts.chunk(path[i]), Arena.offset(path[i]), places[i], n);
+      RankNode.addSize(parts.chunk(path[i]), parts.offset(path[i]), places[i], n);
     }
   }
 
   int newNode(boolean inner, int capacity) {
     int address = parts.allocate(RankNode.bytes(inner, capacity));
-    RankNode.init(parts.chunk(address), Arena.offset(address), inner, capacity);
+    RankNode.init(parts.chunk(address), parts.offset(address), inner, capacity);
     return address;
   }
 
   private void freeNode(int address) {
-    parts.free(address, RankNode.bytesAt(parts.chunk(address), Arena.offset(address)));
+    parts.free(address, RankNode.bytesAt(parts.chunk(address), parts.offset(address)));
   }
 
   /** Allocates the nodes needed for an insertion at the end of the last path. */
@@ -406,7 +407,7 @@ final class RankTree {
       int level = height();
       for (; level >= 0; level--) {
         byte[] a = parts.chunk(path[level]);
-        int at = Arena.offset(path[level]);
+        int at = parts.offset(path[level]);
         int capacity = RankNode.capacity(a, at);
         if (RankNode.count(a, at) < capacity) {
           return;
@@ -444,8 +445,8 @@ final class RankTree {
     int fresh = takeSpare();
     byte[] a = parts.chunk(old);
     byte[] b = parts.chunk(fresh);
-    int at = Arena.offset(old);
-    int bt = Arena.offset(fresh);
+    int at = parts.offset(old);
+    int bt = parts.offset(fresh);
     int count = RankNode.count(a, at);
     RankNode.copy(a, at, 0, b, bt, 0, count);
     RankNode.setCount(b, bt, count);
@@ -462,7 +463,7 @@ final class RankTree {
     boolean appends = i == count && next == 0;
     int right = takeSpare();
     byte[] b = parts.chunk(right);
-    int bt = Arena.offset(right);
+    int bt = parts.offset(right);
     int kept = appends ? count : count / 2;
     move(a, at, kept, b, bt);
     int node = path[height()];
@@ -470,7 +471,7 @@ final class RankTree {
     RankNode.setNext(b, bt, next);
     RankNode.setNext(a, at, right);
     if (next != 0) {
-      RankNode.setPrevious(parts.chunk(next), Arena.offset(next), right);
+      RankNode.setPrevious(parts.chunk(next), parts.offset(next), right);
     }
     if (i > kept || appends) {
       put(b, bt, i - kept, entry);
@@ -492,13 +493,13 @@ final class RankTree {
   private void addChild(int level, int left, int right, boolean appends) {
     byte[] l = parts.chunk(left);
     byte[] r = parts.chunk(right);
-    int leftSize = RankNode.total(l, Arena.offset(left));
-    int rightSize = RankNode.total(r, Arena.offset(right));
-    long separator = RankNode.entry(r, Arena.offset(right), 0);
+    int leftSize = RankNode.total(l, parts.offset(left));
+    int rightSize = RankNode.total(r, parts.offset(right));
+    long separator = RankNode.entry(r, parts.offset(right), 0);
     if (level < 0) {
       int fresh = takeSpare();
       byte[] a = parts.chunk(fresh);
-      int at = Arena.offset(fresh);
+      int at = parts.offset(fresh);
       RankNode.setSlot(a, at, 0, 0, left, leftSize);
       RankNode.setSlot(a, at, 1, separator, right, rightSize);
       RankNode.setCount(a, at, 2);
@@ -508,19 +509,19 @@ final class RankTree {
     int node = path[level];
     int i = places[level] + 1;
     byte[] a = parts.chunk(node);
-    int at = Arena.offset(node);
+    int at = parts.offset(node);
     RankNode.addSize(a, at, i - 1, leftSize - RankNode.size(a, at, i - 1));
     if (RankNode.count(a, at) < RankNode.capacity(a, at)) {
       putChild(a, at, i, separator, right, rightSize);
       addSizes(level, 1);
     } else if (RankNode.capacity(a, at) < RankNode.INNER_MAX) {
       node = grow(level);
-      putChild(parts.chunk(node), Arena.offset(node), i, separator, right, rightSize);
+      putChild(parts.chunk(node), parts.offset(node), i, separator, right, rightSize);
       addSizes(level, 1);
     } else {
       int fresh = takeSpare();
       byte[] b = parts.chunk(fresh);
-      int bt = Arena.offset(fresh);
+      int bt = parts.offset(fresh);
       int count = RankNode.count(a, at);
       int kept = appends ? count - 1 : count / 2;
       move(a, at, kept, b, bt);
@@ -547,7 +548,7 @@ final class RankTree {
     int height = height();
     places[height]--;
     assert (int)
-            RankNode.entry(parts.chunk(path[height]), Arena.offset(path[height]), places[height])
+            RankNode.entry(parts.chunk(path[height]), parts.offset(path[height]), places[height])
         == address;
   }
 
@@ -562,7 +563,7 @@ final class RankTree {
     int node = path[height];
     int i = places[height];
     byte[] a = parts.chunk(node);
-    int at = Arena.offset(node);
+    int at = parts.offset(node);
     setTarget(Target.MEMBER, false, toScore);
     boolean isLast = i == RankNode.count(a, at) - 1;
     if ((i == 0 ? RankNode.previous(a, at) != 0 : !isBefore(RankNode.entry(a, at, i - 1)))
@@ -582,7 +583,7 @@ final class RankTree {
     for (int level = height() - 1; level >= 0; level--) {
       if (places[level] > 0) {
         RankNode.setEntry(
-            parts.chunk(path[level]), Arena.offset(path[level]), places[level], entry);
+            parts.chunk(path[level]), parts.offset(path[level]), places[level], entry);
         return;
       }
     }
@@ -600,7 +601,7 @@ final class RankTree {
     int node = path[height];
     int i = places[height];
     byte[] a = parts.chunk(node);
-    int at = Arena.offset(node);
+    int at = parts.offset(node);
     addSizes(height, -1);
     RankNode.shift(a, at, i + 1, -1);
     int count = RankNode.count(a, at);
@@ -624,7 +625,7 @@ final class RankTree {
     }
     int parent = path[height() - 1];
     if (places[height() - 1] == 0) { // a neighbor's entries will follow
-      setSeparator(RankNode.entry(parts.chunk(parent), Arena.offset(parent), 1));
+      setSeparator(RankNode.entry(parts.chunk(parent), parts.offset(parent), 1));
     }
   }
 
@@ -636,14 +637,14 @@ final class RankTree {
     }
     int parent = path[level - 1];
     byte[] p = parts.chunk(parent);
-    int pt = Arena.offset(parent);
+    int pt = parts.offset(parent);
     int i = Math.max(places[level - 1] - 1, 0);
     int left = RankNode.child(p, pt, i);
     int right = RankNode.child(p, pt, i + 1);
     byte[] a = parts.chunk(left);
     byte[] b = parts.chunk(right);
-    int at = Arena.offset(left);
-    int bt = Arena.offset(right);
+    int at = parts.offset(left);
+    int bt = parts.offset(right);
     int inLeft = RankNode.count(a, at);
     int inRight = RankNode.count(b, bt);
     RankNode.setEntry(b, bt, 0, inRight == 0 ? 0 : separatorOf(p, pt, i + 1, b, bt));
@@ -657,7 +658,7 @@ final class RankTree {
       int next = RankNode.next(b, bt);
       RankNode.setNext(a, at, next);
       if (next != 0) {
-        RankNode.setPrevious(parts.chunk(next), Arena.offset(next), left);
+        RankNode.setPrevious(parts.chunk(next), parts.offset(next), left);
       }
     }
     RankNode.addSize(p, pt, i, RankNode.size(p, pt, i + 1));
@@ -698,11 +699,55 @@ final class RankTree {
   private void lower() {
     int top = top();
     byte[] a = parts.chunk(top);
-    int at = Arena.offset(top);
+    int at = parts.offset(top);
     if (height() > 0 && RankNode.count(a, at) == 1) {
       setTop(RankNode.child(a, at, 0), height() - 1);
       freeNode(top);
     }
+  }
+
+  // ---- defragmentation
+
+  /**
+   * Relocates the leaf with a rank, the nodes above it, and its members from that rank on.
+   *
+   * @param members relocates the block of a member, and returns its address
+   * @return the number of those members
+   */
+  int relocateLeaf(long rank, DefragCursor cursor, IntUnaryOperator members) {
+    seek(rank);
+    int height = height();
+    for (int level = 0; level <= height; level++) {
+      int node = path[level];
+      path[level] =
+          parts.relocate(node, RankNode.bytesAt(parts.chunk(node), parts.offset(node)), cursor);
+      if (level == 0) {
+        setTop(path[0], height);
+      } else {
+        int parent = path[level - 1];
+        RankNode.setChild(
+            parts.chunk(parent), parts.offset(parent), places[level - 1], path[level]);
+      }
+    }
+    leaf = path[height];
+    byte[] a = parts.chunk(leaf);
+    int at = parts.offset(leaf);
+    int previous = RankNode.previous(a, at);
+    int next = RankNode.next(a, at);
+    if (previous != 0) {
+      RankNode.setNext(parts.chunk(previous), parts.offset(previous), leaf);
+    }
+    if (next != 0) {
+      RankNode.setPrevious(parts.chunk(next), parts.offset(next), leaf);
+    }
+    int count = RankNode.count(a, at);
+    for (int i = place; i < count; i++) {
+      long entry = RankNode.entry(a, at, i);
+      RankNode.setEntry(
+          a, at, i, entry & -1L << 32 | members.applyAsInt((int) entry) & 0xffffffffL);
+    }
+    setSeparator(RankNode.entry(a, at, 0));
+    return count - place;
   }
 
   // ---- the whole tree
@@ -717,7 +762,7 @@ final class RankTree {
 
   void freeBelow(int address) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     int count = RankNode.count(a, at);
     boolean inner = RankNode.isInner(a, at);
     for (int i = 0; i < count; i++) {
@@ -733,7 +778,7 @@ final class RankTree {
   /** Frees the block of a member. */
   void freeMember(int address) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     parts.free(address, ScoredMember.end(a, at) - at);
   }
 }

@@ -54,18 +54,18 @@ final class RankTreeBuilder {
    */
   void append(int address) {
     byte[] a = parts.chunk(address);
-    long entry = RankTree.entry(ScoredMember.score(a, Arena.offset(address)), address);
+    long entry = RankTree.entry(ScoredMember.score(a, parts.offset(address)), address);
     if (current[0] == 0) {
       open(0, entry);
       int leaf = current[0];
-      RankNode.setPrevious(parts.chunk(leaf), Arena.offset(leaf), lastLeaf);
+      RankNode.setPrevious(parts.chunk(leaf), parts.offset(leaf), lastLeaf);
       if (lastLeaf != 0) {
-        RankNode.setNext(parts.chunk(lastLeaf), Arena.offset(lastLeaf), leaf);
+        RankNode.setNext(parts.chunk(lastLeaf), parts.offset(lastLeaf), leaf);
       }
       lastLeaf = leaf;
     }
     byte[] node = parts.chunk(current[0]);
-    int at = Arena.offset(current[0]);
+    int at = parts.offset(current[0]);
     int count = RankNode.count(node, at);
     RankNode.setEntry(node, at, count, entry);
     RankNode.setCount(node, at, count + 1);
@@ -112,7 +112,7 @@ final class RankTreeBuilder {
       open(above, smallest[level]);
     }
     byte[] a = parts.chunk(current[above]);
-    int at = Arena.offset(current[above]);
+    int at = parts.offset(current[above]);
     int count = RankNode.count(a, at);
     RankNode.setSlot(a, at, count, smallest[level], node, (int) totals[level]);
     RankNode.setCount(a, at, count + 1);

@@ -1,7 +1,7 @@
 package io.hydrion.store;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import io.hydrion.util.SeededHash;
 import java.util.Arrays;
 
@@ -125,7 +125,7 @@ public final class ScoredList implements ScoredSource {
   private void growMembers() {
     int n = size * 2;
     if (n < 0 || !Heap.hasRoomFor((long) n * BYTES_A_MEMBER)) {
-      throw new StoreFullException("no room on the heap for " + size + " members more");
+      throw new StoreFullException(2L * size * BYTES_A_MEMBER);
     }
     starts = Arrays.copyOf(starts, n + 1);
     scores = Arrays.copyOf(scores, n);
@@ -143,7 +143,7 @@ public final class ScoredList implements ScoredSource {
             ? null
             : Heap.tryBytes((int) Math.min(wanted, Arena.BLOCK_MAX));
     if (grown == null) {
-      throw new StoreFullException("no room on the heap for " + wanted + " bytes of members");
+      throw new StoreFullException(wanted);
     }
     System.arraycopy(text, 0, grown, 0, textLength);
     text = grown;

@@ -1,8 +1,10 @@
 package io.hydrion.store;
 
-import io.hydrion.util.Heap;
+import io.hydrion.memory.SlabAllocator;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A range of hash slots of all databases, under one lock. */
@@ -32,7 +34,15 @@ public final class Shard extends ShardLock {
   private final transient @Nullable SnapshotListener[] listeners =
       new SnapshotListener[Keyspace.SNAPSHOTS_MAX];
 
-  Shard(int index, int shards, int databases, long seed) {
+  private final transient SlabAllocator slabs;
+
+  /** A dropped partition, and the bits of the snapshots that may still read it. */
+  private record Dropped(Partition partition, int readers) {}
+
+  private final transient List<Dropped> dropped = new ArrayList<>();
+
+  Shard(int index, int shards, int databases, long seed, SlabAllocator slabs) {
+    this.slabs = slabs;
     this.seed = seed;
     this.index = index;
     slots = Partition.slotsOf(shards);
@@ -72,16 +82,27 @@ public final class Shard extends ShardLock {
     return partition;
   }
 
-  /** Drops all keys of a database in constant time; the garbage collector frees their memory. */
-  public @Nullable Partition drop(int database) {
+  /** Drops all keys of a database at once. Their memory is freed when no snapshot needs them. */
+  public void drop(int database) {
     assert isHeld();
-    Partition dropped = partitions[database];
-    if (dropped != null) {
+    Partition partition = partitions[database];
+    if (partition != null) {
       partitions[database] = null;
-      addMemory(-dropped.memory());
-      Heap.givenUp(dropped.reservedBytes());
+      partition.drop();
+      freeAfter(partition, partition.readers() & listening);
     }
-    return dropped;
+  }
+
+  private void freeAfter(Partition partition, int readers) {
+    if (readers == 0) {
+      partition.free();
+    } else {
+      dropped.add(new Dropped(partition, readers));
+    }
+  }
+
+  SlabAllocator slabs() {
+    return slabs;
   }
 
   /** Swaps two databases. */
@@ -117,6 +138,9 @@ public final class Shard extends ShardLock {
     assert isHeld();
     listening &= ~(Entry.FIRST_EPOCH << snapshot);
     listeners[snapshot] = null;
+    List<Dropped> waiting = List.copyOf(dropped);
+    dropped.clear();
+    waiting.forEach(each -> freeAfter(each.partition, each.readers & listening));
   }
 
   /** Whether there is any current snapshot. */

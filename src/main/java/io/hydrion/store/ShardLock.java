@@ -24,7 +24,7 @@ class ShardLock extends AbstractQueuedSynchronizer {
   }
 
   /** Waits for the lock for at most this many nanoseconds; interrupts do not end the wait. */
-  final boolean tryLock(long nanos) {
+  public final boolean tryLock(long nanos) {
     long since = System.nanoTime();
     boolean isInterrupted = false;
     try {

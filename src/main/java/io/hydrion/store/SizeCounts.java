@@ -25,8 +25,8 @@ final class SizeCounts {
   static long sizeOf(Partition partition, Entry e) {
     return switch (e.encoding()) {
       case LINKED -> AggregateValue.of(partition, e).size();
-      case PACKED -> Bytes.getShort(partition.record(e), e.valueOffset);
-      case INTEGERS -> SetValue.integers(partition.record(e), e.valueOffset, e.valueLength);
+      case PACKED -> Bytes.getShort(e.chunk, e.valueOffset);
+      case INTEGERS -> SetValue.integers(e.chunk, e.valueOffset, e.valueLength);
       case RAW, INT, EDITED -> e.valueLength;
     };
   }

@@ -518,6 +518,11 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   @Override
+  boolean relocateParts(DefragCursor from) {
+    return linked.relocate(from);
+  }
+
+  @Override
   void freeBuilt(Parts built) {
     new LinkedMembers(built, partition.seed()).freeAll();
   }

@@ -105,7 +105,7 @@ final class StreamBlocks {
   private boolean isFull(ConfigView limits, int block, long payload) {
     return StreamBlock.isFull(
         parts.chunk(block),
-        Arena.offset(block),
+        parts.offset(block),
         payload,
         limits.streamNodeMaxBytes(),
         limits.streamNodeMaxEntries());
@@ -114,7 +114,7 @@ final class StreamBlocks {
   private void appendToBlock(int last, long ms, long seq, ByteRanges from, int first, int words) {
     int block = last;
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     long msDelta = ms - Bytes.getLong(a, at + StreamBlock.MS);
     long seqDelta = seq - Bytes.getLong(a, at + StreamBlock.SEQ);
     boolean same = StreamBlock.hasFields(a, at, from, first, words);
@@ -123,7 +123,7 @@ final class StreamBlocks {
     if (needed > Bytes.getInt(a, at + StreamBlock.BYTES)) {
       block = grow(block, needed);
       a = parts.chunk(block);
-      at = Arena.offset(block);
+      at = parts.offset(block);
     }
     StreamBlock.append(a, at, from, first, words, same, msDelta, seqDelta, (int) body);
   }
@@ -133,7 +133,7 @@ final class StreamBlocks {
     if (needed > Arena.BLOCK_MAX) {
       throw new StoreFullException("a block of a stream holds at most 2 GiB");
     }
-    int old = Bytes.getInt(parts.chunk(block), Arena.offset(block) + StreamBlock.BYTES);
+    int old = Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES);
     long ample = old < 1 << 16 ? 2L * old : old + (old >> 2);
     int fresh = moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
     parts.putInt(LAST_BLOCK, fresh);
@@ -145,9 +145,9 @@ final class StreamBlocks {
     int size = Arena.blockBytes(bytes);
     int fresh = parts.allocate(size);
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     byte[] to = parts.chunk(fresh);
-    int toAt = Arena.offset(fresh);
+    int toAt = parts.offset(fresh);
     int old = Bytes.getInt(a, at + StreamBlock.BYTES);
     System.arraycopy(a, at, to, toAt, Bytes.getInt(a, at + StreamBlock.USED));
     Bytes.putInt(to, toAt + StreamBlock.BYTES, size);
@@ -171,7 +171,7 @@ final class StreamBlocks {
     }
     int last = lastBlock();
     if (last != 0) {
-      int used = Bytes.getInt(parts.chunk(last), Arena.offset(last) + StreamBlock.USED);
+      int used = Bytes.getInt(parts.chunk(last), parts.offset(last) + StreamBlock.USED);
       needed = Math.max(needed, Math.min(used, ROOM_AHEAD_MAX));
     }
     int size = Arena.blockBytes((int) needed);
@@ -183,7 +183,7 @@ final class StreamBlocks {
       throw full;
     }
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     StreamBlock.begin(a, at, size, ms, seq, from, first, words);
     StreamBlock.append(a, at, from, first, words, true, 0, 0, (int) body);
     parts.putInt(LAST_BLOCK, block);
@@ -197,7 +197,7 @@ final class StreamBlocks {
   /** Frees the unused room of a block that will get no more entries. */
   private void trimBlock(int block) {
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     int used = Bytes.getInt(a, at + StreamBlock.USED);
     if (Arena.blockBytes(used) < Bytes.getInt(a, at + StreamBlock.BYTES)) {
       try {
@@ -216,7 +216,7 @@ final class StreamBlocks {
   void delete(StreamCursor cursor) {
     int block = cursor.block();
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     int live = StreamBlock.liveCount(a, at) - 1;
     if (live == 0) {
       boolean found =
@@ -233,7 +233,7 @@ final class StreamBlocks {
 
   /** Frees the block at the tree's cursor. */
   private void dropBlock(int block) {
-    parts.free(block, Bytes.getInt(parts.chunk(block), Arena.offset(block) + StreamBlock.BYTES));
+    parts.free(block, Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES));
     tree.remove();
     if (block == lastBlock()) {
       parts.putInt(LAST_BLOCK, tree.last() ? address(tree) : 0);
@@ -277,7 +277,7 @@ final class StreamBlocks {
     long deleted = 0;
     while ((byId || length() > length) && tree.first()) {
       int block = address(tree);
-      int live = StreamBlock.liveCount(parts.chunk(block), Arena.offset(block));
+      int live = StreamBlock.liveCount(parts.chunk(block), parts.offset(block));
       if (limit > 0 && deleted + live > limit) {
         break;
       }
@@ -304,7 +304,7 @@ final class StreamBlocks {
   private int trimWithin(
       int block, boolean byId, long length, long ms, long seq, StreamValue.Trimming trimming) {
     byte[] a = parts.chunk(block);
-    int at = Arena.offset(block);
+    int at = parts.offset(block);
     int end = at + Bytes.getInt(a, at + StreamBlock.USED);
     long left = length();
     int deleted = 0;
@@ -339,12 +339,12 @@ final class StreamBlocks {
     boolean more = at.first();
     while (more && (byId || length() > length)) {
       int block = address(at);
-      int live = StreamBlock.liveCount(parts.chunk(block), Arena.offset(block));
+      int live = StreamBlock.liveCount(parts.chunk(block), parts.offset(block));
       boolean isWhole = byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length;
       long blockMs = at.ms();
       long blockSeq = at.seq();
       deleted += trimWithin(block, byId, length, ms, seq, trimming);
-      if (isWhole && StreamBlock.liveCount(parts.chunk(block), Arena.offset(block)) == 0) {
+      if (isWhole && StreamBlock.liveCount(parts.chunk(block), parts.offset(block)) == 0) {
         tree.find(blockMs, blockSeq);
         dropBlock(block);
         more = at.ceiling(blockMs, blockSeq);
@@ -442,7 +442,7 @@ final class StreamBlocks {
 
   private void addCopy(Parts from, int block) {
     byte[] a = from.chunk(block);
-    int at = Arena.offset(block);
+    int at = from.offset(block);
     int used = Bytes.getInt(a, at + StreamBlock.USED);
     int size = Arena.blockBytes(used);
     int copy = parts.allocate(size);
@@ -453,8 +453,8 @@ final class StreamBlocks {
       throw full;
     }
     byte[] to = parts.chunk(copy);
-    System.arraycopy(from.chunk(block), at, to, Arena.offset(copy), used);
-    Bytes.putInt(to, Arena.offset(copy) + StreamBlock.BYTES, size);
+    System.arraycopy(from.chunk(block), at, to, parts.offset(copy), used);
+    Bytes.putInt(to, parts.offset(copy) + StreamBlock.BYTES, size);
     parts.putInt(LAST_BLOCK, copy);
   }
 
@@ -462,9 +462,23 @@ final class StreamBlocks {
   void free() {
     for (boolean more = tree.first(); more; more = tree.next()) {
       int block = address(tree);
-      parts.free(block, Bytes.getInt(parts.chunk(block), Arena.offset(block) + StreamBlock.BYTES));
+      parts.free(block, Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES));
     }
     tree.clear();
     parts.putInt(LAST_BLOCK, 0);
+  }
+
+  /** See {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    return tree.relocate(cursor, () -> relocateBlock(cursor));
+  }
+
+  private void relocateBlock(DefragCursor cursor) {
+    int block = address(tree);
+    int size = Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES);
+    int moved = parts.relocateAt(tree.bytes(), tree.value(), size, cursor);
+    if (block == lastBlock()) {
+      parts.putInt(LAST_BLOCK, moved);
+    }
   }
 }

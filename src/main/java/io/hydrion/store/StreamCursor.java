@@ -84,7 +84,7 @@ public final class StreamCursor {
 
   private int compareFirst(int ofBlock, long toMs, long toSeq) {
     byte[] a = parts.chunk(ofBlock);
-    int at = Arena.offset(ofBlock);
+    int at = parts.offset(ofBlock);
     return StreamBlocks.compare(
         Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ), toMs, toSeq);
   }
@@ -94,7 +94,7 @@ public final class StreamCursor {
     if (address != 0) {
       entered = address;
       chunk = parts.chunk(address);
-      base = Arena.offset(address);
+      base = parts.offset(address);
       start = base + Bytes.getInt(chunk, base + StreamBlock.START);
       end = base + Bytes.getInt(chunk, base + StreamBlock.USED);
       place = reverse ? end : start;
@@ -212,7 +212,7 @@ public final class StreamCursor {
   /** Whether the last entry of a block, deleted or not, has an ID below the given one. */
   boolean isBlockBelow(int ofBlock, long toMs, long toSeq) {
     byte[] a = parts.chunk(ofBlock);
-    int at = Arena.offset(ofBlock);
+    int at = parts.offset(ofBlock);
     int last = StreamBlock.before(a, at + Bytes.getInt(a, at + StreamBlock.USED));
     return StreamBlocks.compareEntry(a, at, last, toMs, toSeq) < 0;
   }

@@ -70,17 +70,17 @@ public final class StreamProducers {
 
   private long getLong(int at) {
     int block = block();
-    return Bytes.getLong(parts.chunk(block), Arena.offset(block) + at);
+    return Bytes.getLong(parts.chunk(block), parts.offset(block) + at);
   }
 
   private void putLong(int at, long value) {
     int block = block();
-    Bytes.putLong(parts.chunk(block), Arena.offset(block) + at, value);
+    Bytes.putLong(parts.chunk(block), parts.offset(block) + at, value);
   }
 
   private int getInt(int at) {
     int block = block();
-    return Bytes.getInt(parts.chunk(block), Arena.offset(block) + at);
+    return Bytes.getInt(parts.chunk(block), parts.offset(block) + at);
   }
 
   /** For how many seconds an ID is kept. */
@@ -113,14 +113,14 @@ public final class StreamProducers {
     if (block() == 0) {
       int made = parts.allocate(BLOCK_BYTES);
       byte[] a = parts.chunk(made);
-      int at = Arena.offset(made);
+      int at = parts.offset(made);
       Arrays.fill(a, at, at + BLOCK_BYTES, (byte) 0);
       parts.putInt(field, made);
       parts.noteNewer();
     }
     int block = block();
-    Bytes.putInt(parts.chunk(block), Arena.offset(block) + DURATION, seconds);
-    Bytes.putInt(parts.chunk(block), Arena.offset(block) + SIZE_MAX, most);
+    Bytes.putInt(parts.chunk(block), parts.offset(block) + DURATION, seconds);
+    Bytes.putInt(parts.chunk(block), parts.offset(block) + SIZE_MAX, most);
   }
 
   // ---- IDs
@@ -156,11 +156,11 @@ public final class StreamProducers {
 
   /** The first half of the ID of the entry found by {@link #find}. */
   public long ms(int found) {
-    return Bytes.getLong(parts.chunk(found), Arena.offset(found) + ENTRY_ID);
+    return Bytes.getLong(parts.chunk(found), parts.offset(found) + ENTRY_ID);
   }
 
   public long seq(int found) {
-    return Bytes.getLong(parts.chunk(found), Arena.offset(found) + ENTRY_ID + 8);
+    return Bytes.getLong(parts.chunk(found), parts.offset(found) + ENTRY_ID + 8);
   }
 
   public void countDuplicate() {
@@ -193,8 +193,8 @@ public final class StreamProducers {
       throw full;
     }
     Bytes.putInt(queue.bytes(), queue.value(), marked);
-    Bytes.putLong(parts.chunk(marked), Arena.offset(marked) + ENTRY_ID, ms);
-    Bytes.putLong(parts.chunk(marked), Arena.offset(marked) + ENTRY_ID + 8, seq);
+    Bytes.putLong(parts.chunk(marked), parts.offset(marked) + ENTRY_ID, ms);
+    Bytes.putLong(parts.chunk(marked), parts.offset(marked) + ENTRY_ID + 8, seq);
     putLong(ADDED, added() + 1);
     if (queue.size() > sizeMax()) {
       removeOldest(producer);
@@ -207,7 +207,7 @@ public final class StreamProducers {
     int marked = Bytes.getInt(queue.bytes(), queue.value());
     queue.remove();
     byte[] a = parts.chunk(marked);
-    int name = Arena.offset(marked) + ID_NAME;
+    int name = parts.offset(marked) + ID_NAME;
     ids.at(producer, IDS).remove(ids.rank(a, name, ids.nameLength(marked)));
   }
 
@@ -259,7 +259,7 @@ public final class StreamProducers {
   }
 
   public int nameOffset(int rank) {
-    return Arena.offset(producers().get(rank)) + PRODUCER_NAME;
+    return parts.offset(producers().get(rank)) + PRODUCER_NAME;
   }
 
   public int nameLength(int rank) {
@@ -277,7 +277,7 @@ public final class StreamProducers {
     for (boolean more = queue.first(); more; more = queue.next()) {
       int marked = Bytes.getInt(queue.bytes(), queue.value());
       byte[] a = parts.chunk(marked);
-      int name = Arena.offset(marked) + ID_NAME;
+      int name = parts.offset(marked) + ID_NAME;
       visitor.visit(a, name, ids.nameLength(marked), queue.ms(), queue.seq());
     }
   }
@@ -302,5 +302,26 @@ public final class StreamProducers {
       parts.free(block(), BLOCK_BYTES);
       parts.putInt(field, 0);
     }
+  }
+
+  /** See {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    if (exists()) {
+      parts.putInt(field, parts.relocate(block(), BLOCK_BYTES, cursor));
+    }
+    return cursor.each(
+        producerCount(),
+        rank -> {
+          int producer = producers().relocate(rank, cursor);
+          ids.at(producer, IDS);
+          return queue.at(producer, QUEUE).relocate(cursor, () -> relocateId(cursor));
+        });
+  }
+
+  private void relocateId(DefragCursor cursor) {
+    int marked = Bytes.getInt(queue.bytes(), queue.value());
+    int rank =
+        ids.rank(parts.chunk(marked), parts.offset(marked) + ID_NAME, ids.nameLength(marked));
+    Bytes.putInt(queue.bytes(), queue.value(), ids.relocate(rank, cursor));
   }
 }

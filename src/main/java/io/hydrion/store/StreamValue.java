@@ -390,6 +390,19 @@ public final class StreamValue extends AggregateValue {
   }
 
   @Override
+  boolean relocateParts(DefragCursor from) {
+    return from.each(
+        3,
+        section ->
+            switch (section) {
+              case 0 -> blocks.relocate(from);
+              case 1 -> producers.relocate(from);
+              default ->
+                  from.each(groups.size(), i -> group.at(groups.relocate(i, from)).relocate(from));
+            });
+  }
+
+  @Override
   void freeBuilt(Parts built) {
     freeIn(built);
   }

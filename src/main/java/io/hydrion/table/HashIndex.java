@@ -1,6 +1,7 @@
 package io.hydrion.table;
 
 import io.hydrion.table.data.Vector;
+import io.hydrion.util.SeededHash;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
@@ -21,7 +22,7 @@ final class HashIndex {
 
   private static final int FIRST = 4;
 
-  private final long seed = ThreadLocalRandom.current().nextLong();
+  private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
   private final @Nullable Part[] parts = new @Nullable Part[PARTS];
 
   private static final class Part {

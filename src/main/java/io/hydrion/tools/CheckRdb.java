@@ -9,11 +9,13 @@ import io.hydrion.persistence.rdb.RdbString;
 import io.hydrion.persistence.rdb.ValueBuilder;
 import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.store.Draft;
+import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.StoreFullException;
 import io.hydrion.util.Clock;
 import io.hydrion.util.Disk;
 import io.hydrion.util.FileDisk;
+import io.hydrion.util.SeededHash;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.NoSuchFileException;
@@ -107,6 +109,8 @@ public final class CheckRdb {
     private int database = -1;
     private String key = "";
     private boolean isInKey;
+    private final Keyspace scratch = new Keyspace(1, 1, SeededHash.newSeed());
+    private Draft draft = new Draft(Config.defaults(), scratch);
     private String typeName = "";
     private long keys;
     private long expires;
@@ -186,7 +190,8 @@ public final class CheckRdb {
       if (reader.isString()) {
         return IgnoredValue.INSTANCE;
       }
-      Draft draft = new Draft(Config.defaults(), 0);
+      draft.close();
+      draft = new Draft(Config.defaults(), scratch);
       return new ValueBuilder(draft, draft.partition(), draft.entry());
     }
 

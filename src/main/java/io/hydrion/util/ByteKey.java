@@ -11,7 +11,7 @@ public record ByteKey(byte[] bytes) {
 
   @Override
   public int hashCode() {
-    return Arrays.hashCode(bytes);
+    return (int) SeededHash.of(bytes);
   }
 
   @Override

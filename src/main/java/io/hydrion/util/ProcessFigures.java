@@ -37,13 +37,15 @@ public final class ProcessFigures {
   /** The machine's memory in bytes. */
   public static long machineBytes() {
     long kilobytes = field(Path.of("/proc/meminfo"), "MemTotal:");
-    if (kilobytes > 0) {
-      return kilobytes * 1024;
-    }
+    return kilobytes > 0 ? kilobytes * 1024 : availableBytes();
+  }
+
+  /** The memory of the container, or else of the machine, in bytes. */
+  public static long availableBytes() {
     return ManagementFactory.getOperatingSystemMXBean()
             instanceof com.sun.management.OperatingSystemMXBean machine
         ? machine.getTotalMemorySize()
-        : 0;
+        : Runtime.getRuntime().maxMemory();
   }
 
   /** The CPU time of the process so far; without {@code /proc} all of it counts as user time. */

@@ -1,5 +1,7 @@
 package io.hydrion.util;
 
+import java.security.SecureRandom;
+
 /**
  * A keyed 64-bit hash of byte ranges for tables in memory: each word is folded in by a 64×64→128
  * bit multiplication, as wyhash does. The seed is secret, so that nobody can choose keys that
@@ -9,14 +11,35 @@ public final class SeededHash {
   private static final long P0 = 0xa0761d6478bd642fL;
   private static final long P1 = 0xe7037ed1a0b428dbL;
 
+  private static final SecureRandom SEEDS = new SecureRandom();
+  private static final long PROCESS_SEED = newSeed();
+
   private SeededHash() {}
 
+  /** A seed that clients cannot guess. */
+  public static long newSeed() {
+    return SEEDS.nextLong();
+  }
+
+  /** The hash with a seed that all tables of this process may share. */
+  public static long of(byte[] a) {
+    return of(a, 0, a.length, PROCESS_SEED);
+  }
+
+  /** The hash of a number, with that seed. */
+  public static long of(long value) {
+    return fold(fold(value ^ PROCESS_SEED, P0), P1);
+  }
+
   public static long of(byte[] a, int off, int len, long seed) {
+    // Both factors get a secret, so no input makes one zero. The secrets have no known difference,
+    // so no input swaps the factors either.
     long h = seed ^ P0;
+    long secret = fold(h, seed ^ P1);
     int i = off;
     int rest = len;
     for (; rest > 16; rest -= 16, i += 16) {
-      h = fold(Bytes.getLong(a, i) ^ P1, Bytes.getLong(a, i + 8) ^ h);
+      h = fold(Bytes.getLong(a, i) ^ secret, Bytes.getLong(a, i + 8) ^ h);
     }
     long x;
     long y;
@@ -33,7 +56,7 @@ public final class SeededHash {
       x = 0;
       y = 0;
     }
-    return fold(P1 ^ len, fold(x ^ P1, y ^ h));
+    return fold(P1 ^ len, fold(x ^ secret, y ^ h));
   }
 
   private static long fold(long x, long y) {

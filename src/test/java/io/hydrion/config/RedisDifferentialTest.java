@@ -232,6 +232,9 @@ class RedisDifferentialTest {
   }
 
   private static void compareSet(String name, String value) throws Exception {
+    if (name.equals("maxmemory") && value.endsWith("%")) {
+      return; // only we take a percentage
+    }
     if (name.equals("notify-keyspace-events") && value.matches(".*[aocSTIV].*")) {
       return; // classes of later versions
     }

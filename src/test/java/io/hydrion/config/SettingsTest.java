@@ -3,6 +3,7 @@ package io.hydrion.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.util.ProcessFigures;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -197,6 +198,20 @@ class SettingsTest {
   @Test
   void rewrite_withoutFile_saysSo() {
     assertThat(settings.rewrite()).isEqualTo("ERR The server is running without a config file");
+  }
+
+  @Test
+  void maxmemoryInPercent_isShownInBytes_andRewrittenAsItWas(@TempDir Path directory)
+      throws Exception {
+    Path file = Files.writeString(directory.resolve("a.conf"), "maxmemory 75%\n");
+    Settings live = new Settings(Config.builder().file(file).build());
+    assertThat(live.maxmemory()).isEqualTo(ProcessFigures.availableBytes() / 100 * 75);
+    assertThat(live.set("maxmemory", "101%")).contains("less or equal to 100");
+    assertThat(live.set("maxmemory", "-1%")).contains("must be a memory value");
+    assertThat(live.set("maxmemory", "50%")).isNull();
+    assertThat(live.text("maxmemory")).isEqualTo(Long.toString(live.maxmemory()));
+    assertThat(live.rewrite()).isNull();
+    assertThat(file).content().contains("maxmemory 50%");
   }
 
   @Test

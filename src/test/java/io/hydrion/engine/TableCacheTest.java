@@ -3,6 +3,8 @@ package io.hydrion.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.command.ManualClock;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.table.Schema;
 import io.hydrion.table.cpu.Query;
@@ -22,7 +24,9 @@ class TableCacheTest {
   }
 
   private static long weightOfTheOldest(long storeBytes) {
-    try (Tables tables = new Tables(new ManualClock(), () -> storeBytes)) {
+    MemoryBudget budget = new MemoryBudget(new SlabAllocator());
+    budget.register(MemoryBudget.Part.KEYS, () -> storeBytes);
+    try (Tables tables = new Tables(new ManualClock(), budget)) {
       tables.take(key(0), EMPTY, 0, EMPTY.length).version(Query.unlimited());
       for (int i = 1; i < TABLES; i++) {
         tables.take(key(i), EMPTY, 0, EMPTY.length);

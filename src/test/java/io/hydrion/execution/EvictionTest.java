@@ -7,8 +7,13 @@ import io.hydrion.command.ManualClock;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.store.Shard;
+import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -31,7 +36,7 @@ class EvictionTest {
   }
 
   private void limitToOneByteLess() {
-    client.call("CONFIG", "SET", "maxmemory", Long.toString(engine.eviction().usedMemory() - 1));
+    client.call("CONFIG", "SET", "maxmemory", Long.toString(engine.budget().used() - 1));
   }
 
   @Test
@@ -70,5 +75,76 @@ class EvictionTest {
     assertThat(engine.eviction().makeRoom(worker)).isTrue();
     assertThat(client.call("EXISTS", "old")).isEqualTo(0L);
     assertThat(client.call("EXISTS", "new")).isEqualTo(1L);
+  }
+
+  private static void fill(TestClient with, String prefix, int keys) {
+    for (int i = 0; i < keys; i++) {
+      assertThat(with.call("SET", prefix + i, "x".repeat(1000))).isEqualTo("OK");
+    }
+  }
+
+  @Test
+  void transientMemory_displacesFewKeys_andResidentMemoryCountsInFull() {
+    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "20mb");
+    engine.budget().register(Part.QUERIES, () -> 100 << 20);
+    engine.budget().refresh();
+    fill(client, "k", 22_000);
+    assertThat(engine.keyspace().memory()).isBetween(18L << 20, 20L << 20);
+    assertThat(client.call("MEMORY", "STATS").toString())
+        .contains("budget.queries, " + (100 << 20));
+    engine.budget().register(Part.BACKLOG, () -> 10 << 20);
+    engine.budget().refresh();
+    assertThat(engine.eviction().makeRoom(worker)).isTrue();
+    assertThat(engine.keyspace().memory()).isBetween(8L << 20, 10L << 20);
+  }
+
+  @Test
+  void coldKeysUnderOneHashTag_goBeforeHotKeysElsewhere() {
+    try (Engine sharded = TestClient.newEngine(clock)) {
+      TestClient other = new TestClient(sharded);
+      fill(other, "{cold}", 10_000);
+      clock.advanceMillis(100_000);
+      fill(other, "hot", 200);
+      other.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "11mb");
+      fill(other, "{cold}new", 4000);
+      assertThat(sharded.eviction().evictedKeys()).isGreaterThan(2000);
+      assertThat((List<?>) other.call("KEYS", "hot*")).hasSizeGreaterThan(190);
+    }
+  }
+
+  @Test
+  void shardThatIsHeld_doesNotStopEvictionInOthers() throws Exception {
+    try (Engine sharded = TestClient.newEngine(clock)) {
+      TestClient other = new TestClient(sharded);
+      other.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "5mb");
+      fill(other, "k", 4000);
+      Shard held = sharded.keyspace().shard(0);
+      held.lock();
+      try {
+        CompletableFuture.runAsync(() -> fill(other, "{a}", 3000)).get(60, TimeUnit.SECONDS);
+      } finally {
+        held.unlock();
+      }
+      assertThat(sharded.eviction().evictedKeys()).isGreaterThan(1000);
+    }
+  }
+
+  @Test
+  void scripts_mayWriteToAFullCache() {
+    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "2mb");
+    fill(client, "k", 3000);
+    String[][] calls = new String[200][];
+    for (int i = 0; i < calls.length; i++) {
+      calls[i] =
+          new String[] {
+            "EVAL",
+            (i % 2 == 0 ? "" : "#!lua\n") + "return redis.call('SET', KEYS[1], ARGV[1])",
+            "1",
+            "s" + i,
+            "x".repeat(20_000)
+          };
+    }
+    assertThat(client.pipeline(calls)).hasSize(calls.length).containsOnly("OK");
+    assertThat(engine.keyspace().memory()).isLessThan(2_200_000);
   }
 }

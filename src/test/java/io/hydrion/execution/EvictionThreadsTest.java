@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Many threads write, read and delete while all of them evict from the one pool of candidates. */
+/** Many threads write, read and delete while all of them evict . */
 class EvictionThreadsTest {
   private static final int THREADS = 4;
   private static final int WRITES = 5000;
@@ -63,7 +63,7 @@ class EvictionThreadsTest {
         }
       }
       assertThat(engine.eviction().evictedKeys()).as("seed %d", seed).isPositive();
-      assertThat(engine.eviction().usedMemory())
+      assertThat(engine.budget().used())
           .as("seed %d", seed)
           .isLessThanOrEqualTo(MAXMEMORY + THREADS * 2L * VALUE);
       assertThat(access.size()).isPositive();

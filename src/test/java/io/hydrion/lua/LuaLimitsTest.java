@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -16,7 +17,19 @@ class LuaLimitsTest {
     private static final long serialVersionUID = 1;
   }
 
-  private final LuaState state = new LuaState(32 << 20);
+  private final LuaState state =
+      new LuaState(
+          new LuaMemory(() -> 32 << 20) {
+            @Override
+            boolean canCollect() {
+              return true;
+            }
+
+            @Override
+            void collect(long bytes) {
+              System.gc(); // stands in for a concurrent cycle
+            }
+          });
 
   /** Ends the program when it has asked so many times whether it was interrupted. */
   private void killAfter(int checks) {
@@ -160,5 +173,20 @@ class LuaLimitsTest {
       }
     }
     return text.toString();
+  }
+
+  /** In one chain, these keys would take many minutes. */
+  @Test
+  @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void table_withKeysThatCollideInLuasHash_staysUsable() {
+    LuaTable table = new LuaState(1L << 30).newTable();
+    for (long i = 0; i < 500_000; i++) {
+      table.put(Double.longBitsToDouble(0x40000000 + i << 32 | 0x7000001 - i), Boolean.TRUE);
+    }
+    int count = 0;
+    for (int at = table.next(0); at != 0; at = table.next(at), count++) {
+      assertThat(table.get(table.keyAt(at))).isEqualTo(true);
+    }
+    assertThat(count).isEqualTo(500_000);
   }
 }

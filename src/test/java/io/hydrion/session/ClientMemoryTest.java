@@ -110,7 +110,7 @@ class ClientMemoryTest {
     assertThat(spared.closed).isFalse();
     Client other = new Client(1);
     assertThat(other.closed).as("the only one that may be closed").isTrue();
-    memory.setAvailable(3000);
+    memory.setAvailable(2400);
     memory.update(spared.session);
     assertThat(spared.closed).isTrue();
   }

@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.SlabAllocator;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -11,30 +12,44 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class ArenaTest {
-  private static final int SHARED_MAX = SizeClasses.UNITS_MAX << SizeClasses.UNIT_SHIFT;
+  private static final int SHARED_MAX = 64 * 1024;
 
-  private final Arena arena = new Arena(bytes -> {});
+  private final Arena arena = new Arena(new SlabAllocator(), bytes -> {});
 
   /** The blocks in use by their first byte, each with the byte after its last. */
   private final TreeMap<Long, Long> inUse = new TreeMap<>();
 
   private record Block(int address, int bytes, byte fill) {
     long start() {
-      return (long) (address >>> 17) << 32 | Arena.offset(address);
+      return (long) (address >>> 17) << 32 | (address & 0x1ffff) << 3;
     }
   }
 
   @Test
-  void sizeClasses_everySize_holdIt() {
-    int last = 0;
-    for (int units = 1; units <= SizeClasses.UNITS_MAX; units++) {
-      int sizeClass = SizeClasses.of(units);
-      assertThat(sizeClass).isBetween(last, last + 1).isLessThan(SizeClasses.COUNT);
-      assertThat(SizeClasses.units(sizeClass)).isBetween(units, units + units / 8);
-      assertThat(SizeClasses.of(SizeClasses.units(sizeClass))).isEqualTo(sizeClass);
-      last = sizeClass;
+  void sizeClasses_extentOfAClass_holdsItsBlocks() {
+    for (int units = 2; units <= SizeClasses.UNITS_MAX; units++) {
+      int block = SizeClasses.roundUp(units);
+      assertThat(block).isBetween(units, units + units / 32);
+      assertThat(SizeClasses.floor(block)).isEqualTo(SizeClasses.floor(block - 1) + 1);
     }
-    assertThat(last).isEqualTo(SizeClasses.COUNT - 1);
+  }
+
+  @Test
+  void freedNeighbors_serveLargerBlocks() {
+    List<Block> blocks = new ArrayList<>();
+    for (int i = 0; i < 20_000; i++) {
+      blocks.add(allocate(96, (byte) i));
+    }
+    long reserved = arena.reservedBytes();
+    for (int i = 0; i < blocks.size(); i++) {
+      if (i % 11 != 0) {
+        free(blocks.get(i));
+      }
+    }
+    for (int i = 0; i < 1600; i++) {
+      allocate(960, (byte) i);
+    }
+    assertThat(arena.reservedBytes()).isLessThanOrEqualTo(reserved);
   }
 
   @Test
@@ -50,8 +65,8 @@ class ArenaTest {
   void allocate_aBlockOfEverySizeClass_noneOverlap() {
     List<Block> blocks = new ArrayList<>();
     for (int round = 0; round < 3; round++) {
-      for (int sizeClass = 1; sizeClass < SizeClasses.COUNT; sizeClass++) {
-        blocks.add(allocate(SizeClasses.units(sizeClass) << SizeClasses.UNIT_SHIFT, (byte) round));
+      for (int bytes = 8; bytes <= 1 << 20; bytes = Arena.blockBytes(bytes + 1)) {
+        blocks.add(allocate(bytes, (byte) round));
       }
       blocks.add(allocate(SHARED_MAX + 1, (byte) round));
     }
@@ -143,9 +158,10 @@ class ArenaTest {
     long end = start + Arena.blockBytes(bytes);
     Map.Entry<Long, Long> before = inUse.lowerEntry(end);
     assertThat(before == null || before.getValue() <= start).as("no overlap").isTrue();
-    assertThat((int) end).isLessThanOrEqualTo(arena.chunk(block.address).length);
+    assertThat(arena.offset(block.address) + bytes)
+        .isLessThanOrEqualTo(arena.chunk(block.address).length);
     inUse.put(start, end);
-    int offset = Arena.offset(block.address);
+    int offset = arena.offset(block.address);
     Arrays.fill(arena.chunk(block.address), offset, offset + bytes, fill);
     return block;
   }
@@ -158,7 +174,7 @@ class ArenaTest {
 
   private void free(Block block) {
     byte[] chunk = arena.chunk(block.address);
-    int offset = Arena.offset(block.address);
+    int offset = arena.offset(block.address);
     for (int i = 0; i < block.bytes; i++) {
       if (chunk[offset + i] != block.fill) {
         throw new AssertionError("byte " + i + " of " + block + " is " + chunk[offset + i]);

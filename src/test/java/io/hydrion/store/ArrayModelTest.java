@@ -20,7 +20,7 @@ class ArrayModelTest extends ModelTest {
   }
 
   private ArrayValue array(byte[] ofKey) {
-    partition.find(entry.key(ofKey, 0, ofKey.length, keyspace.seed()));
+    findAfterDefragmenting(entry, ofKey);
     ArrayValue array = new ArrayValue(this, partition, entry);
     array.open(partition, entry);
     return array;

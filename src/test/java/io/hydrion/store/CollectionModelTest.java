@@ -16,14 +16,14 @@ import org.junit.jupiter.api.Test;
 class CollectionModelTest extends ModelTest {
 
   private SetValue set() {
-    partition.find(entry.key(key, 0, key.length, keyspace.seed()));
+    findAfterDefragmenting(entry, key);
     SetValue set = new SetValue(this, partition, entry);
     set.open(partition, entry);
     return set;
   }
 
   private HashValue hash() {
-    partition.find(entry.key(key, 0, key.length, keyspace.seed()));
+    findAfterDefragmenting(entry, key);
     HashValue hash = new HashValue(this, partition, entry);
     hash.open(partition, entry);
     return hash;

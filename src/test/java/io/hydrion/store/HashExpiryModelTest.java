@@ -27,7 +27,7 @@ class HashExpiryModelTest extends ModelTest {
   }
 
   private void open() {
-    partition.find(entry.key(key, 0, key.length, keyspace.seed()));
+    findAfterDefragmenting(entry, key);
     hash.open(partition, entry);
     hash.setNow(now, true, null);
   }

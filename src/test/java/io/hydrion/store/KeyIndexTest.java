@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.util.Effort;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class KeyIndexTest {
-  private final Arena arena = new Arena(bytes -> {});
+  private final Arena arena = new Arena(new SlabAllocator(), bytes -> {});
   private KeyIndex index = new KeyIndex(arena, 2);
   private final Set<Long> model = new HashSet<>();
   private final List<Long> elements = new ArrayList<>();

@@ -20,7 +20,7 @@ class ListModelTest extends ModelTest {
   }
 
   private ListValue list(byte[] ofKey) {
-    partition.find(entry.key(ofKey, 0, ofKey.length, keyspace.seed()));
+    findAfterDefragmenting(entry, ofKey);
     ListValue list = new ListValue(this, partition, entry);
     list.open(partition, entry);
     return list;

@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigView;
+import io.hydrion.memory.Fragmentation;
 import io.hydrion.util.Bytes;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
@@ -39,5 +40,14 @@ abstract class ModelTest implements AggregateValue.Owner {
   @Override
   public ConfigView limits() {
     return limits;
+  }
+
+  /** Looks up a key; often some of the data moves first, as it may whenever the lock is free. */
+  void findAfterDefragmenting(Entry e, byte[] name) {
+    if (random.nextInt(8) == 0) {
+      keyspace.defragmenter().request(Fragmentation.Effort.EVERYTHING);
+      keyspace.defragmenter().step(1 + random.nextInt(200));
+    }
+    partition.find(e.key(name, 0, name.length, keyspace.seed()));
   }
 }

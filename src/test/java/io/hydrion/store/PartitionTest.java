@@ -157,7 +157,8 @@ class PartitionTest {
     List.copyOf(model.keySet()).forEach(this::delete);
     assertThat(partition().memory()).isEqualTo(empty);
     assertThat(shard.memory()).isEqualTo(empty);
-    assertThat(shard.drop(0)).isNotNull();
+    assertThat(shard.partition(0)).isNotNull();
+    shard.drop(0);
     assertThat(shard.memory()).isZero();
   }
 
@@ -294,8 +295,10 @@ class PartitionTest {
     shard.swap(0, 1);
     assertThat(shard.partition(0)).isNull();
     assertThat(shard.memory()).isEqualTo(memory);
-    assertThat(shard.drop(0)).isNull();
-    assertThat(shard.drop(1)).isNotNull();
+    assertThat(shard.partition(0)).isNull();
+    shard.drop(0);
+    assertThat(shard.partition(1)).isNotNull();
+    shard.drop(1);
     assertThat(shard.memory()).isZero();
   }
 

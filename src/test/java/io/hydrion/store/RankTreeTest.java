@@ -61,7 +61,7 @@ class RankTreeTest {
     int n = (int) ScoredMember.bytes(item.score, member.length);
     int address = parts.allocate(n);
     ScoredMember.put(
-        parts.chunk(address), Arena.offset(address), item.score, member, 0, member.length);
+        parts.chunk(address), parts.offset(address), item.score, member, 0, member.length);
     return address;
   }
 
@@ -149,7 +149,7 @@ class RankTreeTest {
       }
       int address = blocks.get(item);
       if (tree.changeInPlace(address, other.score)) {
-        Score.put(parts.chunk(address), Arena.offset(address), other.score);
+        Score.put(parts.chunk(address), parts.offset(address), other.score);
         blocks.remove(item);
         model.remove(item);
         blocks.put(other, address);
@@ -228,7 +228,7 @@ class RankTreeTest {
   /** The number of entries below a node. */
   private int checkNode(int address, int height, boolean isTop) {
     byte[] a = parts.chunk(address);
-    int at = Arena.offset(address);
+    int at = parts.offset(address);
     int count = RankNode.count(a, at);
     assertThat(RankNode.isInner(a, at)).isEqualTo(height > 0);
     assertThat(count).isBetween(height > 0 ? 2 : 1, RankNode.capacity(a, at));
@@ -254,8 +254,8 @@ class RankTreeTest {
   private long smallest(int address, int height) {
     int node = address;
     for (int level = height; level > 0; level--) {
-      node = RankNode.child(parts.chunk(node), Arena.offset(node), 0);
+      node = RankNode.child(parts.chunk(node), parts.offset(node), 0);
     }
-    return RankNode.entry(parts.chunk(node), Arena.offset(node), 0);
+    return RankNode.entry(parts.chunk(node), parts.offset(node), 0);
   }
 }

@@ -183,7 +183,7 @@ class SetMemoryTest {
     for (int size : SIZES) {
       for (int replaced : SIZES) {
         fill("old", replaced);
-        Draft draft = new Draft(limits, keyspace.seed());
+        Draft draft = new Draft(limits, keyspace);
         SetValue set = draft.set();
         for (int i = 0; i < size; i++) {
           byte[] member = Bytes.of("new:member:" + i);

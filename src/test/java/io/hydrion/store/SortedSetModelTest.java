@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Effort;
 import java.util.ArrayList;
@@ -34,7 +35,7 @@ class SortedSetModelTest extends ModelTest {
   }
 
   private SortedSetValue set(Entry e, byte[] ofKey) {
-    partition.find(e.key(ofKey, 0, ofKey.length, keyspace.seed()));
+    findAfterDefragmenting(e, ofKey);
     SortedSetValue set = new SortedSetValue(this, partition, e);
     set.open(partition, e);
     return set;
@@ -233,6 +234,7 @@ class SortedSetModelTest extends ModelTest {
     boolean[] armed = {false};
     Arena arena =
         new Arena(
+            new SlabAllocator(),
             bytes -> {
               if (bytes > 0 && armed[0] && random.nextInt(3) == 0) {
                 armed[0] = false; // a change undoes itself with the blocks that it has freed

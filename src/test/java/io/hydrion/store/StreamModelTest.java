@@ -48,7 +48,7 @@ class StreamModelTest extends ModelTest {
   private final Map<String, TreeMap<Id, Pending>> pending = new HashMap<>();
 
   private StreamValue stream() {
-    partition.find(entry.key(key, 0, key.length, keyspace.seed()));
+    findAfterDefragmenting(entry, key);
     StreamValue stream = new StreamValue(this, partition, entry);
     stream.open(partition, entry);
     return stream;

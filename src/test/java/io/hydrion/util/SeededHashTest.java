@@ -102,4 +102,34 @@ class SeededHashTest {
       assertThat((double) flipped / trials).as("length %d", length).isBetween(30.0, 34.0);
     }
   }
+
+  @Test
+  void noConstantOfTheFunction_cancelsTheSeed() {
+    long[] constants = {0, -1, 0xa0761d6478bd642fL, 0xe7037ed1a0b428dbL};
+    for (long constant : constants) {
+      for (int length : new int[] {16, 32, 48}) {
+        for (int at = 0; at < length; at += 8) {
+          Set<Long> hashes = new HashSet<>();
+          byte[] input = new byte[length];
+          Bytes.putLong(input, at, constant);
+          for (int i = 0; i < 200; i++) {
+            input[at ^ 8] = (byte) i;
+            hashes.add(SeededHash.of(input, 0, length, 0x1234_5678_9abc_def1L));
+          }
+          assertThat(hashes).hasSize(200);
+        }
+      }
+    }
+  }
+
+  @Test
+  void channelsThatCollideAsStrings_doNotAsKeys() {
+    Set<Integer> hashes = new HashSet<>();
+    for (int i = 1024; i < 2048; i++) {
+      hashes.add(
+          new ByteKey(Bytes.of(Integer.toBinaryString(i).replace("0", "Aa").replace("1", "BB")))
+              .hashCode());
+    }
+    assertThat(hashes).hasSizeGreaterThan(1000);
+  }
 }

@@ -71,7 +71,7 @@ public final class AppendLog implements Closeable {
    */
 
   /** How many bytes are buffered before an appender has to write. */
-  static final int BUFFER = 1 << 20;
+  static final int BUFFER = (1 << 20) - 1024; // with its frame, it fits one region of the heap
 
   /** The maximum time for which replies are gathered. */
   private static final long GATHER_NS_MAX = TimeUnit.MILLISECONDS.toNanos(1);
@@ -454,6 +454,11 @@ public final class AppendLog implements Closeable {
   /** The end position. */
   public long appendedPosition() {
     return buffer.end();
+  }
+
+  /** The size of the buffers in bytes. */
+  public long memory() {
+    return 2L * BUFFER;
   }
 
   public long writtenPosition() {

@@ -1,5 +1,6 @@
 package io.hydrion.persistence.log;
 
+import io.hydrion.memory.BufferPool;
 import org.jspecify.annotations.Nullable;
 
 /** Records that are written to the file together, and the cut that follows them. */
@@ -24,7 +25,7 @@ final class LogBatch {
    */
   LogBatch(int from, int capacity, int behind) {
     limit = from + capacity;
-    bytes = new byte[limit + behind];
+    bytes = BufferPool.take(limit + behind);
     this.from = from;
     to = from;
   }

@@ -1,6 +1,7 @@
 package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Clock;
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
@@ -235,11 +236,15 @@ final class LogBuffer {
   /** Takes back a batch that has been written. */
   void recycle(LogBatch b) {
     if (b.capacity() != capacity) {
+      BufferPool.release(b.bytes);
       return;
     }
     b.clear();
     lock.lock();
     try {
+      if (spare != null) {
+        BufferPool.release(spare.bytes);
+      }
       spare = b;
     } finally {
       lock.unlock();

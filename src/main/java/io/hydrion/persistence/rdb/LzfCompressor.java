@@ -1,7 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.memory.BufferPool;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import java.util.Arrays;
 
 /** Compresses strings into the {@link Lzf} format, reusing one table. For one thread. */
@@ -91,12 +91,12 @@ final class LzfCompressor {
     if (len > Integer.MAX_VALUE - 64) {
       return false;
     }
-    if (out.length < len || out.length > KEPT_MAX) {
-      byte[] room = Heap.tryBytes(len > KEPT_MAX ? len : Math.min(KEPT_MAX, 2 * len));
+    if (out.length < len || out.length / 4 > Math.max(len, KEPT_MAX)) {
+      byte[] room = BufferPool.tryTake(len > KEPT_MAX ? len : Math.min(KEPT_MAX, 2 * len));
       if (room == null) {
         return false;
       }
-      Heap.givenUp(out.length);
+      BufferPool.release(out);
       out = room;
     }
     return true;

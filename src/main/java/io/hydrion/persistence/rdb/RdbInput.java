@@ -2,10 +2,10 @@ package io.hydrion.persistence.rdb;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.store.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Disk;
-import io.hydrion.util.Heap;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import org.jspecify.annotations.Nullable;
@@ -173,7 +173,6 @@ final class RdbInput {
     }
     byte[] source = a;
     if (a.length > window && kept <= window / 2) {
-      Heap.givenUp(a.length);
       a = new byte[window];
     }
     System.arraycopy(source, from, a, 0, kept);
@@ -192,7 +191,6 @@ final class RdbInput {
     a = larger;
     System.arraycopy(source, from, a, 0, end - from);
     moved(source, from);
-    Heap.givenUp(source.length);
   }
 
   /** Adjusts offsets after data has moved to the start of the array. */
@@ -326,7 +324,7 @@ final class RdbInput {
       out = Heap.tryBytes((int) expanded);
     }
     if (out == null) {
-      throw new StoreFullException("no room on the heap for a compressed string");
+      throw new StoreFullException(expanded);
     }
     Lzf.expand(a, from, (int) n, out, (int) expanded);
     s.set(out, 0, (int) expanded);

@@ -1,8 +1,8 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.store.StoreFullException;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,7 +88,7 @@ public final class RdbOutput {
     long wanted = Math.max((long) from + n, Math.min(2L * a.length, (long) a.length + (64 << 20)));
     byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
     if (larger == null) {
-      throw new StoreFullException("no room on the heap for a value of " + wanted + " bytes");
+      throw new StoreFullException(wanted);
     }
     System.arraycopy(a, 0, larger, 0, from);
     a = larger;
@@ -199,7 +199,6 @@ public final class RdbOutput {
   public void clear() {
     length = 0;
     if (drain == null && a.length > KEPT_MAX) {
-      Heap.givenUp(a.length);
       a = new byte[KEPT_MAX];
     }
   }

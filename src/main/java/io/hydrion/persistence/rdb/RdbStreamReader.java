@@ -1,9 +1,9 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.store.StoreFullException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Heap;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 

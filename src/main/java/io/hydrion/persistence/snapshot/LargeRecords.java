@@ -5,7 +5,6 @@ import io.hydrion.persistence.rdb.RdbOutput;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.BeforeImage;
 import io.hydrion.store.Entry;
-import io.hydrion.store.ImageMemory;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
@@ -17,6 +16,7 @@ import java.util.Queue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +38,9 @@ final class LargeRecords {
 
   private static final long WAIT_NANOS = 1_000_000;
 
+  /** After this many bytes, strings are encoded when they change, except the very large ones. */
+  private static final int STRING_COPIES_MAX = 16 << 20;
+
   /** A record that has been skipped. */
   private record Left(Shard shard, Partition partition, byte[] key, int slot, int hash) {}
 
@@ -46,10 +49,10 @@ final class LargeRecords {
   private final AtomicBoolean imaging;
   private final RdbOutput out;
   private final RdbKeyWriter keys;
-  private final ImageMemory memory = new ImageMemory();
   private final Snapshot.Pace pace = new Snapshot.Pace();
   private final Entry e = new Entry();
   private final List<Left> left = new ArrayList<>();
+  private final AtomicLong stringCopies = new AtomicLong();
   private boolean isLast;
 
   /** Whether this snapshot may take images. */
@@ -104,19 +107,25 @@ final class LargeRecords {
   }
 
   private @Nullable BeforeImage imageOf(int database, Partition partition, Entry of) {
-    if (!mayImage) {
+    if (!mayImage || (!snapshot.isWalker() && of.isString() && !mayCopy(of.valueLength()))) {
       return null;
     }
     return snapshot.isWalker()
-        ? BeforeImage.ofUnchanged(database, partition, of, memory)
-        : BeforeImage.of(database, partition, of, memory);
+        ? BeforeImage.ofUnchanged(database, partition, of)
+        : BeforeImage.of(database, partition, of);
+  }
+
+  /** A cache of large strings may replace all of them during a snapshot, and must not double. */
+  private boolean mayCopy(int stringBytes) {
+    return stringBytes > STRING_COPIES_MAX / 2
+        || stringCopies.addAndGet(stringBytes) <= STRING_COPIES_MAX;
   }
 
   /** Copies the images taken since the last call. */
   void copyTaken() {
     for (BeforeImage image; (image = taken.poll()) != null; ) {
       copied.add(image);
-      if (!image.copy(memory, pace::keep)) {
+      if (!image.copy(pace::keep)) {
         snapshot.fail(new StoreFullException("no room on the heap for a copy of a large value"));
       }
     }
@@ -163,14 +172,17 @@ final class LargeRecords {
     if (!snapshot.isAborted()) {
       encode(image.database(), image.entry(), image.value());
     }
-    image.close(memory);
+    image.close();
   }
 
   /** Releases what is left after a failure; no further records will be shown. */
   void close() {
     copied.addAll(taken);
-    copied.forEach(image -> image.close(memory));
-    memory.clear();
+    copied.forEach(BeforeImage::close);
+    BeforeImage unfinished = current;
+    if (unfinished != null) {
+      unfinished.close();
+    }
     if (mayImage) {
       mayImage = false;
       imaging.set(false);

@@ -93,7 +93,7 @@ public final class Snapshot {
   private long size;
   private int version;
   private Replication place = Replication.NONE;
-  private final SnapshotQueue queue = new SnapshotQueue();
+  private final SnapshotQueue queue;
   private final ReentrantLock order = new ReentrantLock();
   private final LargeRecords large;
   private final AtomicLong taken = new AtomicLong();
@@ -109,6 +109,7 @@ public final class Snapshot {
     this.number = number;
     this.compresses = compresses;
     this.usage = usage;
+    queue = new SnapshotQueue(keyspace.memory());
     keysOf = new long[keyspace.databases()];
     expiringOf = new long[keyspace.databases()];
     large = new LargeRecords(this, keyspace, number, compresses);

@@ -1,6 +1,7 @@
 package io.hydrion.persistence.snapshot;
 
-import io.hydrion.store.SpareChunks;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.locks.Condition;
@@ -18,11 +19,11 @@ final class SnapshotQueue {
    * does not copy them, and allocated in advance: fresh memory costs milliseconds where the kernel
    * has to get it from a hypervisor, and producers hold a shard's lock.
    */
-  private static final int CHUNKS_MAX = 4;
+  private static final int CHUNKS = 4;
 
-  /**
-   * The length of a chunk when none was allocated in advance; there is always one for each side.
-   */
+  private static final int LARGE_CHUNK = (1 << 20) - Heap.ARRAY_HEADER;
+
+  /** The length of a chunk when there is little data, or little memory. */
   private static final int SMALL_CHUNK = 64 * 1024;
 
   /** The longest piece. */
@@ -47,16 +48,19 @@ final class SnapshotQueue {
   private final Condition hasRoom = lock.newCondition();
   private final Queue<Chunk> full = new ArrayDeque<>();
   private final Queue<Chunk> spare = new ArrayDeque<>();
-  private int chunks;
+  private boolean isReleased;
   private Chunk last;
   private volatile long size;
   private boolean isEnded;
   private boolean isClosed;
 
-  SnapshotQueue() {
-    Chunk first = newChunk();
-    assert first != null;
-    last = first;
+  /** A queue for a snapshot of this many bytes. */
+  SnapshotQueue(long dataBytes) {
+    for (int i = 0; i < CHUNKS; i++) {
+      byte[] large = dataBytes > 2L * CHUNKS * LARGE_CHUNK ? BufferPool.tryTake(LARGE_CHUNK) : null;
+      spare.add(new Chunk(large != null ? large : new byte[SMALL_CHUNK]));
+    }
+    last = spare.remove();
   }
 
   /** How many bytes are queued or being written. */
@@ -149,39 +153,24 @@ final class SnapshotQueue {
   /** Closes the queue and frees its memory; no chunk is in use any more. */
   void release() {
     close();
+    if (isReleased) {
+      return;
+    }
+    isReleased = true;
     full.add(last);
     full.addAll(spare);
-    for (Chunk chunk : full) {
-      SpareChunks.SHARED.giveBack(chunk.bytes);
-    }
+    full.forEach(chunk -> BufferPool.release(chunk.bytes));
   }
 
   /** Makes an empty chunk the last one, if there is one. */
   private boolean reuseChunk() {
     Chunk next = spare.poll();
-    if (next == null) {
-      next = newChunk();
-    }
+
     if (next == null) {
       return false;
     }
     full.add(last);
     last = next;
     return true;
-  }
-
-  private @Nullable Chunk newChunk() {
-    if (chunks == CHUNKS_MAX) {
-      return null;
-    }
-    byte[] bytes = SpareChunks.SHARED.borrow();
-    if (bytes == null) {
-      if (chunks >= 2) {
-        return null;
-      }
-      bytes = new byte[SMALL_CHUNK];
-    }
-    chunks++;
-    return new Chunk(bytes);
   }
 }

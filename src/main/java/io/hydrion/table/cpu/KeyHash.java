@@ -2,10 +2,11 @@ package io.hydrion.table.cpu;
 
 import io.hydrion.table.data.Doubles;
 import io.hydrion.table.data.Vector;
+import io.hydrion.util.SeededHash;
 
 /** Partitions keys, consistently across threads. */
 final class KeyHash {
-  static final long FACTOR = 0x9e3779b97f4a7c15L;
+  private static final long SEED = SeededHash.newSeed();
 
   private KeyHash() {}
 
@@ -28,11 +29,10 @@ final class KeyHash {
               : switch (key.type().storage()) {
                 case LONG -> key.longs()[row];
                 case DOUBLE -> Doubles.order(key.doubles()[row]);
-                case BYTES -> key.pool().hash(key.entry(row), FACTOR);
+                case BYTES -> key.pool().hash(key.entry(row), SEED);
               };
-      hash = (hash ^ value) * FACTOR;
-      hash ^= hash >>> 32;
+      hash = SeededHash.of(hash ^ value);
     }
-    return hash * FACTOR;
+    return hash;
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.table.cpu;
 
 import io.hydrion.table.data.Memory;
 import io.hydrion.table.data.TableException;
+import io.hydrion.util.SeededHash;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +32,7 @@ final class LongTable {
   private static final int SLOTS_MAX = 1 << 29;
 
   private final Memory memory;
-  private final long factor = ThreadLocalRandom.current().nextLong() | 1;
+  private final long factor = SeededHash.of(ThreadLocalRandom.current().nextLong()) | 1;
   private int size;
   private long low = Long.MAX_VALUE;
   private long high = Long.MIN_VALUE;

@@ -8,6 +8,7 @@ import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Evaluator;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.plan.Field;
+import io.hydrion.util.SeededHash;
 import java.util.Arrays;
 import java.util.List;
 
@@ -57,7 +58,7 @@ final class Partitions implements Stage {
   }
 
   private static int partOf(long key) {
-    return (int) ((key * KeyHash.FACTOR) >>> (Long.SIZE - BITS));
+    return (int) (SeededHash.of(key) >>> (Long.SIZE - BITS));
   }
 
   long memoryBytes(int part) {

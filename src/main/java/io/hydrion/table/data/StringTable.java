@@ -1,5 +1,6 @@
 package io.hydrion.table.data;
 
+import io.hydrion.util.SeededHash;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -7,7 +8,7 @@ import java.util.concurrent.ThreadLocalRandom;
 public final class StringTable {
   private static final int FIRST = 64;
 
-  private final long seed = ThreadLocalRandom.current().nextLong();
+  private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
   private final Memory memory;
   private final ColumnBuilder strings;
 

@@ -6,6 +6,7 @@ import io.hydrion.table.data.Scratch;
 import io.hydrion.table.gpu.Program.Column;
 import io.hydrion.table.gpu.Program.Operation;
 import io.hydrion.table.plan.Plan.JoinKind;
+import io.hydrion.util.SeededHash;
 import java.nio.ByteBuffer;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -25,9 +26,11 @@ final class Pass {
   /** With this few groups, the rows of a warp are combined before they are accumulated. */
   private static final int FEW = 32;
 
-  private static final int QUERY_BYTES = 18 * 8 + CELLS_MAX + 16 * Program.CODE_MAX;
+  private static final int QUERY_BYTES = 19 * 8 + CELLS_MAX + 16 * Program.CODE_MAX;
   static final int COLUMN_LONGS = 9;
   private static final int FULL = 1;
+
+  private static final long SEED = SeededHash.newSeed();
 
   /** The number of key bits that each sort pass processes. */
   private static final int DIGIT_BITS = 8;
@@ -132,9 +135,15 @@ final class Pass {
       long rows = memory.allocate(8 * slots);
       device.fill(keys, -1, 8 * slots);
       device.fill(failure, 0, 8);
-      ByteBuffer arguments = Structure.buffer(6 * 8);
+      ByteBuffer arguments = Structure.buffer(7 * 8);
       arguments.putLong(memory.upload(build.keys())).putLong(build.keys().length);
-      arguments.putLong(keys).putLong(rows).putLong(slots - 1).putLong(failure).flip();
+      arguments
+          .putLong(keys)
+          .putLong(rows)
+          .putLong(slots - 1)
+          .putLong(failure)
+          .putLong(SEED)
+          .flip();
       device.launch("buildJoin", device.blocks(build.keys().length), 0, arguments);
       int failed = failure();
       boolean needsUnique = build.kind() == JoinKind.INNER || build.kind() == JoinKind.LEFT;
@@ -209,7 +218,7 @@ final class Pass {
   private boolean run(ByteBuffer query, List<Operation> cells, boolean isShared, int sharedBytes)
       throws DeviceException {
     device.fill(failure, 0, 8);
-    query.putLong(failure);
+    query.putLong(failure).putLong(SEED);
     putKinds(query, cells);
     query.put(program.code()).position(QUERY_BYTES);
     long rows = (long) pipeline.rowGroups().size() * tiles * Scratch.ROWS;

@@ -17,7 +17,7 @@ final class RdbStore implements RdbFileSink {
   final Keyspace keyspace = new Keyspace(1, DATABASES, 42);
   final List<byte[]> functions = new ArrayList<>();
   private final Shard shard = keyspace.shard(0);
-  private Draft draft = new Draft(Config.defaults(), 42);
+  private Draft draft = new Draft(Config.defaults(), keyspace);
   private byte[] key = {};
   private int database;
   private long expireAt;
@@ -42,7 +42,8 @@ final class RdbStore implements RdbFileSink {
     expireAt = until;
     idleSeconds = idle;
     frequency = freq;
-    draft = new Draft(Config.defaults(), keyspace.seed());
+    draft.close();
+    draft = new Draft(Config.defaults(), keyspace);
     return new ValueBuilder(draft, draft.partition(), draft.entry());
   }
 

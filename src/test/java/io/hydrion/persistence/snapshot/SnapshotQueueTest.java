@@ -18,7 +18,7 @@ class SnapshotQueueTest {
   private static final int PIECES = 2_000;
   private static final int PUTTERS = 3;
 
-  private final SnapshotQueue queue = new SnapshotQueue();
+  private final SnapshotQueue queue = new SnapshotQueue(0);
 
   /** A piece tells who put it, its number and its length, and is filled with the number. */
   private static byte[] piece(int putter, int number, int length) {

@@ -1,0 +1,168 @@
+package io.hydrion.execution;
+
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.Arrays;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** The best candidates for eviction that one worker has sampled. Belongs to that worker. */
+final class EvictionPool {
+  private static final int SIZE_MAX = 16;
+
+  private static final long LOCK_TIMEOUT_NS = 50_000_000;
+
+  /** Keys are sampled for several evictions at once, so that the waits for memory overlap. */
+  static final int EVICTIONS_PER_SAMPLE = 4;
+
+  /** The keys of all partitions are counted again after this many draws. */
+  private static final int DRAWS_PER_COUNT = 64;
+
+  /** Where a key was, and its score then. It may have been changed or deleted since. */
+  static final class Candidate {
+    int database;
+    int slot;
+    long element;
+    long score;
+  }
+
+  final Entry entry = new Entry();
+  final RandomGenerator random;
+  private final Keyspace keyspace;
+
+  /** The first {@link #size} by ascending score; the others are for reuse. */
+  private final Candidate[] candidates = new Candidate[SIZE_MAX];
+
+  private int size;
+
+  /** The partitions that have keys, and for each the number of keys in it and those before. */
+  private final IntArrayList partitions = new IntArrayList();
+
+  private final LongArrayList keysUpTo = new LongArrayList();
+  private int drawsLeft;
+  private int drawn;
+  private int evictions;
+
+  /** The shards for which this worker has last waited in vain, one bit each. */
+  private long stuck;
+
+  EvictionPool(Keyspace keyspace, long seed) {
+    this.keyspace = keyspace;
+    random = new SplittableRandom(seed);
+    Arrays.setAll(candidates, i -> new Candidate());
+  }
+
+  /** Draws a partition, in proportion to its number of keys; false when there are no keys. */
+  boolean drawPartition(boolean volatileOnly) {
+    if (--drawsLeft < 0) {
+      count(volatileOnly);
+    }
+    if (partitions.isEmpty()) {
+      return false;
+    }
+    long rank = 1 + random.nextLong(keysUpTo.topLong());
+    int at = Arrays.binarySearch(keysUpTo.elements(), 0, keysUpTo.size(), rank);
+    drawn = partitions.getInt(at < 0 ? -at - 1 : at);
+    return true;
+  }
+
+  int drawnShard() {
+    return drawn % keyspace.shardCount();
+  }
+
+  int drawnDatabase() {
+    return drawn / keyspace.shardCount();
+  }
+
+  /** Makes the next draw count the keys first. */
+  void recount() {
+    drawsLeft = 0;
+  }
+
+  /**
+   * Locks a shard, unless something like a script holds it for long. Passing over one that is only
+   * busy would evict better keys elsewhere.
+   */
+  boolean tryLock(Shard shard) {
+    long bit = 1L << shard.index();
+    boolean isLocked = shard.tryLock() || ((stuck & bit) == 0 && shard.tryLock(LOCK_TIMEOUT_NS));
+    stuck = isLocked ? stuck & ~bit : stuck | bit;
+    return isLocked;
+  }
+
+  private void count(boolean volatileOnly) {
+    partitions.clear();
+    keysUpTo.clear();
+    long sum = 0;
+    for (int shard = 0; shard < keyspace.shardCount(); shard++) {
+      for (int database = 0; database < keyspace.databases(); database++) {
+        Partition partition = keyspace.shard(shard).partition(database);
+        int keys = partition == null ? 0 : volatileOnly ? partition.expiring() : partition.size();
+        if (keys > 0) {
+          sum += keys;
+          partitions.add(database * keyspace.shardCount() + shard);
+          keysUpTo.add(sum);
+        }
+      }
+    }
+    drawsLeft = (int) Math.min(DRAWS_PER_COUNT, sum / SIZE_MAX);
+  }
+
+  /** Whether so few candidates are left that the best of them may be a poor choice. */
+  boolean isLow() {
+    return size < SIZE_MAX / 2;
+  }
+
+  /** Whether this eviction has to sample, for itself and the next ones. */
+  boolean isSampleDue() {
+    return ++evictions % EVICTIONS_PER_SAMPLE == 0 || isLow();
+  }
+
+  /** Adds a key of the drawn partition, if it scores high enough. */
+  void offer(Entry key, long score) {
+    if (size == SIZE_MAX && score <= candidates[0].score) {
+      return;
+    }
+    int at = 0;
+    while (at < size && candidates[at].score < score) {
+      at++;
+    }
+    for (int i = at; i < size && candidates[i].score == score; i++) {
+      if (candidates[i].element == key.element() && candidates[i].database == drawnDatabase()) {
+        return;
+      }
+    }
+    // Fields are copied, since moving references would cost write barriers.
+    if (size == SIZE_MAX) {
+      at--;
+      for (int i = 0; i < at; i++) {
+        copy(candidates[i + 1], candidates[i]);
+      }
+    } else {
+      for (int i = size++; i > at; i--) {
+        copy(candidates[i - 1], candidates[i]);
+      }
+    }
+    candidates[at].database = drawnDatabase();
+    candidates[at].slot = key.slot();
+    candidates[at].element = key.element();
+    candidates[at].score = score;
+  }
+
+  private static void copy(Candidate from, Candidate to) {
+    to.database = from.database;
+    to.slot = from.slot;
+    to.element = from.element;
+    to.score = from.score;
+  }
+
+  /** Removes the best candidate, which is valid until the next offer; null when there is none. */
+  @Nullable Candidate poll() {
+    return size == 0 ? null : candidates[--size];
+  }
+}

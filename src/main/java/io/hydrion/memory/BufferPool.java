@@ -1,0 +1,118 @@
+package io.hydrion.memory;
+
+import io.hydrion.util.Bytes;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Large byte arrays for data in transit, which are reused so that a large value leaves no garbage.
+ * An array that is not needed again within two seconds is dropped, and so are all when the heap is
+ * short. Thread-safe; shared by the servers of a process, like the heap.
+ */
+public final class BufferPool {
+  /** Shorter arrays are not pooled. */
+  private static final int POOLED_MIN = 16 * 1024;
+
+  private static final long IDLE_NS_MAX = 2_000_000_000;
+
+  /** Idle arrays take at most this much, besides one that is larger by itself. */
+  private static final long IDLE_BYTES_MAX = Math.min(128L << 20, Heap.capacity() / 8);
+
+  private record Idle(byte[] array, long sinceNs) {}
+
+  /** By length; the most recently used is the last. */
+  private static final NavigableMap<Integer, Deque<Idle>> IDLE = new TreeMap<>();
+
+  private static volatile long idleBytes;
+
+  private BufferPool() {}
+
+  /** Bytes of the arrays that wait to be reused. */
+  public static long idleBytes() {
+    return idleBytes;
+  }
+
+  /** An array of at least this length, with undefined content; null when there is no room. */
+  public static byte @Nullable [] tryTake(int length) {
+    byte[] array = reuse(length);
+    return array != null ? array : allocate(rounded(length));
+  }
+
+  /** Buffers may use the heap's reserve: a full server has to stay usable. */
+  private static byte @Nullable [] allocate(int length) {
+    return length < POOLED_MIN ? new byte[length] : Heap.tryBytes(length, true);
+  }
+
+  /** As {@link #tryTake}, for callers that cannot do without. */
+  public static byte[] take(int length) {
+    byte[] array = tryTake(length);
+    return array != null ? array : new byte[length];
+  }
+
+  /**
+   * An idle array of at least this length and at most about twice that; null when there is none.
+   */
+  public static byte @Nullable [] reuse(int length) {
+    return length < POOLED_MIN ? null : poll(length);
+  }
+
+  private static synchronized byte @Nullable [] poll(int length) {
+    Map.Entry<Integer, Deque<Idle>> fitting = IDLE.ceilingEntry(length);
+    if (fitting == null || fitting.getKey() / 2 > rounded(length)) {
+      return null;
+    }
+    byte[] array = fitting.getValue().removeLast().array;
+    if (fitting.getValue().isEmpty()) {
+      IDLE.remove(array.length);
+    }
+    idleBytes -= array.length;
+    return array;
+  }
+
+  private static int rounded(int length) {
+    if (length < POOLED_MIN) {
+      return length;
+    }
+    return Heap.arrayLength(length < 512 * 1024 ? length + POOLED_MIN - 1 & -POOLED_MIN : length);
+  }
+
+  /** Takes an array that nobody uses any more, and returns an empty one to put in its place. */
+  public static byte[] release(byte[] array) {
+    if (array.length >= POOLED_MIN) {
+      assert Heap.poison(array, 0, array.length);
+      add(array);
+    }
+    return Bytes.EMPTY;
+  }
+
+  private static synchronized void add(byte[] array) {
+    IDLE.computeIfAbsent(array.length, length -> new ArrayDeque<>())
+        .addLast(new Idle(array, System.nanoTime()));
+    idleBytes += array.length;
+    while (idleBytes - IDLE.lastKey() > IDLE_BYTES_MAX) {
+      byte[] unused = poll(IDLE.firstKey());
+    }
+  }
+
+  /** Drops the arrays that have been idle for too long. */
+  public static synchronized void trim() {
+    long now = System.nanoTime();
+    for (Deque<Idle> arrays : IDLE.values()) {
+      while (!arrays.isEmpty() && now - arrays.getFirst().sinceNs > IDLE_NS_MAX) {
+        idleBytes -= arrays.removeFirst().array.length;
+      }
+    }
+    IDLE.values().removeIf(Deque::isEmpty);
+  }
+
+  /** Drops all idle arrays. */
+  public static synchronized void clear() {
+    HeapTrimmer.recordGarbage(idleBytes);
+    IDLE.clear();
+    idleBytes = 0;
+  }
+}

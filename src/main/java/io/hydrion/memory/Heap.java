@@ -1,0 +1,222 @@
+package io.hydrion.memory;
+
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryPoolMXBean;
+import java.lang.management.MemoryType;
+import java.lang.management.MemoryUsage;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks whether the heap has room for something large, so that a request is refused instead of
+ * ending the process. It never asks for a full collection. Thread-safe.
+ */
+public final class Heap {
+  /*
+   * The JVM's figure for used memory includes garbage. When it leaves no room, a server that has
+   * the JVM to itself waits for a concurrent cycle (HeapTrimmer). An embedded one estimates what is
+   * live: what the servers in the process say that they hold, plus whatever else survived the last
+   * collection of the old generation. If that leaves room, the allocation goes ahead, and the JVM
+   * collects as it sees fit.
+   */
+
+  /** An array this much shorter than a power of two fits into that, header and all. */
+  public static final int ARRAY_HEADER = 64;
+
+  /** The size of G1's regions, as the launcher sets it. */
+  private static final int REGION = 1 << 20;
+
+  /** The fraction of the heap (one nth) that is reserved for small objects. */
+  private static final int MARGIN_PARTS = 10;
+
+  private static final long MARGIN_MAX = 256L << 20;
+
+  /** Smaller arrays are covered by the margin. */
+  private static final int SMALL = 64 * 1024;
+
+  private static final List<LongSupplier> HOLDERS = new CopyOnWriteArrayList<>();
+  private static final Object LOCK = new Object();
+
+  // Guarded by LOCK.
+  private static long allocating;
+  private static long lastSurvived;
+  private static long lastHeld;
+  private static long foreign;
+
+  /** What the holders have given up, as long as the old generation may still contain it. */
+  private static long freed;
+
+  private Heap() {}
+
+  /** The most bytes that long-lived objects can take. */
+  public static long capacity() {
+    long max = Runtime.getRuntime().maxMemory();
+    return max - Math.min(max / MARGIN_PARTS, MARGIN_MAX);
+  }
+
+  /** Whether this many more bytes fit, with a margin for everything else. */
+  public static boolean hasRoomFor(long bytes) {
+    return (bytes >= 0 && bytes < SMALL) || fits(bytes);
+  }
+
+  private static boolean fits(long bytes) {
+    if (fitsBesideGarbage(bytes)) {
+      return true;
+    }
+    BufferPool.clear();
+    if (heldBytes() + bytes > capacity()) {
+      return false;
+    }
+    if (HeapTrimmer.isRunning()) {
+      HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
+      return fitsBesideGarbage(bytes);
+    }
+    return liveBytes() + bytes <= Math.min(capacity(), OldGeneration.capacity());
+  }
+
+  /** How many bytes would have to be freed for this many to fit. */
+  public static long shortage(long bytes) {
+    HeapTrimmer.awaitCycle(REGION);
+    long used = HeapTrimmer.isRunning() ? usedBytes() : liveBytes();
+    return Math.max(0, used + bytes - Math.min(capacity(), OldGeneration.capacity()));
+  }
+
+  /** Whether half of the margin is in use, too: whatever keeps allocating has to stop. */
+  public static boolean isExhausted() {
+    return !hasReserveFor(0);
+  }
+
+  static boolean hasReserveFor(long bytes) {
+    return fits(bytes - reserve());
+  }
+
+  private static long reserve() {
+    return (Runtime.getRuntime().maxMemory() - capacity()) / 2;
+  }
+
+  /** Returns a zeroed array, or null when there is no room. */
+  public static byte @Nullable [] tryBytes(int length) {
+    return length < SMALL ? new byte[length] : tryBytes(length, false);
+  }
+
+  /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
+  static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
+    long inFlight;
+    synchronized (LOCK) {
+      allocating += length; // two threads must not rely on the same free memory
+      inFlight = allocating;
+    }
+    try {
+      return fits(inFlight - (usesReserve ? reserve() : 0)) ? new byte[length] : null;
+    } catch (OutOfMemoryError e) { // the estimate was wrong, or the room is not in one piece
+      return null;
+    } finally {
+      synchronized (LOCK) {
+        allocating -= length;
+      }
+    }
+  }
+
+  /** The length of an array for this many bytes that uses all of the regions that it takes. */
+  static int arrayLength(int bytes) {
+    long regions = (long) bytes + ARRAY_HEADER + REGION - 1 & -REGION;
+    return bytes < REGION / 2 ? bytes : (int) Math.min(regions, 1L << 31) - ARRAY_HEADER;
+  }
+
+  /** Overwrites freed memory in an {@code assert}, so that tests notice a use after free. */
+  public static boolean poison(byte[] array, int offset, int length) {
+    Arrays.fill(array, offset, offset + length, (byte) 0xdb);
+    return true;
+  }
+
+  /** Counts the bytes that a server holds on the heap as live. */
+  static void addHolder(LongSupplier bytes) {
+    HOLDERS.add(bytes);
+  }
+
+  static void removeHolder(LongSupplier bytes) {
+    sample();
+    HOLDERS.remove(bytes);
+    if (HOLDERS.isEmpty()) {
+      BufferPool.clear();
+    }
+  }
+
+  /** Notes that objects which no holder counts, and which may have grown old, are garbage now. */
+  public static void recordFreed(long bytes) {
+    synchronized (LOCK) {
+      foreign = Math.max(0, foreign - bytes);
+      freed += bytes;
+    }
+  }
+
+  /** What all servers in this process hold on the heap. */
+  static long heldBytes() {
+    long sum = BufferPool.idleBytes();
+    for (LongSupplier holder : HOLDERS) {
+      sum += holder.getAsLong();
+    }
+    return sum;
+  }
+
+  /** Bytes of all objects, live or not. */
+  static long usedBytes() {
+    return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+  }
+
+  private static boolean fitsBesideGarbage(long bytes) {
+    long needed = usedBytes() + bytes;
+    return needed <= capacity() / 2 || needed <= Math.min(capacity(), OldGeneration.capacity());
+  }
+
+  /** Looks for a new result of a collection; the sooner after it, the better the estimate. */
+  static void sample() {
+    if (!HeapTrimmer.isRunning() && usedBytes() > capacity() / 4) {
+      long unused = liveBytes();
+    }
+  }
+
+  private static long liveBytes() {
+    synchronized (LOCK) {
+      long held = heldBytes();
+      long unaccounted = Math.max(0, OldGeneration.sum(MemoryPoolMXBean::getUsage) - held);
+      long survived = OldGeneration.sum(MemoryPoolMXBean::getCollectionUsage);
+      foreign = Math.min(foreign, unaccounted);
+      freed = Math.min(freed + Math.max(0, lastHeld - held), unaccounted - foreign);
+      if (survived != lastSurvived) {
+        foreign = Math.clamp(survived - held - freed, 0, unaccounted - freed);
+      }
+      lastHeld = held;
+      lastSurvived = survived;
+      return held + foreign;
+    }
+  }
+
+  /** The memory pools for large arrays: with some collectors only a part of the heap. */
+  private static final class OldGeneration {
+    static final List<MemoryPoolMXBean> POOLS =
+        ManagementFactory.getMemoryPoolMXBeans().stream()
+            .filter(pool -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported())
+            .toList();
+
+    static final long MAX =
+        POOLS.stream().mapToLong(pool -> pool.getUsage().getMax()).max().orElse(-1);
+
+    static long capacity() {
+      return MAX > 0 ? MAX : Long.MAX_VALUE;
+    }
+
+    static long sum(Function<MemoryPoolMXBean, @Nullable MemoryUsage> figure) {
+      long sum = 0;
+      for (MemoryPoolMXBean pool : POOLS) {
+        MemoryUsage usage = figure.apply(pool);
+        sum += usage == null ? 0 : usage.getUsed();
+      }
+      return sum;
+    }
+  }
+}

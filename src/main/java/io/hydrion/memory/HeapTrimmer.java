@@ -1,0 +1,112 @@
+package io.hydrion.memory;
+
+import com.sun.management.HotSpotDiagnosticMXBean;
+import java.lang.management.ManagementFactory;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Returns unused heap to the operating system, in a server that has the JVM to itself. G1 does that
+ * only in a concurrent cycle, and by itself starts none while the heap may still grow. Clients are
+ * served during such a cycle. An embedded server never starts this. Thread-safe.
+ */
+public final class HeapTrimmer {
+  private static final long PERIOD_NS = 100_000_000;
+  private static final long FUTILE_NS = 1_000_000_000;
+
+  /** The heap may exceed what the server holds by this much more than after the last cycle. */
+  private static final long SLACK_BYTES = 16L << 20;
+
+  /** The smallest heap, as the launcher sets it. */
+  private static final long USUAL_BYTES = 64L << 20;
+
+  /** Cycles take at most this share (one nth) of the time, unless the excess is a multiple. */
+  private static final int TIME_SHARE = 20;
+
+  private static final AtomicLong DROPPED = new AtomicLong();
+  private static volatile boolean isRunning;
+  private static volatile boolean isRequested;
+
+  // As of the end of the last cycle; guarded by the class's lock.
+  private static long endNs = System.nanoTime() - FUTILE_NS;
+  private static long durationNs;
+  private static long level = Long.MAX_VALUE;
+  private static long unaccounted;
+
+  private HeapTrimmer() {}
+
+  /** Starts the thread, which ends at once unless the JVM collects concurrently on request. */
+  public static void start() {
+    Thread.ofPlatform().daemon().name("hydrion-heap-trimmer").start(HeapTrimmer::run);
+  }
+
+  /** Whether {@link #awaitCycle} can do anything. */
+  public static boolean isRunning() {
+    return isRunning;
+  }
+
+  /** Asks for a cycle soon, whatever it gains (MEMORY PURGE). */
+  public static void request() {
+    isRequested = true;
+  }
+
+  /** Notes that large arrays have been dropped. */
+  static void recordGarbage(long bytes) {
+    DROPPED.addAndGet(bytes);
+  }
+
+  /**
+   * Runs a concurrent cycle and waits for it, unless the last one was less than a second ago and
+   * too little has become garbage since.
+   *
+   * @param bytes how much the caller hopes to gain
+   */
+  public static synchronized void awaitCycle(long bytes) {
+    long garbage = Math.max(DROPPED.get(), Heap.usedBytes() - Heap.heldBytes() - unaccounted);
+    if (isRunning && (garbage >= bytes / 2 || System.nanoTime() - endNs >= FUTILE_NS)) {
+      cycle();
+    }
+  }
+
+  private static void run() {
+    HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
+    isRunning =
+        vm != null
+            && isOn(vm, "UseG1GC")
+            && isOn(vm, "ExplicitGCInvokesConcurrent")
+            && !isOn(vm, "DisableExplicitGC");
+    while (isRunning) {
+      trimIfWorthIt();
+      LockSupport.parkNanos(PERIOD_NS);
+    }
+  }
+
+  private static boolean isOn(HotSpotDiagnosticMXBean vm, String option) {
+    return Boolean.parseBoolean(vm.getVMOption(option).getValue());
+  }
+
+  private static synchronized void trimIfWorthIt() {
+    long held = Heap.heldBytes();
+    long excess = Runtime.getRuntime().totalMemory() - held;
+    long usual = USUAL_BYTES + held / 50;
+    // The level sinks slowly, so that what survived the last cycle is looked at again.
+    level = Math.min(level - Math.max(0, level - usual) / 64, excess);
+    long urgency = (excess - level) / (SLACK_BYTES + held / 128) + (isRequested ? 1 : 0);
+    if (urgency > 0 && System.nanoTime() - endNs >= TIME_SHARE * durationNs / urgency) {
+      cycle();
+    }
+  }
+
+  private static void cycle() {
+    isRequested = false;
+    DROPPED.set(0);
+    long beganNs = System.nanoTime();
+    long heldBefore = Heap.heldBytes();
+    System.gc(); // concurrent, as run has checked
+    endNs = System.nanoTime();
+    durationNs = endNs - beganNs;
+    long held = Math.max(heldBefore, Heap.heldBytes());
+    level = Runtime.getRuntime().totalMemory() - held;
+    unaccounted = Heap.usedBytes() - held;
+  }
+}

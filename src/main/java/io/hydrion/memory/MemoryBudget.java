@@ -1,0 +1,210 @@
+package io.hydrion.memory;
+
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The one account of what a server holds, by part, and its limits. In bytes. Thread-safe. */
+public final class MemoryBudget implements AutoCloseable {
+  /** How a part counts towards maxmemory. */
+  private enum Charge {
+    /** In full. */
+    RESIDENT,
+    /** Together up to a twentieth of the limit: a burst of requests must not empty a cache. */
+    TRANSIENT,
+    /** Not at all, as in Redis: evictions make these parts grow. */
+    EXEMPT
+  }
+
+  /** What holds memory. */
+  public enum Part {
+    /** Keys, values and their index. */
+    KEYS(Charge.RESIDENT),
+    /** The code of scripts and functions. */
+    SCRIPTS(Charge.RESIDENT),
+    /** The replication backlog, up to repl-backlog-size. */
+    BACKLOG(Charge.RESIDENT),
+    /** The index and the queue of the event store. */
+    EVENTS(Charge.RESIDENT),
+    /** RESP connections and their buffers. */
+    CLIENTS(Charge.TRANSIENT),
+    /** The bodies of HTTP and gRPC requests and responses. */
+    HTTP(Charge.TRANSIENT),
+    /** The data of running scripts. */
+    LUA(Charge.TRANSIENT),
+    /** The cache of decoded tables. */
+    TABLES(Charge.TRANSIENT),
+    /** Running queries and open cursors. */
+    QUERIES(Charge.TRANSIENT),
+    /** The backlog beyond repl-backlog-size, which slow replicas still need. */
+    REPLICAS(Charge.EXEMPT),
+    /** The buffers of the append log. */
+    LOG(Charge.EXEMPT);
+
+    private final Charge charge;
+
+    Part(Charge charge) {
+      this.charge = charge;
+    }
+
+    /** Whether it is read at each check of the limit, not only by {@link MemoryBudget#refresh}. */
+    private boolean isExact() {
+      return this == KEYS || this == SCRIPTS || this == CLIENTS;
+    }
+  }
+
+  private static final Part[] PARTS = Part.values();
+  private static final int TRANSIENT_SHARE = 20;
+  private static final long TRANSIENT_MIN = 1 << 20;
+
+  /** A transient part may hold this much even when maxmemory is less. */
+  private static final long ALLOWANCE_MIN = 256L << 20;
+
+  /** The heap that an empty server needs, with its young generation. */
+  private static final long BASE_BYTES = 32L << 20;
+
+  private final SlabAllocator slabs;
+  private final long capacity;
+  private final AtomicReferenceArray<@Nullable LongSupplier> sources =
+      new AtomicReferenceArray<>(PARTS.length);
+  private final AtomicLongArray sampled = new AtomicLongArray(PARTS.length);
+  private final LongSupplier heldOnHeap = this::heldOnHeap;
+  private volatile long maxmemory;
+
+  // The sums of the parts that are not exact.
+  private volatile long sampledResident;
+  private volatile long sampledTransient;
+
+  /** While the slabs take less than this, the limit is out of reach. */
+  private volatile long slabsSafe;
+
+  /** A budget within the heap. A tenth of that is left for fragmentation and buffers. */
+  public MemoryBudget(SlabAllocator slabs) {
+    this.slabs = slabs;
+    capacity = (Heap.capacity() - Math.min(BASE_BYTES, Heap.capacity() / 3)) / 10 * 9;
+  }
+
+  /** Tells {@link Heap} what this server holds, until {@link #close}. */
+  public void open() {
+    Heap.addHolder(heldOnHeap);
+  }
+
+  @Override
+  public void close() {
+    Heap.removeHolder(heldOnHeap);
+  }
+
+  /** Sets who knows the size of a part. It must answer quickly, on any thread. */
+  public void register(Part part, LongSupplier bytes) {
+    sources.set(part.ordinal(), bytes);
+  }
+
+  /** Sets maxmemory, which is unsigned; 0 means none. */
+  public void setMaxmemory(long bytes) {
+    maxmemory = bytes < 0 ? Long.MAX_VALUE : bytes;
+    sumUp();
+  }
+
+  /** Asks all parts for their sizes; to be called ten times a second, and before a report. */
+  public void refresh() {
+    for (Part part : PARTS) {
+      sampled.set(part.ordinal(), read(part));
+    }
+    sumUp();
+    Heap.sample();
+  }
+
+  private synchronized void sumUp() {
+    sampledResident = sumSampled(Charge.RESIDENT);
+    sampledTransient = sumSampled(Charge.TRANSIENT);
+    long limit = configuredLimit();
+    slabsSafe = limit - sampledResident - bytes(Part.SCRIPTS) - 2 * transientMax(limit);
+  }
+
+  private long sumSampled(Charge charge) {
+    long sum = 0;
+    for (Part part : PARTS) {
+      sum += part.charge == charge && !part.isExact() ? sampled.get(part.ordinal()) : 0;
+    }
+    return sum;
+  }
+
+  private long read(Part part) {
+    LongSupplier source = sources.get(part.ordinal());
+    return source == null ? 0 : source.getAsLong();
+  }
+
+  /** What a part holds. */
+  public long bytes(Part part) {
+    return part.isExact() ? read(part) : sampled.get(part.ordinal());
+  }
+
+  /** What all parts hold. */
+  public long used() {
+    long sum = 0;
+    for (Part part : PARTS) {
+      sum += bytes(part);
+    }
+    return sum;
+  }
+
+  /** How much of {@link #used} counts towards the limit. */
+  public long charged() {
+    long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, transientMax(limit()));
+    return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident + inTransit;
+  }
+
+  private static long transientMax(long limit) {
+    return Math.max(TRANSIENT_MIN, limit / TRANSIENT_SHARE);
+  }
+
+  /** The most that maxmemory can be with this heap. */
+  public long capacity() {
+    return capacity;
+  }
+
+  private long configuredLimit() {
+    long wanted = maxmemory;
+    return wanted == 0 ? capacity : Math.min(wanted, capacity);
+  }
+
+  /** The limit in force: maxmemory, or less when the heap is too small or others have filled it. */
+  public long limit() {
+    long limit = configuredLimit();
+    return slabs.isStarved() ? Math.min(limit, slabs.reservedBytes() / 10 * 9) : limit;
+  }
+
+  public boolean isWithinLimit() {
+    return (slabs.activeBytes() < slabsSafe && !slabs.isStarved()) || charged() <= limit();
+  }
+
+  /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */
+  public boolean isOverdrawn() {
+    long limit = limit();
+    return slabs.activeBytes() > limit + limit / 14;
+  }
+
+  /**
+   * The most that one transient part may hold: a third of the heap, less when the others leave
+   * less, and not much more than maxmemory.
+   */
+  public long allowance(Part part) {
+    long heap = Heap.capacity();
+    long others = sampledTransient - (part.isExact() ? 0 : bytes(part));
+    long left = heap - slabs.activeBytes() - sampledResident - others;
+    return Math.min(Math.max(left, heap / 8), allowanceMax());
+  }
+
+  /** The {@link #allowance} when the heap is empty. */
+  public long allowanceMax() {
+    long most = Heap.capacity() / 3;
+    return maxmemory == 0 ? most : Math.min(most, Math.max(maxmemory, ALLOWANCE_MIN));
+  }
+
+  /** Without clients, most of whose buffers are off the heap, and Lua, which counts garbage too. */
+  private long heldOnHeap() {
+    long besides = bytes(Part.SCRIPTS) + bytes(Part.TABLES) + bytes(Part.REPLICAS);
+    return slabs.reservedBytes() + sampledResident + besides;
+  }
+}

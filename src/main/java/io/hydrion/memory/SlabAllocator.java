@@ -1,0 +1,401 @@
+package io.hydrion.memory;
+
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Cuts large byte arrays (slabs) into {@link Span}s for all shards and databases of a server, like
+ * TCMalloc's page heap. Thread-safe.
+ */
+public final class SlabAllocator {
+  /*
+   * Allocation is best-fit, and a freed span is coalesced with its free neighbors. A slab's size is
+   * a power of two less the array's header: it fills whole G1 regions, and is never copied by the
+   * collector. A span above SHARED_MAX has a slab to itself.
+   *
+   * An empty slab is kept for a moment, since a full cache needs it again at once, and then left to
+   * the collector. Sparse slabs are evacuated: nothing is allocated in them while the owners of
+   * their spans move out.
+   *
+   * The first touch of fresh memory can cost milliseconds per MiB, so a growing allocator gets its
+   * next slab in the background.
+   */
+  private static final int ALIGNMENT = 64;
+  private static final int SLAB_MIN = 64 << 10;
+  private static final int SLAB_USUAL = 4 << 20;
+  private static final int SLAB_MAX = 32 << 20;
+  private static final int SHARED_MAX = 8 << 20;
+
+  /** Spans up to this size may use the heap's reserve, so that a command does not fail half-way. */
+  public static final int SMALL_MAX = 1 << 20;
+
+  /** A slab has room for about this many spans of the size that it was made for. */
+  private static final int SPANS_PER_SLAB = 15;
+
+  /** An empty slab survives this many calls of {@link #trim}. */
+  private static final int IDLE_TICKS_MAX = 20;
+
+  /** Where slabs come from. */
+  @FunctionalInterface
+  public interface Source {
+    /** An array, or null when there is no room; the reserve is for when all else has failed. */
+    byte @Nullable [] allocate(int length, boolean usesReserve);
+  }
+
+  static final class Slab {
+    final SlabAllocator allocator;
+    final byte[] array;
+    final long id;
+    final boolean isDedicated;
+
+    /** The span at offset 0, which coalescing and splitting never replace. */
+    final Span first;
+
+    int usedBytes;
+    int idleTicks;
+    volatile boolean isEvacuating;
+
+    Slab(SlabAllocator allocator, byte[] array, long id, boolean isDedicated) {
+      this.allocator = allocator;
+      this.array = array;
+      this.id = id;
+      this.isDedicated = isDedicated;
+      first = new Span(this, 0, array.length);
+    }
+  }
+
+  private final Source heap;
+  private final Set<Slab> slabs = new LinkedHashSet<>();
+  private final Set<Slab> empty = new LinkedHashSet<>();
+  private final NavigableSet<Span> free = new TreeSet<>(SlabAllocator::compare);
+  private final Span probe = new Slab(this, Bytes.EMPTY, -1, false).first;
+  private final Fragmentation fragmentation = new Fragmentation();
+  private @Nullable Executor background;
+  private boolean isPreparing;
+  private long nextId;
+  private long spanBytes;
+  private volatile long reservedBytes;
+  private volatile long activeBytes;
+  private volatile boolean isStarved;
+
+  public SlabAllocator() {
+    this(Heap::tryBytes);
+  }
+
+  public SlabAllocator(Source heap) {
+    this.heap = heap;
+  }
+
+  private static int compare(Span a, Span b) {
+    if (a.length != b.length) {
+      return Integer.compare(a.length, b.length);
+    }
+    return a.slab != b.slab
+        ? Long.compare(a.slab.id, b.slab.id)
+        : Integer.compare(a.offset, b.offset);
+  }
+
+  /** Sets where slabs are allocated in advance; by default none is. */
+  public synchronized void prepareOn(Executor executor) {
+    background = executor;
+  }
+
+  /** Bytes of all slabs. */
+  public long reservedBytes() {
+    return reservedBytes;
+  }
+
+  /** Bytes of the slabs that are not empty. */
+  public long activeBytes() {
+    return activeBytes;
+  }
+
+  /** Bytes of the spans in use. */
+  public synchronized long spanBytes() {
+    return spanBytes;
+  }
+
+  /** Whether the heap had no room for the last slab of the usual size. */
+  public boolean isStarved() {
+    return isStarved;
+  }
+
+  /** Whether spans of this total size can be had, if need be from the heap's reserve. */
+  public boolean hasRoomFor(long bytes) {
+    return !isStarved
+        || reservedBytes - activeBytes >= bytes
+        || heapBytesFor(bytes) == 0
+        || Heap.hasReserveFor(bytes);
+  }
+
+  /** How much of the heap a span of this size would need now; 0 when it fits into a slab. */
+  public synchronized long heapBytesFor(long bytes) {
+    return bytes <= SHARED_MAX && bestFit((int) bytes) != null ? 0 : bytes + SMALL_MAX;
+  }
+
+  // ---- spans
+
+  /** A span of at least this many bytes, with undefined content; null when there is no room. */
+  public @Nullable Span tryAllocate(int bytes) {
+    int length = bytes + ALIGNMENT - 1 & -ALIGNMENT;
+    Span span = reuse(length);
+    if (span != null) {
+      return span;
+    }
+    byte[] array = heap.allocate(slabBytes(length), false);
+    if (array == null) {
+      releaseEmpty();
+      boolean isSmall = length <= SMALL_MAX;
+      if (isSmall) {
+        isStarved = true;
+      }
+      array = heap.allocate(Heap.arrayLength(Math.max(length, SLAB_MIN)), isSmall);
+    }
+    synchronized (this) {
+      if (array != null) {
+        return cut(addSlab(array, length > SHARED_MAX).first, length);
+      }
+
+      endEvacuation(); // its holes are better than nothing
+      return reuse(length);
+    }
+  }
+
+  private synchronized @Nullable Span reuse(int length) {
+    Span found = length > SHARED_MAX ? emptyDedicated(length) : bestFit(length);
+    while (found != null && found.slab.usedBytes == 0 && isTooSmall(found.slab, length)) {
+      drop(found.slab);
+      found = bestFit(length);
+    }
+    return found == null ? null : cut(found, length);
+  }
+
+  private @Nullable Span bestFit(int length) {
+    probe.length = length;
+    return free.ceiling(probe);
+  }
+
+  /** Whether spans of a length would leave much of a slab unused, and less of a new one. */
+  private boolean isTooSmall(Slab slab, int length) {
+    int bytes = slab.array.length;
+    return !isStarved
+        && !slab.isDedicated
+        && bytes % length > bytes / 12
+        && bytes < slabBytes(length) / 2;
+  }
+
+  private @Nullable Span emptyDedicated(int length) {
+    for (Slab slab : empty) {
+      int excess = slab.array.length - length;
+      if (slab.isDedicated && excess >= 0 && excess <= length / 8) {
+        return slab.first;
+      }
+    }
+    releaseEmpty(); // they would pile up under a value that keeps growing
+    return null;
+  }
+
+  private Span cut(Span span, int length) {
+    Slab slab = span.slab;
+    if (!slab.isDedicated) {
+      free.remove(span);
+      if (span.length > length) {
+        Span rest = new Span(slab, span.offset + length, span.length - length);
+        link(rest, span.next);
+        link(span, rest);
+        span.length = length;
+        free.add(rest);
+      }
+    }
+    if (slab.usedBytes == 0) {
+      empty.remove(slab);
+      activeBytes += slab.array.length;
+      prepare(length);
+    }
+    slab.usedBytes += span.length;
+    spanBytes += span.length;
+    span.references = 1;
+    return span;
+  }
+
+  private static void link(Span left, @Nullable Span right) {
+    left.next = right;
+    if (right != null) {
+      right.previous = left;
+    }
+  }
+
+  synchronized void retain(Span span) {
+    assert span.references > 0;
+    span.references++;
+  }
+
+  synchronized void release(Span span) {
+    assert span.references > 0;
+    if (--span.references > 0) {
+      return;
+    }
+    assert Heap.poison(span.array(), span.offset, span.length);
+    Slab slab = span.slab;
+    slab.usedBytes -= span.length;
+    spanBytes -= span.length;
+    Span merged = coalesce(span);
+    if (slab.usedBytes == 0) {
+      slab.isEvacuating = false;
+      slab.idleTicks = 0;
+      empty.add(slab);
+      activeBytes -= slab.array.length;
+    }
+    if (!slab.isEvacuating && !slab.isDedicated) {
+      free.add(merged);
+    }
+  }
+
+  private Span coalesce(Span span) {
+    Span next = span.next;
+    if (next != null && next.references == 0) {
+      free.remove(next);
+      span.length += next.length;
+      link(span, next.next);
+    }
+    Span previous = span.previous;
+    if (previous == null || previous.references != 0) {
+      return span;
+    }
+    free.remove(previous);
+    previous.length += span.length;
+    link(previous, span.next);
+    return previous;
+  }
+
+  // ---- slabs
+
+  /** The length of a new slab for a span. A small server has small slabs. */
+  private int slabBytes(int length) {
+    if (length > SHARED_MAX) {
+      return Heap.arrayLength(length);
+    }
+    int ideal = Math.clamp((long) length * SPANS_PER_SLAB, SLAB_USUAL, SLAB_MAX);
+    int wanted = Math.max(Math.clamp(reservedBytes / 4, SLAB_MIN, ideal), 3 * length);
+    return Integer.highestOneBit(2 * wanted - 1) - Heap.ARRAY_HEADER;
+  }
+
+  private Slab addSlab(byte[] array, boolean isDedicated) {
+    Slab slab = new Slab(this, array, nextId++, isDedicated);
+    slabs.add(slab);
+    empty.add(slab);
+    if (!isDedicated) {
+      free.add(slab.first);
+    }
+    reservedBytes += array.length;
+    return slab;
+  }
+
+  /** Gets the next slab in the background, if the last empty one has been taken. */
+  private void prepare(int length) {
+    if (background == null || isPreparing || length > SHARED_MAX || reservedBytes < SLAB_USUAL) {
+      return;
+    }
+    int bytes = slabBytes(length);
+    if (bestFit(bytes) == null) {
+      isPreparing = true;
+      background.execute(() -> prepared(heap.allocate(bytes, false), bytes));
+    }
+  }
+
+  private synchronized void prepared(byte @Nullable [] array, int bytes) {
+    isPreparing = false;
+    if (array != null) {
+      addSlab(array, false);
+    }
+    isStarved = array == null && (isStarved || bytes <= SLAB_USUAL);
+  }
+
+  /** Drops the slabs that have been empty for a while; to be called ten times a second. */
+  public void trim() {
+    if (isStarved && activeBytes > reservedBytes / 2) {
+      prepared(heap.allocate(SLAB_USUAL - Heap.ARRAY_HEADER, false), SLAB_USUAL);
+      return; // what is dropped now might not be had again
+    }
+    synchronized (this) {
+      isStarved = false;
+      for (Slab slab : List.copyOf(empty)) {
+        if (++slab.idleTicks > IDLE_TICKS_MAX) {
+          drop(slab);
+        }
+      }
+    }
+  }
+
+  /** Drops all empty slabs. */
+  public synchronized void releaseEmpty() {
+    List.copyOf(empty).forEach(this::drop);
+  }
+
+  private void drop(Slab slab) {
+    free.remove(slab.first);
+    empty.remove(slab);
+    slabs.remove(slab);
+    reservedBytes -= slab.array.length;
+    HeapTrimmer.recordGarbage(slab.array.length);
+  }
+
+  // ---- evacuation
+
+  /**
+   * Chooses sparse slabs, whose spans then report {@link Span#isEvacuating}, until {@link
+   * #endEvacuation}.
+   *
+   * @return false when that is not worth the effort
+   */
+  public synchronized boolean beginEvacuation(Fragmentation.Effort effort) {
+    long waste = activeBytes - spanBytes;
+    if (!fragmentation.isWorthAPass(effort, waste, activeBytes / 40 + slabBytes(0))) {
+      return false;
+    }
+    List<Slab> sparse = new ArrayList<>();
+    for (Slab slab : slabs) {
+      if (slab.usedBytes > 0
+          && !slab.isDedicated
+          && effort.isSparse(slab.usedBytes, slab.array.length)) {
+        sparse.add(slab);
+      }
+    }
+    sparse.sort(Comparator.comparingDouble(slab -> (double) slab.usedBytes / slab.array.length));
+    fragmentation.beginPass(waste);
+    long quota = effort.quota(activeBytes) / 4; // these passes are cheap
+    for (int i = 0; i < sparse.size() && quota > 0; i++) {
+      setEvacuating(sparse.get(i), true);
+      quota -= sparse.get(i).usedBytes;
+    }
+    return true;
+  }
+
+  /** Lets the slabs that could not be emptied serve allocations again. */
+  public synchronized void endEvacuation() {
+    for (Slab slab : slabs) {
+      if (slab.isEvacuating) {
+        setEvacuating(slab, false);
+      }
+    }
+    fragmentation.endPass(activeBytes - spanBytes);
+  }
+
+  private void setEvacuating(Slab slab, boolean value) {
+    slab.isEvacuating = value;
+    for (Span span = slab.first; span != null; span = span.next) {
+      if (span.references == 0) {
+        boolean isChanged = value ? free.remove(span) : free.add(span);
+        assert isChanged;
+      }
+    }
+  }
+}

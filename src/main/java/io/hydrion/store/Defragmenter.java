@@ -1,0 +1,137 @@
+package io.hydrion.store;
+
+import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.memory.SlabAllocator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves data together, so that freed memory serves any purpose or goes back to the system. It works
+ * in steps that hold one shard's lock briefly. Thread-safe; callers must not be in the middle of a
+ * command.
+ */
+public final class Defragmenter {
+  /*
+   * A round has two phases. The first goes through the partitions, and moves blocks out of the
+   * sparse chunks of each (PartitionDefrag). The second moves whole chunks out of sparse slabs.
+   */
+
+  /** The work of a step of about 0.2 ms. */
+  public static final int STEP_WORK = 4096;
+
+  private static final long LOCK_TIMEOUT_NS = 200_000;
+
+  /** What a step has found. */
+  public enum Progress {
+    /** There is more to do. */
+    WORKING,
+    /** A shard is held for long; the step is to be repeated later. */
+    BLOCKED,
+    /** A whole round has moved nothing. */
+    IDLE
+  }
+
+  /** How many blocks, and keys, were moved (hits) and left in place (misses). */
+  public record Counts(long hits, long misses, long keyHits, long keyMisses) {
+    public Counts since(Counts earlier) {
+      return new Counts(
+          hits - earlier.hits,
+          misses - earlier.misses,
+          keyHits - earlier.keyHits,
+          keyMisses - earlier.keyMisses);
+    }
+  }
+
+  private final Keyspace keyspace;
+  private final SlabAllocator slabs;
+  private final DefragStep step = new DefragStep();
+  private volatile Counts counts = new Counts(0, 0, 0, 0);
+
+  private Effort effort = Effort.NORMAL;
+  private Effort nextEffort = Effort.NORMAL;
+  private long hitsBeforeRound;
+
+  // The position in the round.
+  private boolean movesChunks;
+  private int shardIndex;
+  private int database;
+  private @Nullable PartitionDefrag pass;
+  private int arenaNumber;
+  private int chunkIndex;
+
+  Defragmenter(Keyspace keyspace, SlabAllocator slabs) {
+    this.keyspace = keyspace;
+    this.slabs = slabs;
+  }
+
+  /** The counts since the start. */
+  public Counts counts() {
+    return counts;
+  }
+
+  /** Makes the next round try harder. */
+  public synchronized void request(Effort wanted) {
+    nextEffort = wanted;
+  }
+
+  /** Does about this much work in one shard; see {@link #STEP_WORK}. */
+  public synchronized Progress step(int work) {
+    Shard shard = keyspace.shard(shardIndex);
+    if (!shard.tryLock(LOCK_TIMEOUT_NS)) {
+      return Progress.BLOCKED;
+    }
+    try {
+      for (step.begin(work); database < keyspace.databases(); database++) {
+        if (!(movesChunks ? moveChunks(shard) : moveBlocks(shard))) {
+          return Progress.WORKING;
+        }
+      }
+    } finally {
+      shard.unlock();
+      counts = new Counts(step.hits, step.misses, step.keyHits, step.keyMisses);
+    }
+    database = 0;
+    shardIndex = (shardIndex + 1) % keyspace.shardCount();
+    return shardIndex == 0 ? endPhase() : Progress.WORKING;
+  }
+
+  private boolean moveBlocks(Shard shard) {
+    Partition partition = shard.partition(database);
+    if (pass == null && partition != null) {
+      pass = PartitionDefrag.begin(shard, partition, effort);
+    }
+    if (pass != null && !pass.advance(step)) {
+      return false;
+    }
+    pass = null;
+    return true;
+  }
+
+  private boolean moveChunks(Shard shard) {
+    Partition partition = shard.partition(database);
+    for (; partition != null && arenaNumber <= partition.ownArenas().highest(); arenaNumber++) {
+      Arena arena = arenaNumber == 0 ? partition.arena() : partition.ownArenas().get(arenaNumber);
+      chunkIndex = arena == null ? 0 : arena.moveChunks(chunkIndex, step);
+      if (chunkIndex != 0) {
+        return false;
+      }
+    }
+    arenaNumber = 0;
+    chunkIndex = 0;
+    return true;
+  }
+
+  private Progress endPhase() {
+    if (movesChunks) {
+      slabs.endEvacuation();
+    }
+    movesChunks = !movesChunks && slabs.beginEvacuation(effort);
+    if (movesChunks) {
+      return Progress.WORKING;
+    }
+    boolean isIdle = step.hits == hitsBeforeRound && nextEffort == Effort.NORMAL;
+    hitsBeforeRound = step.hits;
+    effort = nextEffort;
+    nextEffort = Effort.NORMAL;
+    return isIdle ? Progress.IDLE : Progress.WORKING;
+  }
+}

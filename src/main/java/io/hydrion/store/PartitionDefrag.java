@@ -1,0 +1,137 @@
+package io.hydrion.store;
+
+import io.hydrion.memory.Fragmentation.Effort;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One pass over the keys of a partition, which moves index tables, records and the blocks of values
+ * out of sparse chunks. It runs in steps under the shard's lock.
+ */
+final class PartitionDefrag {
+  private final Partition partition;
+  private final Shard shard;
+  private final Effort effort;
+  private final boolean evacuatesShared;
+  private final Entry entry = new Entry();
+  private final LongArrayList bucket = new LongArrayList();
+
+  /** The keys in the last bucket whose values have fragmented arenas of their own. */
+  private final Queue<byte[]> largeKeys = new ArrayDeque<>();
+
+  /** The arena of the first of them, once its evacuation has begun. */
+  private @Nullable Arena large;
+
+  private @Nullable DefragCursor largeCursor;
+  private int slot;
+  private long cursor;
+
+  private PartitionDefrag(Shard shard, Partition partition, Effort effort, boolean shared) {
+    this.shard = shard;
+    this.partition = partition;
+    this.effort = effort;
+    evacuatesShared = shared;
+  }
+
+  /** Begins a pass; null when the partition needs none. */
+  static @Nullable PartitionDefrag begin(Shard shard, Partition partition, Effort effort) {
+    Arena arena = partition.arena();
+    boolean shared = arena.isFragmented(effort) && arena.beginEvacuation(effort);
+    return shared || partition.ownArenas().sum(own -> own.isFragmented(effort) ? 1 : 0) > 0
+        ? new PartitionDefrag(shard, partition, effort, shared)
+        : null;
+  }
+
+  /** Continues the pass; true when it has ended. */
+  boolean advance(DefragStep step) {
+    assert shard.isHeld();
+    if (partition.isDropped()) {
+      return true;
+    }
+    while (partition.arena().closeChosen(step) && !step.isOver()) {
+      if (!largeKeys.isEmpty()) {
+        advanceLarge(step);
+      } else if (slot < shard.slots()) {
+        visitBucket(step);
+      } else {
+        if (evacuatesShared) {
+          partition.arena().endEvacuation();
+        }
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private void visitBucket(DefragStep step) {
+    boolean hasLinked = partition.hasLinked(slot);
+    if (partition.slotSize(slot) == 0 || !(evacuatesShared || hasLinked)) {
+      slot++;
+      cursor = 0;
+      return;
+    }
+    if (cursor == 0) {
+      partition.relocateTables(slot, step);
+    }
+    bucket.clear();
+    cursor = partition.keys().scan(slot, cursor, bucket::add);
+    step.spend(1);
+    for (int i = 0; i < bucket.size(); i++) {
+      long element = bucket.getLong(i);
+      long hits = step.hits;
+      // Most records need not even be read.
+      if (hasLinked || partition.arena().isEvacuating(KeyIndex.address(element))) {
+        partition.loadWithPosition(entry, shard.firstSlot() + slot, element);
+        visitKey(step);
+      }
+      if (step.hits > hits) {
+        step.keyHits++;
+      } else {
+        step.keyMisses++;
+      }
+    }
+    if (cursor == 0) {
+      slot++;
+    }
+  }
+
+  private void visitKey(DefragStep step) {
+    partition.relocateRecord(entry, step);
+    if (!entry.isLinked()) {
+      return;
+    }
+    Arena blocks = partition.arenaOf(entry);
+    if (blocks != partition.arena()) {
+      if (blocks.isFragmented(effort)) {
+        largeKeys.add(entry.copyKey());
+      }
+    } else if (evacuatesShared) {
+      AggregateValue.of(partition, entry).relocateParts(new DefragCursor(step, false));
+    }
+  }
+
+  /** Continues with a large value, which may have been changed, replaced or renamed meanwhile. */
+  private void advanceLarge(DefragStep step) {
+    byte[] key = largeKeys.element();
+    boolean isLinked =
+        partition.find(entry.key(key, 0, key.length, partition.seed())) && entry.isLinked();
+    Arena blocks = isLinked ? partition.arenaOf(entry) : partition.arena();
+    boolean isMovable = blocks != partition.arena() && !blocks.isReadInPlace();
+    if (large == null && isMovable && blocks.beginEvacuation(effort)) {
+      large = blocks;
+      largeCursor = new DefragCursor(step, true);
+    }
+    if (blocks == large && largeCursor != null) { // otherwise whoever took it has ended the pass
+      if (isMovable
+          && !(blocks.closeChosen(step)
+              && AggregateValue.of(partition, entry).relocateParts(largeCursor))) {
+        return;
+      }
+      blocks.endEvacuation();
+    }
+    large = null;
+    largeKeys.remove();
+  }
+}

@@ -1,0 +1,102 @@
+package io.hydrion.memory;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.memory.Fragmentation.Effort;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.Test;
+
+class SlabAllocatorTest {
+  private static final int MB = 1 << 20;
+
+  private long heapLeft = Long.MAX_VALUE;
+  private int arrays;
+  private final SlabAllocator slabs =
+      new SlabAllocator(
+          (length, usesReserve) -> {
+            if (length > heapLeft + (usesReserve ? MB : 0)) {
+              return null;
+            }
+            heapLeft -= length;
+            arrays++;
+            return new byte[length];
+          });
+
+  private Span allocate(int bytes) {
+    return requireNonNull(slabs.tryAllocate(bytes));
+  }
+
+  @Test
+  void randomSpans_neverOverlap_andCoalesceCompletely() {
+    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+    System.out.println("SlabAllocatorTest seed " + seed);
+    SplittableRandom random = new SplittableRandom(seed);
+    Span[] spans = new Span[100];
+    for (int step = 0; step < 10_000; step++) {
+      int i = random.nextInt(spans.length);
+      Span old = spans[i];
+      if (old != null) {
+        for (int at = 0; at < old.length(); at += 64) {
+          if (old.array()[old.offset() + at] != i) {
+            throw new AssertionError("overwritten, seed " + seed);
+          }
+        }
+        old.release();
+      }
+      Span span = allocate(1 + random.nextInt(1 << random.nextInt(1, 21)));
+      Arrays.fill(span.array(), span.offset(), span.offset() + span.length(), (byte) i);
+      spans[i] = span;
+      if (step % 500 == 0) {
+        slabs.beginEvacuation(Effort.EVERYTHING);
+      } else if (step % 500 == 100) {
+        slabs.endEvacuation();
+      }
+    }
+    Arrays.stream(spans).forEach(Span::release);
+    assertThat(slabs.activeBytes()).isZero();
+    slabs.releaseEmpty();
+    assertThat(slabs.reservedBytes()).isZero();
+  }
+
+  @Test
+  void largeValuesThatComeAndGo_leaveNoGarbage() {
+    for (int size : new int[] {100_000, MB + 100, 20 * MB}) {
+      allocate(size).release();
+      int before = arrays;
+      for (int i = 0; i < 30; i++) {
+        allocate(size).release();
+        slabs.trim();
+      }
+      assertThat(arrays).isEqualTo(before);
+    }
+  }
+
+  @Test
+  void retainedSpan_isNotReused() {
+    Span span = allocate(1024).retain();
+    span.release();
+    assertThat(slabs.spanBytes()).isEqualTo(1024);
+    span.release();
+    assertThat(slabs.spanBytes()).isZero();
+  }
+
+  @Test
+  void fullHeap_lowersTheLimitBeforeAnAllocationFails_untilThereIsRoomAgain() {
+    MemoryBudget budget = new MemoryBudget(slabs);
+    budget.register(MemoryBudget.Part.KEYS, slabs::spanBytes);
+    budget.refresh();
+    heapLeft = 20 * MB;
+    List<Span> spans = new ArrayList<>();
+    while (budget.isWithinLimit()) {
+      spans.add(allocate(50_000));
+    }
+    assertThat(spans.size() * 50_000).isGreaterThan(15 * MB);
+    heapLeft = 20 * MB;
+    slabs.trim();
+    assertThat(budget.isWithinLimit()).isTrue();
+  }
+}
