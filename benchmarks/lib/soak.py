@@ -125,8 +125,9 @@ class Clients:
 
 def sample(primary, replica, clients, probe):
     count = lambda folder: len(os.listdir(f"/proc/{primary.pid}/{folder}"))
+    stats = primary.call("MEMORY", "STATS")
     return {"RSS (MiB)": primary.memory_mib(), "replica's RSS (MiB)": replica.memory_mib(),
-            "live data (MiB)": int(primary.info("memory")["allocator_allocated"]) / MIB,
+            "live data (MiB)": stats[stats.index(b"budget.keys") + 1] / MIB,
             "hit rate (%)": clients.take_hit_rate(), "p99.9 (ms)": probe.p999_ms(),
             "threads": count("task"), "file descriptors": count("fd")}
 

@@ -120,7 +120,7 @@ class FullCacheTest {
     start(isLaunched, "--maxmemory 160mb --maxmemory-policy allkeys-random");
     for (int size : new int[] {500, 2000, 8000, 100_000, MB, 3 * MB, 700}) {
       assertThat(write(200 * MB, size)).as("refused writes of %d bytes", size).isZero();
-      assertThat(info("allocator_allocated")).isGreaterThan(MAXMEMORY / 10 * 9);
+      assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 10 * 9);
     }
   }
 
@@ -134,7 +134,7 @@ class FullCacheTest {
     write(100 * MB, 1000);
     assertThatThrownBy(() -> client.setrange("hopeless", 400 * MB, "x"))
         .hasMessageStartingWith("OOM");
-    assertThat(info("allocator_allocated")).isGreaterThan(MAXMEMORY / 2);
+    assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 2);
   }
 
   @Test

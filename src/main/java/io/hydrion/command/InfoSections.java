@@ -283,7 +283,7 @@ final class InfoSections {
     zero("used_memory_startup");
     line("used_memory_dataset", m.dataset());
     line("used_memory_dataset_perc", decimals("%.2f%%", m.datasetPercent()));
-    line("allocator_allocated", m.allocated());
+    line("allocator_allocated", m.used());
     line("allocator_active", m.active());
     line("allocator_resident", m.resident());
     zero("allocator_muzzy");
@@ -292,7 +292,7 @@ final class InfoSections {
     bytes("maxmemory", settings.maxmemory());
     line("maxmemory_policy", settings.text("maxmemory-policy"));
     line("allocator_frag_ratio", decimals("%.2f", m.fragmentation()));
-    line("allocator_frag_bytes", m.active() - m.allocated());
+    line("allocator_frag_bytes", m.active() - m.used());
     line("allocator_rss_ratio", decimals("%.2f", m.residentRatio()));
     line("allocator_rss_bytes", m.resident() - m.active());
     line("rss_overhead_ratio", decimals("%.2f", m.rssRatio()));

@@ -14,8 +14,8 @@ import java.util.Locale;
  * @param peak the most that {@code used} has been
  * @param clients clients and their buffers
  * @param tables the tables that lead to the records
- * @param allocated the blocks of keys and values
- * @param active the slabs that contain them
+ * @param others all parts but the keys
+ * @param active {@code used} with the free room in slabs
  * @param resident the same with the empty slabs
  * @param rss what the process has taken from the system
  */
@@ -24,7 +24,7 @@ record MemoryFigures(
     long peak,
     long clients,
     long tables,
-    long allocated,
+    long others,
     long active,
     long resident,
     long rss,
@@ -42,21 +42,22 @@ record MemoryFigures(
     MemoryBudget budget = engine.budget();
     budget.refresh();
     long used = budget.used();
+    long others = Math.max(0, used - budget.bytes(Part.KEYS));
     return new MemoryFigures(
         used,
         Math.max(used, engine.metrics().peakMemory()),
         engine.clientMemory().total(),
         keyspace.indexBytes(),
-        budget.bytes(Part.KEYS),
-        keyspace.slabs().activeBytes(),
-        keyspace.slabs().reservedBytes(),
+        others,
+        others + keyspace.slabs().activeBytes(),
+        others + keyspace.slabs().reservedBytes(),
         ProcessFigures.residentBytes(),
         keys);
   }
 
   /** Everything except data: tables and buffers. */
   long overhead() {
-    return tables + used - allocated;
+    return tables + others;
   }
 
   long dataset() {
@@ -72,7 +73,7 @@ record MemoryFigures(
   }
 
   double fragmentation() {
-    return ratio(active, allocated);
+    return ratio(active, used);
   }
 
   double residentRatio() {

@@ -66,12 +66,12 @@ final class MemoryReport {
     number(out, "dataset.bytes", m.dataset());
     real(out, "dataset.percentage", m.datasetPercent());
     real(out, "peak.percentage", m.peakPercent());
-    number(out, "allocator.allocated", m.allocated());
+    number(out, "allocator.allocated", m.used());
     number(out, "allocator.active", m.active());
     number(out, "allocator.resident", m.resident());
     number(out, "allocator.muzzy", 0);
     real(out, "allocator-fragmentation.ratio", m.fragmentation());
-    number(out, "allocator-fragmentation.bytes", m.active() - m.allocated());
+    number(out, "allocator-fragmentation.bytes", m.active() - m.used());
     real(out, "allocator-rss.ratio", m.residentRatio());
     number(out, "allocator-rss.bytes", m.resident() - m.active());
     real(out, "rss-overhead.ratio", m.rssRatio());
@@ -106,7 +106,7 @@ final class MemoryReport {
           + " is in use.\n";
     }
     List<String> findings = new ArrayList<>();
-    if (m.fragmentation() > 1.25 && m.active() - m.allocated() > NOTABLE_BYTES) {
+    if (m.fragmentation() > 1.25 && m.active() - m.used() > NOTABLE_BYTES) {
       findings.add(
           String.format(
               Locale.ROOT,
@@ -116,7 +116,7 @@ final class MemoryReport {
                   ? "Defragmentation is under way."
                   : "A snapshot may hold old values, or a script may hold up defragmentation."));
     }
-    if (m.rss() > 2 * (m.resident() + m.used() - m.allocated()) + PROCESS_BYTES) {
+    if (m.rss() > 2 * m.resident() + PROCESS_BYTES) {
       findings.add(
           "The process takes "
               + MemoryFigures.human(m.rss())
@@ -171,7 +171,8 @@ final class MemoryReport {
     Keyspace keyspace = engine.keyspace();
     text.append("arenas: in use ").append(keyspace.memory() - m.tables());
     text.append(", tables ").append(m.tables());
-    text.append(", reserved ").append(m.resident()).append('\n');
+    text.append(", chunks ").append(keyspace.slabs().spanBytes());
+    text.append(", slabs ").append(keyspace.slabs().reservedBytes()).append('\n');
     for (int i = 0; i < keyspace.shardCount(); i++) {
       text.append("shard ").append(i).append(": ");
       text.append(keyspace.shard(i).memory()).append('\n');

@@ -59,6 +59,7 @@ public final class Dispatcher {
     w.begin(s, end - from, a.length - end);
     eviction.makeRoom(w); // clients' buffers count too, and reads make them grow
     int at = from;
+    long drained = out.drained();
     long changes = w.stats().dirty;
     try {
       while (at < end) {
@@ -97,7 +98,8 @@ public final class Dispatcher {
         s.setLastCommand(w.running());
       }
       if (sessions.isReplyBufferResizing()) {
-        s.noteReplies(out.length(), w.nowMillis(), sessions.replyPeakResetMs());
+        s.noteReplies(
+            out.drained() - drained + out.length(), w.nowMillis(), sessions.replyPeakResetMs());
       }
       w.end();
       if (w.stats().dirty != changes) {

@@ -1,8 +1,8 @@
 package io.hydrion.memory;
 
 /**
- * Decides when an allocator is worth a pass of defragmentation. After a pass that has gained
- * nothing, the next one waits for more waste. Guarded by the allocator's lock.
+ * Decides when an allocator is worth a pass of defragmentation. After several passes that have
+ * gained nothing, the next one waits for more waste. Guarded by the allocator's lock.
  */
 public final class Fragmentation {
   /** How hard to try. */
@@ -27,7 +27,14 @@ public final class Fragmentation {
     }
   }
 
+  /** One pass may add waste by opening a new chunk or slab, which the next ones fill. */
+  private static final int FUTILE_PASSES_MAX = 4;
+
+  private int futilePasses;
+
+  /** The waste before the first of the futile passes. */
   private long wasteBefore;
+
   private long futileWaste;
 
   /** Whether free bytes that the allocator cannot give back have grown beyond the tolerated. */
@@ -38,11 +45,15 @@ public final class Fragmentation {
   }
 
   public void beginPass(long waste) {
-    wasteBefore = waste;
+    if (futilePasses == 0) {
+      wasteBefore = waste;
+    }
   }
 
   /** Waste that has grown during the pass comes from new deletions, and is worth another. */
   public void endPass(long waste) {
-    futileWaste = waste >= wasteBefore - wasteBefore / 64 ? wasteBefore : 0;
+    futilePasses = waste < wasteBefore - wasteBefore / 64 ? 0 : futilePasses + 1;
+    futileWaste = futilePasses < FUTILE_PASSES_MAX ? 0 : wasteBefore;
+    futilePasses %= FUTILE_PASSES_MAX;
   }
 }

@@ -40,6 +40,9 @@ public final class SlabAllocator {
   /** A slab has room for about this many spans of the size that it was made for. */
   private static final int SPANS_PER_SLAB = 15;
 
+  /** A pass takes at least this many slabs, since the sparsest may just be the one being filled. */
+  private static final int EVACUATED_MIN = 4;
+
   /** An empty slab survives this many calls of {@link #trim}. */
   private static final int IDLE_TICKS_MAX = 20;
 
@@ -77,6 +80,10 @@ public final class SlabAllocator {
   private final Set<Slab> empty = new LinkedHashSet<>();
   private final NavigableSet<Span> free = new TreeSet<>(SlabAllocator::compare);
   private final Span probe = new Slab(this, Bytes.EMPTY, -1, false).first;
+
+  /** The sparsest first. */
+  private final List<Slab> evacuating = new ArrayList<>();
+
   private final Fragmentation fragmentation = new Fragmentation();
   private @Nullable Executor background;
   private boolean isPreparing;
@@ -147,26 +154,44 @@ public final class SlabAllocator {
   public @Nullable Span tryAllocate(int bytes) {
     int length = bytes + ALIGNMENT - 1 & -ALIGNMENT;
     Span span = reuse(length);
-    if (span != null) {
-      return span;
+    if (span == null) {
+      span = fromNewSlab(length, slabBytes(length), false);
     }
-    byte[] array = heap.allocate(slabBytes(length), false);
-    if (array == null) {
-      releaseEmpty();
-      boolean isSmall = length <= SMALL_MAX;
-      if (isSmall) {
-        isStarved = true;
-      }
-      array = heap.allocate(Heap.arrayLength(Math.max(length, SLAB_MIN)), isSmall);
-    }
-    synchronized (this) {
-      if (array != null) {
-        return cut(addSlab(array, length > SHARED_MAX).first, length);
-      }
+    return span != null ? span : fromFullHeap(length);
+  }
 
-      endEvacuation(); // its holes are better than nothing
-      return reuse(length);
+  /** Tries holes in evacuating slabs, then ever smaller slabs, and last the heap's reserve. */
+  private @Nullable Span fromFullHeap(int length) {
+    Span span = reopen(length);
+    if (span == null) {
+      releaseEmpty();
     }
+    int least = Heap.arrayLength(Math.max(length, SLAB_MIN));
+    for (int size = SLAB_MAX / 2; span == null && size >= SLAB_USUAL; size /= 2) {
+      if (size > least && size < slabBytes(length)) {
+        span = fromNewSlab(length, size - Heap.ARRAY_HEADER, false);
+      }
+    }
+    if (span == null && length <= SMALL_MAX) {
+      isStarved = true;
+    }
+    return span != null ? span : fromNewSlab(length, least, length <= SMALL_MAX);
+  }
+
+  private @Nullable Span fromNewSlab(int length, int slabBytes, boolean usesReserve) {
+    byte[] array = heap.allocate(slabBytes, usesReserve); // takes long, so without the lock
+    synchronized (this) {
+      return array == null ? null : cut(addSlab(array, length > SHARED_MAX).first, length);
+    }
+  }
+
+  /** Ends the evacuation of slabs, the fullest first, until one has room for a span. */
+  private synchronized @Nullable Span reopen(int length) {
+    while (length <= SHARED_MAX && bestFit(length) == null && !evacuating.isEmpty()) {
+      setEvacuating(evacuating.removeLast(), false);
+    }
+    Span found = length <= SHARED_MAX ? bestFit(length) : null;
+    return found == null ? null : cut(found, length);
   }
 
   private synchronized @Nullable Span reuse(int length) {
@@ -249,7 +274,10 @@ public final class SlabAllocator {
     spanBytes -= span.length;
     Span merged = coalesce(span);
     if (slab.usedBytes == 0) {
-      slab.isEvacuating = false;
+      if (slab.isEvacuating) {
+        slab.isEvacuating = false;
+        evacuating.remove(slab);
+      }
       slab.idleTicks = 0;
       empty.add(slab);
       activeBytes -= slab.array.length;
@@ -365,6 +393,7 @@ public final class SlabAllocator {
     for (Slab slab : slabs) {
       if (slab.usedBytes > 0
           && !slab.isDedicated
+          && !slab.isEvacuating
           && effort.isSparse(slab.usedBytes, slab.array.length)) {
         sparse.add(slab);
       }
@@ -372,8 +401,9 @@ public final class SlabAllocator {
     sparse.sort(Comparator.comparingDouble(slab -> (double) slab.usedBytes / slab.array.length));
     fragmentation.beginPass(waste);
     long quota = effort.quota(activeBytes) / 4; // these passes are cheap
-    for (int i = 0; i < sparse.size() && quota > 0; i++) {
+    for (int i = 0; i < sparse.size() && (quota > 0 || i < EVACUATED_MIN); i++) {
       setEvacuating(sparse.get(i), true);
+      evacuating.add(sparse.get(i));
       quota -= sparse.get(i).usedBytes;
     }
     return true;
@@ -381,11 +411,8 @@ public final class SlabAllocator {
 
   /** Lets the slabs that could not be emptied serve allocations again. */
   public synchronized void endEvacuation() {
-    for (Slab slab : slabs) {
-      if (slab.isEvacuating) {
-        setEvacuating(slab, false);
-      }
-    }
+    evacuating.forEach(slab -> setEvacuating(slab, false));
+    evacuating.clear();
     fragmentation.endPass(activeBytes - spanBytes);
   }
 

@@ -9,6 +9,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SlabAllocatorTest {
   private static final int MB = 1 << 20;
@@ -98,5 +100,30 @@ class SlabAllocatorTest {
     heapLeft = 20 * MB;
     slabs.trim();
     assertThat(budget.isWithinLimit()).isTrue();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"60000, false", "500000, false", "1100000, false", "500000, true"})
+  void halfEmptySlabs_areCompacted_alsoInAFullHeap(int size, boolean isFull) {
+    List<Span> kept = new ArrayList<>();
+    List<Span> freed = new ArrayList<>();
+    while (slabs.spanBytes() < 200 * MB) {
+      kept.add(allocate(size));
+      freed.add(allocate(isFull ? size : size * 3 / 4));
+    }
+    freed.forEach(Span::release);
+    heapLeft = isFull ? -MB : heapLeft;
+    for (int pass = 0; slabs.beginEvacuation(Effort.NORMAL); pass++) {
+      assertThat(pass).isLessThan(200);
+      kept.replaceAll(span -> span.isEvacuating() ? move(span) : span);
+      slabs.endEvacuation();
+    }
+    assertThat(slabs.activeBytes()).isLessThan(slabs.spanBytes() * 11 / 10 + 16 * MB);
+  }
+
+  private Span move(Span span) {
+    Span moved = allocate(span.length());
+    span.release();
+    return moved;
   }
 }
