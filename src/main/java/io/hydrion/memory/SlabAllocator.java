@@ -41,7 +41,7 @@ public final class SlabAllocator {
   private static final int SPANS_PER_SLAB = 15;
 
   /** A pass takes at least this many slabs, since the sparsest may just be the one being filled. */
-  private static final int EVACUATED_MIN = 4;
+  private static final int EVACUATED_MIN = 3;
 
   /** An empty slab survives this many calls of {@link #trim}. */
   private static final int IDLE_TICKS_MAX = 20;
@@ -196,25 +196,12 @@ public final class SlabAllocator {
 
   private synchronized @Nullable Span reuse(int length) {
     Span found = length > SHARED_MAX ? emptyDedicated(length) : bestFit(length);
-    while (found != null && found.slab.usedBytes == 0 && isTooSmall(found.slab, length)) {
-      drop(found.slab);
-      found = bestFit(length);
-    }
     return found == null ? null : cut(found, length);
   }
 
   private @Nullable Span bestFit(int length) {
     probe.length = length;
     return free.ceiling(probe);
-  }
-
-  /** Whether spans of a length would leave much of a slab unused, and less of a new one. */
-  private boolean isTooSmall(Slab slab, int length) {
-    int bytes = slab.array.length;
-    return !isStarved
-        && !slab.isDedicated
-        && bytes % length > bytes / 12
-        && bytes < slabBytes(length) / 2;
   }
 
   private @Nullable Span emptyDedicated(int length) {
@@ -311,7 +298,10 @@ public final class SlabAllocator {
     if (length > SHARED_MAX) {
       return Heap.arrayLength(length);
     }
-    int ideal = Math.clamp((long) length * SPANS_PER_SLAB, SLAB_USUAL, SLAB_MAX);
+    // A large server has large slabs in any case, so that they still fit when values grow.
+    int least =
+        Math.clamp(Math.min(reservedBytes / 16, Heap.capacity() / 64), SLAB_USUAL, SLAB_MAX / 2);
+    int ideal = Math.clamp((long) length * SPANS_PER_SLAB, least, SLAB_MAX);
     int wanted = Math.max(Math.clamp(reservedBytes / 4, SLAB_MIN, ideal), 3 * length);
     return Integer.highestOneBit(2 * wanted - 1) - Heap.ARRAY_HEADER;
   }

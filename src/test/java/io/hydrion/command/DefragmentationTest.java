@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -214,5 +215,35 @@ class DefragmentationTest {
       moveSomething();
     } while (!cursor.equals("0"));
     assertThat(new HashSet<>(keys).size()).isEqualTo(keys.size()).isEqualTo(20_000);
+  }
+
+  /** Pipelines are prefetched without a lock. */
+  @Test
+  void pipelines_whileAnotherThreadMovesEverything_readWhatWasWritten() {
+    for (int i = 0; i < 5000; i++) {
+      run("SET K:N V; HSET K N V", "k", i);
+    }
+    AtomicBoolean isDone = new AtomicBoolean();
+    CompletableFuture<Void> mover =
+        CompletableFuture.runAsync(
+            () -> {
+              while (!isDone.get()) {
+                moveSomething();
+                Thread.yield();
+              }
+            });
+    try {
+      String[][] reads = new String[50][];
+      for (int first = 0;
+          first < 50_000 || (defragmenter.counts().hits() < 20_000 && !mover.isDone());
+          first += reads.length) {
+        int from = first % 5000;
+        Arrays.setAll(reads, i -> ((i % 2 == 0 ? "GET k:" : "HGET k ") + (from + i)).split(" "));
+        assertThat(client.pipeline(reads)).isEqualTo(control.pipeline(reads));
+      }
+    } finally {
+      isDone.set(true);
+      mover.join();
+    }
   }
 }
