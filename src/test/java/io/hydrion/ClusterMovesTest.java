@@ -166,6 +166,32 @@ class ClusterMovesTest {
     assertThat(servers.getFirst().store().size() + joined.store().size()).isEqualTo(2L * COUNTERS);
   }
 
+  @Test
+  void slotsThatMoveWhileMemoryIsDefragmented_arriveWhole_andTheirMemoryIsFreed() {
+    String value = "v".repeat(4000);
+    try (UnifiedJedis client = clusterClient()) {
+      for (int i = 0; i < 6000; i++) {
+        client.hset("k" + i % 300, "f" + i, i + value);
+      }
+      Hydrion joined = join();
+      for (int i = 0; i < 6000; i++) {
+        if (i % 7 != 0) {
+          client.hdel("k" + i % 300, "f" + i);
+        }
+      }
+      await().atMost(PATIENCE).until(() -> slots(joined) >= Slots.COUNT / 3);
+      Hydrion leaving = servers.get(1);
+      await().atMost(PATIENCE).until(() -> !call(leaving, "INFO").contains("active_defrag_hits:0"));
+      assertThat(call(leaving, "CLUSTER", "LEAVE")).isEqualTo("OK");
+      await()
+          .atMost(PATIENCE)
+          .until(() -> call(leaving, "MEMORY", "MALLOC-STATS").contains("chunks 0,"));
+      for (int i = 0; i < 6000; i += 7) {
+        assertThat(client.hget("k" + i % 300, "f" + i)).isEqualTo(i + value);
+      }
+    }
+  }
+
   private static HostAndPort address(Hydrion server) {
     return new HostAndPort("127.0.0.1", server.port());
   }

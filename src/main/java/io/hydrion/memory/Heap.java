@@ -7,6 +7,8 @@ import java.lang.management.MemoryUsage;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -38,11 +40,19 @@ public final class Heap {
   /** Smaller arrays are covered by the margin. */
   private static final int SMALL = 64 * 1024;
 
+  private static final long POLL_NS = 100_000;
+
   private static final List<LongSupplier> HOLDERS = new CopyOnWriteArrayList<>();
   private static final Object LOCK = new Object();
 
+  /** Bytes of the arrays that have been found to fit, and are being allocated. */
+  private static final AtomicLong ALLOCATING = new AtomicLong();
+
+  /** Held while an array is admitted, so that two threads do not rely on the same free memory. */
+  private static final Object ADMISSION = new Object();
+
   // Guarded by LOCK.
-  private static long allocating;
+
   private static long lastSurvived;
   private static long lastHeld;
   private static long foreign;
@@ -105,19 +115,26 @@ public final class Heap {
 
   /** As above; {@code usesReserve} allows half of the margin, to finish what has begun. */
   static byte @Nullable [] tryBytes(int length, boolean usesReserve) {
-    long inFlight;
-    synchronized (LOCK) {
-      allocating += length; // two threads must not rely on the same free memory
-      inFlight = allocating;
+    long needed = length - (usesReserve ? reserve() : 0);
+    if (!fits(needed)) { // this may wait for a cycle, which should not hold up others
+      return null;
+    }
+    synchronized (ADMISSION) {
+      // The JVM may already count an array that is being allocated, so only its end tells.
+      while (ALLOCATING.get() > 0 && !fitsBesideGarbage(needed + ALLOCATING.get())) {
+        LockSupport.parkNanos(POLL_NS);
+      }
+      if (!fits(needed)) {
+        return null;
+      }
+      ALLOCATING.addAndGet(length);
     }
     try {
-      return fits(inFlight - (usesReserve ? reserve() : 0)) ? new byte[length] : null;
+      return new byte[length];
     } catch (OutOfMemoryError e) { // the estimate was wrong, or the room is not in one piece
       return null;
     } finally {
-      synchronized (LOCK) {
-        allocating -= length;
-      }
+      ALLOCATING.addAndGet(-length);
     }
   }
 

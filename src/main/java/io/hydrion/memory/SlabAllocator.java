@@ -299,9 +299,9 @@ public final class SlabAllocator {
       return Heap.arrayLength(length);
     }
     // A large server has large slabs in any case, so that they still fit when values grow.
-    int least =
-        Math.clamp(Math.min(reservedBytes / 16, Heap.capacity() / 64), SLAB_USUAL, SLAB_MAX / 2);
-    int ideal = Math.clamp((long) length * SPANS_PER_SLAB, least, SLAB_MAX);
+    long least = Math.min(reservedBytes / 16, SLAB_MAX / 2);
+    int most = Math.clamp(Heap.capacity() / 48, SLAB_USUAL, SLAB_MAX);
+    int ideal = Math.clamp(Math.max((long) length * SPANS_PER_SLAB, least), SLAB_USUAL, most);
     int wanted = Math.max(Math.clamp(reservedBytes / 4, SLAB_MIN, ideal), 3 * length);
     return Integer.highestOneBit(2 * wanted - 1) - Heap.ARRAY_HEADER;
   }
