@@ -614,7 +614,7 @@
         <configuration>
           <archive>
             <manifest>
-              <mainClass>io.hydrion.Main</mainClass>
+              <mainClass>io.hydrion.cli.Main</mainClass>
               <addClasspath>true</addClasspath>
               <classpathPrefix>lib/</classpathPrefix>
               <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
@@ -869,7 +869,7 @@
                 <configuration>
                   <excludes>
                     <!-- The tests run their versions for Java 25, and a report takes one of a name. -->
-                    <exclude>io/hydrion/lua/Compiler.class</exclude>
+                    <exclude>io/hydrion/lua/jit/JitCompiler.class</exclude>
                   </excludes>
                 </configuration>
               </execution>
@@ -1002,8 +1002,8 @@
                   </compileSourceRoots>
                   <testIncludes>
                     <testInclude>io/hydrion/benchmarks/*</testInclude>
-                    <testInclude>io/hydrion/cluster/node/GossipSimulation.java</testInclude>
-                    <testInclude>io/hydrion/cluster/node/VirtualTime.java</testInclude>
+                    <testInclude>io/hydrion/cluster/gossip/GossipSimulation.java</testInclude>
+                    <testInclude>io/hydrion/cluster/gossip/VirtualTime.java</testInclude>
                     <testInclude>io/hydrion/table/sql/Duck.java</testInclude>
                     <testInclude>io/hydrion/table/sql/Tpch.java</testInclude>
                   </testIncludes>

@@ -1,9 +1,9 @@
-import io.hydrion.event.Durability;
 import io.hydrion.event.Event;
-import io.hydrion.event.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
-import io.hydrion.event.remote.EventClient;
+import io.hydrion.event.SyncPolicy;
+import io.hydrion.event.client.EventClient;
+import io.hydrion.event.store.EventStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -119,7 +119,7 @@ final class EventLoad {
 
   /** One thread that has many appends under way. */
   private void async(int events) throws IOException {
-    Durability durability = Durability.async(Duration.ofMillis(10), 16 << 20);
+    SyncPolicy durability = SyncPolicy.async(Duration.ofMillis(10), 16 << 20);
     try (EventStore store = EventStore.open(directory, durability)) {
       String[] streams = new String[STREAMS];
       Arrays.setAll(streams, i -> "stream-" + i);
@@ -253,7 +253,7 @@ final class EventLoad {
 
   /** Appends at a fixed rate, with one subscriber. */
   private void live(int rate, double seconds) throws Exception {
-    try (EventStore store = EventStore.open(directory, Durability.everySecond())) {
+    try (EventStore store = EventStore.open(directory, SyncPolicy.everySecond())) {
       measureLive(store, rate, (int) (rate * seconds)); // warms up
       long[] ns = measureLive(store, rate, (int) (rate * seconds));
       printLatencies("live", ns, ns.length);

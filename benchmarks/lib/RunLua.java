@@ -1,22 +1,24 @@
-import io.hydrion.lua.Chunk;
 import io.hydrion.lua.LuaFunction;
+import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.Operations;
-import io.hydrion.lua.StringLibrary;
-import io.hydrion.lua.TableLibrary;
+import io.hydrion.lua.parser.Chunk;
+import io.hydrion.lua.stdlib.BaseLibrary;
+import io.hydrion.lua.stdlib.StringLibrary;
+import io.hydrion.lua.stdlib.TableLibrary;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** Runs a Lua program in this process, as `lua5.1 FILE` does, with a clock of its own. */
 public class RunLua {
   public static void main(String[] args) throws Exception {
-    LuaState state = new LuaState(1 << 30);
+    LuaState state = BaseLibrary.newState(new LuaMemory(() -> 1 << 30));
     StringLibrary.install(state);
     TableLibrary.install(state);
     state.globals().put(LuaString.of("print"), LuaFunction.of(RunLua::print));
     state.globals().put(LuaString.of("clock"), LuaFunction.of((s, a) -> System.nanoTime() / 1e9));
-    state.run(state.load(Chunk.parse(Files.readAllBytes(Path.of(args[0])), "@" + args[0])));
+    state.run(Chunk.parse(Files.readAllBytes(Path.of(args[0])), "@" + args[0]).load(state));
   }
 
   private static Object print(LuaState state, Object[] args) {

@@ -1,7 +1,7 @@
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.Event;
-import io.hydrion.event.EventStore;
+import io.hydrion.event.store.EventStore;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import java.io.IOException;

@@ -1,14 +1,14 @@
 package io.hydrion.benchmarks;
 
-import io.hydrion.command.Commands;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
 import io.hydrion.execution.Worker;
-import io.hydrion.session.Outlet;
+import io.hydrion.session.ClientOutput;
 import io.hydrion.session.Session;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Clock;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
@@ -59,7 +59,7 @@ public class DispatchBenchmark {
     Settings settings = new Settings(Config.builder().port(0).set("io-threads", "1").build());
     SplittableRandom random = new SplittableRandom(42);
     engine = new Engine(settings, Commands::all, Map.of(), Clock.system(), random);
-    worker = engine.newWorker();
+    worker = engine.backend().newWorker();
     session = new Session(1, new Nowhere(), "jmh:0", "jmh:0", true, false, 0);
     session.setAuthenticated(true);
     String value = "v".repeat(64);
@@ -94,7 +94,7 @@ public class DispatchBenchmark {
   }
 
   private int run(byte[] bytes) {
-    engine.dispatcher().process(session, worker, bytes, 0, bytes.length);
+    engine.backend().dispatcher().process(session, worker, bytes, 0, bytes.length);
     int replied = worker.out().length();
     worker.out().clear();
     return replied;
@@ -120,7 +120,7 @@ public class DispatchBenchmark {
     return runAll(sets);
   }
 
-  private static final class Nowhere implements Outlet {
+  private static final class Nowhere implements ClientOutput {
     @Override
     public void send(byte[] bytes) {}
 

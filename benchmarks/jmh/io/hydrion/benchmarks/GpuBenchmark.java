@@ -11,7 +11,7 @@ import io.hydrion.table.gpu.GpuEngine.Choice;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.sql.Sql;
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;

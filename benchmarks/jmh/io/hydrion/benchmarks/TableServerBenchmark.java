@@ -7,10 +7,10 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
-import io.hydrion.table.data.Longs;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.Packer;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Type;
+import io.hydrion.table.encoding.Longs;
+import io.hydrion.table.encoding.Packer;
 import io.hydrion.table.format.ArrowReader;
 import io.hydrion.table.format.ArrowWriter;
 import io.hydrion.table.format.Codec;
@@ -110,7 +110,7 @@ public final class TableServerBenchmark {
         () -> {
           TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
           ArrowReader.read(
-              stream, ArrowReader.readSchema(stream), Memory.unlimited(), insertion::add);
+              stream, ArrowReader.readSchema(stream), MemoryTracker.unlimited(), insertion::add);
           insertion.finish();
         });
   }

@@ -1,38 +1,13 @@
 package io.hydrion;
 
-import io.hydrion.cluster.Authority;
-import io.hydrion.cluster.move.Moves;
-import io.hydrion.command.Commands;
 import io.hydrion.config.Config;
-import io.hydrion.config.ConfigException;
-import io.hydrion.config.ConfigText;
-import io.hydrion.config.RenameCommand;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
-import io.hydrion.engine.Engine;
-import io.hydrion.execution.Row;
-import io.hydrion.gateway.Gateway;
-import io.hydrion.server.RespServer;
-import io.hydrion.server.ServerLog;
-import io.hydrion.util.Clock;
-import io.hydrion.util.Disk;
-import io.hydrion.util.FileDisk;
-import io.hydrion.util.SeededHash;
-import io.hydrion.util.Version;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Locale;
-import java.util.Map;
+import io.hydrion.engine.Server;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.FileDisk;
 import java.util.Set;
-import java.util.SplittableRandom;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,40 +22,13 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class Hydrion implements AutoCloseable {
-  private static final Logger LOG = LogManager.getLogger(Hydrion.class);
-
-  /** When loading takes longer than this, HTTP does not wait for it: probes want an answer. */
-  private static final long HTTP_DELAY_MS = 1000;
-
-  /** A node needs its processor for joining the cluster first. */
-  private static final long NODE_WARM_UP_DELAY_MS = 60_000;
-
-  /** How long a server that stops tries to give its slots away. */
-  private static final long LEAVE_MILLIS_MAX = 600_000;
-
-  private final Config config;
-  private final Engine engine;
-  private final RespServer server;
-  private final boolean isProcess;
-  private final CountDownLatch stopRequested = new CountDownLatch(1);
-  private @Nullable ClusterMember member;
+  final Server server;
+  private final Store store;
   private @Nullable HydrionClient client;
-  private @Nullable Store store;
 
-  /** Guards the gateway: it may still be starting when the server closes. */
-  private final Object gatewayLock = new Object();
-
-  private @Nullable Gateway gateway;
-  private boolean isGatewayDone;
-  private boolean closed;
-
-  private Hydrion(Config config, Engine engine, RespServer server, boolean isProcess) {
-    this.config = config;
-    this.engine = engine;
+  Hydrion(Server server) {
     this.server = server;
-    this.isProcess = isProcess;
-    engine.shutdown().onPrepared(server::closeListeners);
-    engine.shutdown().onStop(stopRequested::countDown);
+    store = new Store(server.engine().directAccess());
   }
 
   /** Starts a server with default settings on a free port of the loopback interface. */
@@ -88,268 +36,24 @@ public final class Hydrion implements AutoCloseable {
     return start(Config.builder().port(0).bind("127.0.0.1").build());
   }
 
-  /** Starts a server. */
+  /**
+   * Starts a server, and returns once it has loaded its data.
+   *
+   * @throws UncheckedIOException when a port or a file cannot be opened
+   * @throws ConfigException when the configuration requests something that does not exist
+   */
   public static Hydrion start(Config config) {
     return start(config, Clock.system());
   }
 
-  /**
-   * Starts a server with the caller's clock.
-   *
-   * @throws UncheckedIOException when a port or socket cannot be opened
-   * @throws ConfigException when the configuration requests something that does not exist
-   */
+  /** As {@link #start(Config)}, with the caller's clock. */
   public static Hydrion start(Config config, Clock clock) {
-    return start(config, clock, randomGenerator());
+    return start(config, clock, Server.randomGenerator());
   }
 
-  /**
-   * Creates the server of a process, which keeps its data in the current directory. It accepts
-   * connections; {@link #load} must follow.
-   */
-  static Hydrion listen(Config config) {
-    return listen(config, Clock.system(), randomGenerator(), new FileDisk(), true, null);
-  }
-
-  private static RandomGenerator randomGenerator() {
-    return new SplittableRandom(SeededHash.newSeed());
-  }
-
-  /** Starts a server with the caller's source of randomness. */
+  /** As {@link #start(Config)}, with the caller's clock and source of randomness. */
   public static Hydrion start(Config config, Clock clock, RandomGenerator random) {
-    return start(config, clock, random, new FileDisk());
-  }
-
-  /** As above, on the caller's disks. */
-  public static Hydrion start(Config config, Clock clock, RandomGenerator random, Disk disk) {
-    return start(config, clock, random, disk, null);
-  }
-
-  /**
-   * Starts a node of a cluster within this process.
-   *
-   * @param config with {@code cluster-enabled yes}
-   * @param authority shared by all nodes of the cluster
-   */
-  public static Hydrion start(Config config, Authority authority) {
-    return start(config, Clock.system(), randomGenerator(), new FileDisk(), authority);
-  }
-
-  private static Hydrion start(
-      Config config,
-      Clock clock,
-      RandomGenerator random,
-      Disk disk,
-      @Nullable Authority authority) {
-    Hydrion server = listen(config, clock, random, disk, false, authority);
-    boolean started = false;
-    try {
-      started = server.load();
-      if (!started) {
-        throw new IllegalStateException("SHUTDOWN was called while the keys were loaded");
-      }
-      server.startGateway();
-      return server;
-    } catch (IOException e) {
-      started = false;
-      throw new UncheckedIOException(e);
-    } finally {
-      if (!started) {
-        server.close();
-      }
-    }
-  }
-
-  private static Hydrion listen(
-      Config config,
-      Clock clock,
-      RandomGenerator random,
-      Disk disk,
-      boolean isProcess,
-      @Nullable Authority authority) {
-    Settings settings = new Settings(config);
-    Engine engine =
-        new Engine(
-            settings, parts -> commands(config, parts), renamed(config), clock, random, disk);
-    RespServer server = null;
-    boolean listens = false;
-    try {
-      server = new RespServer(engine);
-      engine.loading().begin(); // no command may run before the data has been loaded
-      server.listen(config);
-      Hydrion hydrion = new Hydrion(config, engine, server, isProcess);
-      if (authority != null) {
-        engine.joinCluster(engine.runId(), authority);
-      } else if (settings.clusterEnabled()) {
-        boolean keepsFiles = isProcess || config.isExplicit("dir");
-        hydrion.member = ClusterMember.join(config, engine, disk, keepsFiles);
-      }
-      listens = true;
-      return hydrion;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    } finally {
-      if (!listens) {
-        if (server != null) {
-          server.close();
-        }
-        engine.close();
-      }
-    }
-  }
-
-  /**
-   * Loads the saved keys, and starts serving commands.
-   *
-   * @return false when the server has been told to stop meanwhile
-   */
-  boolean load() {
-    Runnable announcement = isProcess ? announcement(engine.settings(), server) : () -> {};
-    engine.loading().onBegin(announcement);
-    if (isProcess) {
-      engine.replication().onRole(ServerLog::setReplica);
-      var unused = engine.timers().after(HTTP_DELAY_MS, this::startGatewayEarly);
-    }
-    try {
-      if (isProcess || config.isExplicit("dir") || config.isExplicit("appendonly")) {
-        boolean saves = isProcess || config.isExplicit("save");
-        engine.durability().start(saves);
-        if (saves) {
-          engine.saving().keepToSavePoints();
-        }
-      }
-    } catch (IOException e) {
-      requireStopRequest(new UncheckedIOException(e));
-    } catch (UncheckedIOException e) {
-      requireStopRequest(e);
-    }
-    if (isStopRequested()) {
-      return false;
-    }
-    engine.beginService();
-    announcement.run();
-    if (isProcess && !Boolean.getBoolean("hydrion.dev")) { // set by the launcher
-      if (member == null) {
-        engine.snapshots().warmUp();
-      } else {
-        var unused = engine.timers().after(NODE_WARM_UP_DELAY_MS, engine.snapshots()::warmUp);
-      }
-    }
-    return true;
-  }
-
-  /** A failure to load does not matter when the server is shutting down. */
-  private void requireStopRequest(UncheckedIOException failure) {
-    if (!isStopRequested()) {
-      throw failure;
-    }
-  }
-
-  private boolean isStopRequested() {
-    return stopRequested.getCount() == 0;
-  }
-
-  /** Whether the keys are being loaded. */
-  boolean isLoading() {
-    return engine.loading().isRunning();
-  }
-
-  /** Logs once where clients can connect: when loading begins, or when there is nothing to load. */
-  private static Runnable announcement(Settings settings, RespServer server) {
-    AtomicBoolean told = new AtomicBoolean();
-    return () -> {
-      if (!told.getAndSet(true)) {
-        announce(settings, server);
-      }
-    };
-  }
-
-  private static void announce(Settings settings, RespServer server) {
-    String mode = settings.clusterEnabled() ? "cluster" : "standalone";
-    if (settings.flag("always-show-logo")) {
-      LOG.info(
-          "Hydrion {}\n  Running in {} mode\n  Port: {}\n  PID: {}",
-          Version.text(),
-          mode,
-          server.port(),
-          ProcessHandle.current().pid());
-    } else {
-      LOG.info("Running mode={}, port={}.", mode, server.port());
-    }
-    LOG.info("Server initialized");
-  }
-
-  private static Map<String, String> renamed(Config config) {
-    Map<String, String> renamed = new HashMap<>();
-    for (RenameCommand rename : config.renamedCommands()) {
-      renamed.put(rename.from().toLowerCase(Locale.ROOT), ConfigText.toByteString(rename.to()));
-    }
-    return renamed;
-  }
-
-  /**
-   * All commands; rejects a configuration that renames an unknown command, or to an existing name.
-   */
-  private static List<Row> commands(Config config, Engine engine) {
-    List<Row> rows = Commands.all(engine);
-    Set<String> names = new HashSet<>();
-    rows.forEach(row -> names.add(row.command().name()));
-    for (RenameCommand rename : config.renamedCommands()) {
-      if (!names.contains(rename.from().toLowerCase(Locale.ROOT))) {
-        throw ConfigException.at(rename.origin(), "No such command in rename-command");
-      }
-      if (names.contains(rename.to().toLowerCase(Locale.ROOT))) {
-        throw ConfigException.at(rename.origin(), "Target command name already exists");
-      }
-    }
-    return rows;
-  }
-
-  /**
-   * Starts to serve HTTP, unless that has happened or is not wanted. An embedded server does it
-   * only when asked; a process does without if it was not asked and the default port is taken.
-   *
-   * @throws IOException when the configured port cannot be opened
-   */
-  void startGateway() throws IOException {
-    boolean isConfigured = config.isExplicit("http-port");
-    boolean isWanted = config.ephemeralHttpPort() || config.httpPort() != 0;
-    if (isWanted && (isProcess || isConfigured)) {
-      synchronized (gatewayLock) {
-        if (!isGatewayDone) {
-          try {
-            gateway = Gateway.start(engine, config.httpPort());
-          } catch (IOException e) {
-            if (isConfigured) {
-              throw e;
-            }
-            LOG.warn("{}; going on without HTTP", e.getMessage());
-          }
-          isGatewayDone = true;
-        }
-      }
-    }
-  }
-
-  /** Serves HTTP while the keys are loaded. A failure comes again after loading. */
-  private void startGatewayEarly() {
-    try {
-      startGateway();
-    } catch (IOException e) {
-      LOG.warn(e.getMessage());
-    }
-  }
-
-  /** The port for HTTP; 0 when there is none. */
-  public int httpPort() {
-    synchronized (gatewayLock) {
-      return gateway == null ? 0 : gateway.port();
-    }
-  }
-
-  /** The port for other nodes of the cluster; 0 when there is none. */
-  public int clusterPort() {
-    return member == null ? 0 : member.port();
+    return new Hydrion(Server.start(config, clock, random, new FileDisk(), null));
   }
 
   /** The port for RESP clients; 0 when there is none. */
@@ -357,16 +61,23 @@ public final class Hydrion implements AutoCloseable {
     return server.port();
   }
 
+  /** The port for HTTP; 0 when there is none. */
+  public int httpPort() {
+    return server.httpPort();
+  }
+
+  /** The port for other nodes of the cluster; 0 when there is none. */
+  public int clusterPort() {
+    return server.clusterPort();
+  }
+
   /** The settings, as CONFIG GET and CONFIG SET see them. */
   public Settings settings() {
-    return engine.settings();
+    return server.settings();
   }
 
   /** Direct access to the keys of database 0, without commands. */
-  public synchronized Store store() {
-    if (store == null) {
-      store = new Store(engine);
-    }
+  public Store store() {
     return store;
   }
 
@@ -380,12 +91,12 @@ public final class Hydrion implements AutoCloseable {
 
   /** Creates a client with its own database, transaction and subscriptions; close it after use. */
   public HydrionClient newClient() {
-    return new HydrionClient(engine);
+    return new HydrionClient(server.engine().backend());
   }
 
-  /** Waits for SHUTDOWN or {@link #requestStop}. */
-  void awaitStopRequest() throws InterruptedException {
-    stopRequested.await();
+  /** Waits for SHUTDOWN, {@link #requestStop} or {@link #close}. */
+  public void awaitStopRequest() throws InterruptedException {
+    server.awaitStopRequest();
   }
 
   /**
@@ -393,51 +104,16 @@ public final class Hydrion implements AutoCloseable {
    *
    * @return false when the server keeps running because data could not be saved
    */
-  boolean requestStop(Set<ShutdownOption> options) {
-    Moves moves = engine.moves();
-    if (moves != null && settings().flag("cluster-leave-on-stop") && !isStopRequested()) {
-      String error = moves.leave(LEAVE_MILLIS_MAX, true);
-      if (error != null) {
-        LOG.warn("This node stops as a member of the cluster: {}", error);
-      }
-    }
-    boolean can = engine.shutdown().prepare(options);
-    if (can) {
-      engine.shutdown().stop();
-    }
-    return can;
-  }
-
-  /** Ends the process without waiting for anything. */
-  void halt() {
-    engine.saving().deleteUnfinished();
-    Runtime.getRuntime().halt(1);
+  public boolean requestStop(Set<ShutdownOption> options) {
+    return server.requestStop(options);
   }
 
   /** Closes all connections and stops all threads. */
   @Override
   public synchronized void close() {
-    if (closed) {
-      return;
-    }
-    closed = true;
-    stopRequested.countDown();
     if (client != null) {
       client.close();
     }
-    synchronized (gatewayLock) {
-      isGatewayDone = true;
-      if (gateway != null) {
-        gateway.close();
-      }
-    }
-    if (member != null) {
-      member.close(); // a replica takes over
-    }
     server.close();
-    if (!engine.shutdown().isPrepared()) { // otherwise losses may have been accepted
-      engine.durability().rewriting().awaitLog();
-    }
-    engine.close();
   }
 }

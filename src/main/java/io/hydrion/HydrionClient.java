@@ -1,10 +1,10 @@
 package io.hydrion;
 
-import io.hydrion.engine.Engine;
-import io.hydrion.engine.LocalConnection;
 import io.hydrion.execution.Worker;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.server.Backend;
+import io.hydrion.server.LocalConnection;
 import io.hydrion.util.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -43,11 +43,11 @@ public final class HydrionClient implements AutoCloseable {
 
   private volatile boolean closed;
 
-  HydrionClient(Engine engine) {
-    worker = engine.newWorker();
+  HydrionClient(Backend backend) {
+    worker = backend.newWorker();
     connection =
         new LocalConnection(
-            engine, worker, tasks::add, "in-process:0", "in-process:0", true, this::take);
+            backend, worker, tasks::add, "in-process:0", "in-process:0", true, this::take);
   }
 
   /**

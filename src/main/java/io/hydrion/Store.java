@@ -1,7 +1,6 @@
 package io.hydrion;
 
-import io.hydrion.engine.Engine;
-import io.hydrion.execution.DirectAccess;
+import io.hydrion.execution.dispatch.DirectAccess;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 public final class Store {
   private final DirectAccess access;
 
-  Store(Engine engine) {
-    access = engine.directAccess();
+  Store(DirectAccess access) {
+    this.access = access;
   }
 
   /**

@@ -1,24 +1,29 @@
 package io.hydrion;
 
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
-import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static java.util.stream.Collectors.counting;
+import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaPackage;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
+import io.hydrion.cli.Main;
+import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiPredicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.FieldSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The packages stand above one another, and each knows only what is below it. */
 class ArchitectureTest {
@@ -26,251 +31,121 @@ class ArchitectureTest {
       new ClassFileImporter()
           .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
 
-  /** A package, and which others of ours it may use. */
-  record Layer(String name, Set<String> below) {
-    static Layer of(String name, String... below) {
-      Set<String> all = new HashSet<>(Set.of(below));
-      if (all.contains("util")) {
-        all.add("memory");
-      }
-      return new Layer(name, all);
-    }
+  /** All packages from the bottom up: each may use only those before it. */
+  private static final List<String> LAYERS =
+      words(
+          """
+          time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
+          config protocol commandspec acl
+          lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
+          store.arena store store.index store.hash store.list store.set store.zset store.stream
+          store.array store.type
+          persistence.log persistence.aof persistence.wal
+          persistence.rdb.encoding persistence.rdb persistence.snapshot
+          session metrics
+          execution execution.eviction execution.expiry execution.replay execution.dispatch
+          script persistence.lifecycle replication
+          cluster.topology cluster cluster.controller cluster.migration
+          cluster.bus cluster.gossip cluster.raft cluster.agent
+          server server.resp server.http server.http.routes
+          command
+          event event.segment event.index event.store event.client event.service event.http
+          table.data table.encoding table table.expression table.plan table.sql table.aggregate
+          table.cpu table.gpu table.format table.typed table.service
+          command.string command.hash command.list command.set command.zset command.stream
+          command.array command.geo command.key command.connection command.script
+          command.replication command.cluster command.info command.server
+          engine cli . junit
+          """);
 
-    @Override
-    public String toString() {
-      return name;
-    }
+  /** What every package may use. */
+  private static final List<String> BASIS = words("time util util.io util.text memory");
+
+  private static final int FILES_MAX = 32;
+
+  private static List<String> words(String text) {
+    return List.of(text.trim().split("\\s+"));
   }
 
-  /** From the bottom up. */
-  static final List<Layer> LAYERS =
-      List.of(
-          Layer.of("util"),
-          Layer.of("memory", "util"),
-          Layer.of("config", "util"),
-          Layer.of("protocol", "util"),
-          Layer.of("model", "util"),
-          Layer.of("access", "util", "config", "model"),
-          Layer.of("lua", "util"),
-          Layer.of("table.data", "util"),
-          Layer.of("table", "util", "table.data"),
-          Layer.of("table.expression", "util", "table.data"),
-          Layer.of("table.plan", "table", "table.data", "table.expression"),
-          Layer.of("table.sql", "util", "table", "table.data", "table.expression", "table.plan"),
-          Layer.of("table.cpu", "util", "table", "table.data", "table.expression", "table.plan"),
-          Layer.of(
-              "table.gpu",
-              "util",
-              "table",
-              "table.data",
-              "table.expression",
-              "table.plan",
-              "table.cpu"),
-          Layer.of("table.format", "util", "table", "table.data", "table.plan", "table.cpu"),
-          Layer.of("table.typed", "util", "table.data"),
-          Layer.of("store", "util", "config"),
-          Layer.of("persistence.log", "util"),
-          Layer.of("event", "util", "persistence.log"),
-          Layer.of("event.remote", "util", "event"),
-          Layer.of("persistence.rdb", "util", "config", "store"),
-          Layer.of("persistence.snapshot", "util", "config", "store", "persistence.rdb"),
-          Layer.of("session", "util", "config", "protocol", "model", "access", "store"),
-          Layer.of("observation", "util", "config", "model", "session"),
-          Layer.of(
-              "execution",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "access",
-              "store",
-              "persistence.log",
-              "session",
-              "observation"),
-          Layer.of(
-              "script",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "access",
-              "lua",
-              "session",
-              "observation",
-              "execution"),
-          Layer.of(
-              "durability",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "store",
-              "persistence.log",
-              "persistence.rdb",
-              "persistence.snapshot",
-              "session",
-              "observation",
-              "script",
-              "execution"),
-          Layer.of(
-              "replication",
-              "access",
-              "util",
-              "config",
-              "protocol",
-              "store",
-              "persistence.log",
-              "persistence.rdb",
-              "session",
-              "execution",
-              "durability"),
-          Layer.of(
-              "cluster",
-              "util",
-              "config",
-              "access",
-              "protocol",
-              "model",
-              "store",
-              "session",
-              "execution",
-              "replication"),
-          Layer.of("cluster.control", "util", "cluster"),
-          Layer.of("cluster.node", "util", "config", "cluster", "cluster.control"),
-          Layer.of(
-              "cluster.move",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "store",
-              "session",
-              "persistence.log",
-              "execution",
-              "durability",
-              "replication",
-              "cluster",
-              "cluster.control"),
-          Layer.of(
-              "engine",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "access",
-              "store",
-              "event",
-              "table",
-              "table.data",
-              "table.cpu",
-              "table.gpu",
-              "table.format",
-              "persistence.log",
-              "session",
-              "observation",
-              "script",
-              "execution",
-              "durability",
-              "replication",
-              "cluster",
-              "cluster.move"),
-          Layer.of(
-              "command",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "access",
-              "store",
-              "event",
-              "table",
-              "table.data",
-              "table.expression",
-              "table.plan",
-              "table.cpu",
-              "table.gpu",
-              "table.format",
-              "table.sql",
-              "persistence.log",
-              "persistence.rdb",
-              "session",
-              "observation",
-              "script",
-              "execution",
-              "durability",
-              "replication",
-              "cluster",
-              "cluster.move",
-              "engine"),
-          Layer.of(
-              "server",
-              "util",
-              "config",
-              "access",
-              "protocol",
-              "model",
-              "persistence.log",
-              "session",
-              "observation",
-              "execution",
-              "durability",
-              "replication",
-              "cluster",
-              "engine"),
-          Layer.of(
-              "gateway",
-              "util",
-              "config",
-              "protocol",
-              "model",
-              "access",
-              "event",
-              "event.remote",
-              "session",
-              "execution",
-              "durability",
-              "engine",
-              "server"),
-          Layer.of(
-              "tools",
-              "util",
-              "config",
-              "protocol",
-              "store",
-              "persistence.log",
-              "persistence.rdb",
-              "event",
-              "event.remote"));
+  @Test
+  void everyPackage_usesOnlyThoseBelow() {
+    assertThat(packages().stream().map(ArchitectureTest::nameOf))
+        .containsExactlyInAnyOrderElementsOf(LAYERS);
+    assertNoUse((from, to) -> LAYERS.indexOf(packageOf(to)) > LAYERS.indexOf(packageOf(from)));
+  }
 
+  /** A library, without the subpackages that connect it to a server, and what it may use. */
   @ParameterizedTest
-  @FieldSource("LAYERS")
-  void layer_usesOnlyWhatIsBelow(Layer layer) {
+  @CsvSource({
+    "protocol, protocol",
+    "config, config",
+    "lua, lua",
+    "table, table",
+    "event, event persistence.log persistence.wal",
+    "store, store config",
+    "persistence.log, persistence.log",
+    "persistence.rdb, persistence.rdb store config"
+  })
+  void library_knowsNoServer(String library, String allowed) {
+    assertNoUse(
+        (from, to) ->
+            isIn(from, library)
+                && !packageOf(from).matches(".*\\.(service|http)")
+                && !BASIS.contains(packageOf(to))
+                && words(allowed).stream().noneMatch(name -> isIn(to, name)));
+  }
+
+  /** They are public only because the store has several packages. */
+  @Test
+  void internalsOfTheStore_stayInIt() {
+    Set<String> exported = Set.of("StoreFullException", "Arena", "HashTable", "CellMap");
+    assertNoUse(
+        (from, to) ->
+            !isIn(from, "store")
+                && (isIn(to, "store.arena")
+                    || isIn(to, "store.index")
+                    || to.isEquivalentTo(OverflowBlocks.class))
+                && !exported.contains(to.getSimpleName()));
     noClasses()
-        .that(areIn(layer.name))
+        .that()
+        .resideOutsideOfPackage("io.hydrion.store..")
         .should()
-        .dependOnClassesThat(
+        .accessFieldWhere(
             DescribedPredicate.describe(
-                "are ours and not in " + layer.below,
-                type ->
-                    isOurs(type)
-                        && !layer.below.contains(packageOf(type))
-                        && !areIn(layer.name).test(type)))
-        .because("imports run one way")
+                "is a variable of the store",
+                access ->
+                    isIn(access.getTargetOwner(), "store")
+                        && !access.getName().matches("[A-Z_0-9]+")))
         .check(CLASSES);
   }
 
   @Test
-  void everyPackage_isALayerOrAtTheTop() {
-    List<String> known = new java.util.ArrayList<>(LAYERS.stream().map(Layer::name).toList());
-    known.addAll(List.of("", "junit"));
-    for (JavaPackage p : packages()) {
-      assertThat(known).contains(nameOf(p));
-    }
+  void everyFolder_canBeTakenInAtAGlance() {
+    assertThat(topLevel().collect(groupingBy(JavaClass::getPackageName, counting())))
+        .allSatisfy((name, files) -> assertThat(files).as(name).isLessThanOrEqualTo(FILES_MAX));
   }
 
   @Test
-  void packages_haveNoCycles() {
-    slices().matching("io.hydrion.(**)").should().beFreeOfCycles().check(CLASSES);
+  void noTwoClasses_shareAName() {
+    assertThat(topLevel().map(JavaClass::getSimpleName)).doesNotHaveDuplicates();
+  }
+
+  private static Stream<JavaClass> topLevel() {
+    return CLASSES.stream()
+        .filter(type -> type.isTopLevelClass() && !type.getSimpleName().equals("package-info"));
+  }
+
+  private static void assertNoUse(BiPredicate<JavaClass, JavaClass> isForbidden) {
+    assertThat(
+            CLASSES.stream()
+                .flatMap(type -> type.getDirectDependenciesFromSelf().stream())
+                .filter(use -> isOurs(use.getTargetClass().getBaseComponentType()))
+                .filter(
+                    use ->
+                        isForbidden.test(
+                            use.getOriginClass(), use.getTargetClass().getBaseComponentType()))
+                .map(Dependency::getDescription))
+        .isEmpty();
   }
 
   @Test
@@ -286,10 +161,12 @@ class ArchitectureTest {
         .that()
         .resideInAnyPackage(
             "io.hydrion",
-            "io.hydrion.command",
-            "io.hydrion.server",
+            "io.hydrion.command..",
+            "io.hydrion.server..",
+            "io.hydrion.event..",
+            "io.hydrion.table..",
             "io.hydrion.engine",
-            "io.hydrion.tools")
+            "io.hydrion.cli")
         .should()
         .callMethodWhere(locks)
         .because("Execution is the one way to run a command or to change keys")
@@ -347,18 +224,16 @@ class ArchitectureTest {
         || type.getPackageName().startsWith("io.hydrion.");
   }
 
-  private static DescribedPredicate<JavaClass> areIn(String layer) {
-    String name = "io.hydrion." + layer;
-    return DescribedPredicate.describe(
-        "are in " + layer, type -> type.getPackageName().equals(name));
+  private static boolean isIn(JavaClass type, String name) {
+    return (packageOf(type) + ".").startsWith(name + ".");
   }
 
-  /** The name of a class's package below ours; empty for our own. */
+  /** The name of a class's package below ours; a dot for our own. */
   private static String packageOf(JavaClass type) {
     return nameOf(type.getPackage());
   }
 
   private static String nameOf(JavaPackage p) {
-    return p.getName().equals("io.hydrion") ? "" : p.getName().substring("io.hydrion.".length());
+    return p.getName().equals("io.hydrion") ? "." : p.getName().substring("io.hydrion.".length());
   }
 }

@@ -5,9 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.command.ManualClock;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
+import io.hydrion.testing.Descriptors;
+import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.hydrion.config.RealRedis;
+import io.hydrion.cli.Main;
+import io.hydrion.testing.RealRedis;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Files;

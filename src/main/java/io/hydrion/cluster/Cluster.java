@@ -1,23 +1,30 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.topology.Announcement;
+import io.hydrion.cluster.topology.ChangeRefusedException;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Execution;
+import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.Timers;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.replication.Replication;
+import io.hydrion.session.BlockedClient;
 import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.PendingReplies;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
-import io.hydrion.session.Unconfirmed;
-import io.hydrion.session.Waiter;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.util.BitSet;
@@ -54,10 +61,10 @@ public final class Cluster implements AutoCloseable {
 
   private static final long RETRY_NANOS = 20_000_000;
 
-  private final Authority authority;
-  private final Environment environment;
+  private final MetadataQuorum authority;
+  private final ServerContext environment;
   private final Settings settings;
-  private final Execution execution;
+  private final CommandExecutor execution;
   private final Sessions sessions;
   private final PubSub pubSub;
   private final Replication replication;
@@ -67,9 +74,9 @@ public final class Cluster implements AutoCloseable {
   /** Keeps changes of role in the order of the topologies. Taken before this object's lock. */
   private final Object roleLock = new Object();
 
-  private final SlotGuard guard;
+  private final SlotInterceptor guard;
   private final SharedFile file;
-  private final InSync inSync;
+  private final InSyncReplicas inSync;
   private final SharedState shared;
   private final AtomicBoolean isResetting = new AtomicBoolean();
   private final Map<String, Long> forgotten = new LinkedHashMap<>();
@@ -80,7 +87,7 @@ public final class Cluster implements AutoCloseable {
   private volatile CompletableFuture<Topology> announcement =
       CompletableFuture.completedFuture(Topology.EMPTY);
   private volatile String id;
-  private volatile View view;
+  private volatile TopologyView view;
   private volatile boolean isClosed;
 
   /** Whether the view follows the topology; until then, a lease may be for a newer one. */
@@ -94,14 +101,14 @@ public final class Cluster implements AutoCloseable {
    */
   public Cluster(
       String id,
-      Authority authority,
-      Environment environment,
-      Execution execution,
+      MetadataQuorum authority,
+      ServerContext environment,
+      CommandExecutor execution,
       Sessions sessions,
       Replication replication,
-      Timers timers,
+      Scheduler timers,
       Pause pause,
-      @Nullable Courier courier) {
+      @Nullable ForwardingTransport courier) {
     this.id = id;
     this.authority = authority;
     this.environment = environment;
@@ -112,11 +119,11 @@ public final class Cluster implements AutoCloseable {
     settings = environment.settings();
     pubSub = environment.pubSub();
     proxy = new Proxy(this, timers, courier);
-    guard = new SlotGuard(this, proxy, settings);
+    guard = new SlotInterceptor(this, proxy, settings);
     file = new SharedFile(settings);
     shared = new SharedState(this, environment.users(), settings);
-    view = new View(authority.topology(), id, settings, held);
-    inSync = new InSync(environment, replication, view);
+    view = new TopologyView(authority.topology(), id, settings, held);
+    inSync = new InSyncReplicas(environment, replication, view);
     replication.confirmations().setInSync(inSync::offset);
     execution.setGuard(guard);
   }
@@ -124,7 +131,7 @@ public final class Cluster implements AutoCloseable {
   /** Announces the node, and follows the topology from now on. */
   public void join() {
     authority.onChange(this::adopt);
-    settings.follow(
+    settings.addListener(
         this::announce,
         "cluster-announce-ip",
         "cluster-announce-hostname",
@@ -132,12 +139,12 @@ public final class Cluster implements AutoCloseable {
         "cluster-announce-bus-port",
         "cluster-replica-no-failover",
         "port");
-    settings.follow(this::refresh, "cluster-require-full-coverage");
-    settings.follow(() -> proxy.setOn(settings.flag("cluster-proxy")), "cluster-proxy");
+    settings.addListener(this::refresh, "cluster-require-full-coverage");
+    settings.addListener(() -> proxy.setOn(settings.flag("cluster-proxy")), "cluster-proxy");
     if (settings.number("cluster-proxy-port") != 0) {
-      settings.follow(() -> proxy.exclude(settings.port()), "port");
+      settings.addListener(() -> proxy.exclude(settings.port()), "port");
     }
-    settings.follow(
+    settings.addListener(
         () -> proxy.setMaySplit(settings.flag("cluster-split-commands")), "cluster-split-commands");
     adopt(authority.topology());
     hasJoined = true;
@@ -161,7 +168,7 @@ public final class Cluster implements AutoCloseable {
   private void announce() {
     announcement =
         authority
-            .propose(new Change.Join(id, Announcement.of(settings)))
+            .propose(new TopologyChange.Join(id, Announcement.of(settings)))
             .whenComplete(
                 (topology, failure) -> {
                   if (failure != null && !isClosed) {
@@ -176,12 +183,12 @@ public final class Cluster implements AutoCloseable {
     return id;
   }
 
-  public Authority authority() {
+  public MetadataQuorum authority() {
     return authority;
   }
 
   /** The newest topology, as it concerns this node. */
-  public View view() {
+  public TopologyView view() {
     return view;
   }
 
@@ -204,13 +211,13 @@ public final class Cluster implements AutoCloseable {
   }
 
   /** This node's replicas that may take over. */
-  public InSync inSync() {
+  public InSyncReplicas inSync() {
     return inSync;
   }
 
   /** Completes with whether the failover candidates received all changes so far in time. */
   public CompletableFuture<Boolean> confirmInSync() {
-    Unconfirmed changes = new Unconfirmed();
+    PendingReplies changes = new PendingReplies();
     changes.add(0, 0, replication.history().changedOffset(), false, true);
     CompletableFuture<Boolean> told = new CompletableFuture<>();
     replication.confirmations().await(changes, told::complete);
@@ -224,7 +231,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether this node owns a slot, and may serve it just now. */
   public boolean serves(int slot) {
-    View current = view;
+    TopologyView current = view;
     return current.isUp()
         && current.isSelf(current.topology().owner(slot))
         && !current.isHeld(slot)
@@ -241,7 +248,7 @@ public final class Cluster implements AutoCloseable {
    *
    * @return the error reply; null on success
    */
-  public @Nullable String change(Change change) {
+  public @Nullable String change(TopologyChange change) {
     return await(authority.propose(change), this::adopt);
   }
 
@@ -251,7 +258,7 @@ public final class Cluster implements AutoCloseable {
    * @return the error reply; null on success
    */
   public @Nullable String catchUp() {
-    return change(new Change.Share(Map.of(), Map.of()));
+    return change(new TopologyChange.Share(Map.of(), Map.of()));
   }
 
   /** Returns null if a node owns a slot by now, or else the error reply. Blocks. */
@@ -294,7 +301,7 @@ public final class Cluster implements AutoCloseable {
       String current = view.topology().file();
       String name = current == null ? next.name() : ClusterFile.parse(Bytes.utf8(current)).name();
       return name.equals(next.name())
-          ? change(new Change.Configure(next.toJson()))
+          ? change(new TopologyChange.Configure(next.toJson()))
           : "ERR ClusterName: this cluster is " + name;
     } catch (ConfigException e) {
       return "ERR " + e.getMessage();
@@ -322,7 +329,7 @@ public final class Cluster implements AutoCloseable {
    * @param isHard whether it gets a new id; only then can it go without a majority
    * @return the error reply; null on success
    */
-  public @Nullable String reset(View checked, boolean isHard) {
+  public @Nullable String reset(TopologyView checked, boolean isHard) {
     if (!isResetting.compareAndSet(false, true)) {
       return "ERR This node is being reset already";
     }
@@ -336,7 +343,9 @@ public final class Cluster implements AutoCloseable {
       id = nextId;
       adopt(authority.topology());
       replication.lead();
-      return checked.hasLeft() ? null : change(new Change.Join(id, Announcement.of(settings)));
+      return checked.hasLeft()
+          ? null
+          : change(new TopologyChange.Join(id, Announcement.of(settings)));
     } catch (IOException e) {
       return "ERR " + e.getMessage();
     } finally {
@@ -348,7 +357,7 @@ public final class Cluster implements AutoCloseable {
     return authority.hasMajority() || catchUp() == null;
   }
 
-  private @Nullable String withdraw(View checked) {
+  private @Nullable String withdraw(TopologyView checked) {
     Node self = checked.self();
     Topology topology = checked.topology();
     if (!hasMajority() && !topology.replicas(id).isEmpty()) {
@@ -357,8 +366,8 @@ public final class Cluster implements AutoCloseable {
     String error =
         change(
             self != null && self.isPrimary()
-                ? new Change.Withdraw(id, topology.slots(id))
-                : new Change.Forget(id));
+                ? new TopologyChange.Withdraw(id, topology.slots(id))
+                : new TopologyChange.Forget(id));
     return error == null ? awaitRelease() : error;
   }
 
@@ -380,7 +389,7 @@ public final class Cluster implements AutoCloseable {
    */
   public @Nullable String setWeight(int weight) {
     settings.update("cluster-weight", Integer.toString(weight));
-    return change(new Change.Join(id, Announcement.of(settings)));
+    return change(new TopologyChange.Join(id, Announcement.of(settings)));
   }
 
   /** Whether a node has left recently. */
@@ -412,7 +421,7 @@ public final class Cluster implements AutoCloseable {
 
   private synchronized void hold(BitSet slots) {
     held = slots;
-    view = new View(view.topology(), id, settings, slots);
+    view = new TopologyView(view.topology(), id, settings, slots);
   }
 
   /**
@@ -422,7 +431,7 @@ public final class Cluster implements AutoCloseable {
    * @return the reason they stay here; null on success
    * @throws CancellationException if the server closes before the outcome is known
    */
-  public @Nullable String handOver(Change change) {
+  public @Nullable String handOver(TopologyChange change) {
     while (true) {
       try {
         adopt(authority.propose(change).get(CHANGE_SECONDS_MAX, TimeUnit.SECONDS));
@@ -477,7 +486,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Applies the given topology to this node, or a newer one if available. */
   private void adopt(Topology known) {
-    View before;
+    TopologyView before;
     Topology next;
     synchronized (roleLock) {
       if (isClosed) {
@@ -490,7 +499,7 @@ public final class Cluster implements AutoCloseable {
       }
       synchronized (this) {
         before = view;
-        view = new View(next, id, settings, held);
+        view = new TopologyView(next, id, settings, held);
         inSync.adopt(view);
       }
     }
@@ -535,7 +544,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Follows the primary that the topology names, or becomes a primary. */
   private void takeRole() {
-    View current = view;
+    TopologyView current = view;
     Node self = current.self();
     String primary = self == null ? null : self.primary();
     Node leader = primary == null ? null : current.topology().node(primary);
@@ -559,8 +568,9 @@ public final class Cluster implements AutoCloseable {
     if (owner != null && owner.id().equals(old.moves().get(slot))) {
       Thread.startVirtualThread(
           () -> {
-            next.replicas(id).forEach(node -> change(new Change.Replicate(node.id(), owner.id())));
-            String error = change(new Change.Replicate(id, owner.id()));
+            next.replicas(id)
+                .forEach(node -> change(new TopologyChange.Replicate(node.id(), owner.id())));
+            String error = change(new TopologyChange.Replicate(id, owner.id()));
             if (error != null) {
               LOG.warn("This node stays a primary without slots: {}", error);
             }
@@ -570,17 +580,17 @@ public final class Cluster implements AutoCloseable {
 
   /** Redirects clients blocked on keys whose slots are now served elsewhere. */
   private void redirectWaiting() {
-    for (Session s : sessions.all()) {
-      Waiter waiter = s.waiter();
+    for (Session session : sessions.all()) {
+      BlockedClient waiter = session.waiter();
       if (waiter != null && !waiter.keys.isEmpty()) {
         int slot = slot(waiter.keys.get(0));
-        String error = guard.refuseWaiting(s, slot);
+        String error = guard.refuseWaiting(session, slot);
         if (error == null) {
           continue;
-        } else if (!proxy.serves(s) || !error.startsWith("MOVED ")) {
-          execution.blocking().refuse(s, error);
-        } else if (execution.blocking().forget(s)) {
-          proxy.passOnWaiting(s, waiter.command, slot);
+        } else if (!proxy.serves(session) || !error.startsWith("MOVED ")) {
+          execution.blocking().refuse(session, error);
+        } else if (execution.blocking().forget(session)) {
+          proxy.forwardBlocked(session, waiter.command, slot);
         }
       }
     }

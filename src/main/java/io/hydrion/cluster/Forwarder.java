@@ -1,10 +1,13 @@
 package io.hydrion.cluster;
 
-import io.hydrion.execution.Timers;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -22,7 +25,7 @@ final class Forwarder implements Session.Forwarding {
    *
    *   - All commands in flight were routed by the same topology, so those on one slot share a
    *     connection. When the topology changes, the client's next command waits for their replies.
-   *   - A node does not redirect a command before it knows that topology (see SlotGuard). So once it
+   *   - A node does not redirect a command before it knows that topology (see SlotInterceptor). So once it
    *     has redirected one, it also redirects the following ones on that slot.
    *   - Redirected commands are sent again together, when all others have their replies.
    */
@@ -52,20 +55,25 @@ final class Forwarder implements Session.Forwarding {
    * @param then gets the reply to the last one
    */
   record Call(
-      Caller caller, Kind kind, int slot, byte[] commands, int count, Consumer<byte[]> then) {}
+      ForwardedClient caller,
+      Kind kind,
+      int slot,
+      byte[] commands,
+      int count,
+      Consumer<byte[]> then) {}
 
   private record Redirect(Call call, boolean asks) {}
 
-  private record Watch(Courier.Link link, int slot) {}
+  private record Watch(ForwardingTransport.Link link, int slot) {}
 
   private final Session session;
-  private final Courier courier;
+  private final ForwardingTransport courier;
   private final Supplier<Topology> newest;
-  private final Timers timers;
+  private final Scheduler timers;
   private volatile @Nullable Watch watch;
 
   /** The connections on which the client is blocked. */
-  private final Map<Courier.Link, NodeInfo> waits = new ConcurrentHashMap<>();
+  private final Map<ForwardingTransport.Link, NodeInfo> waits = new ConcurrentHashMap<>();
 
   private volatile boolean hasWritten;
   private volatile boolean isClosed;
@@ -77,7 +85,8 @@ final class Forwarder implements Session.Forwarding {
   private int attempts;
   private boolean isPostponed;
 
-  Forwarder(Session session, Courier courier, Supplier<Topology> newest, Timers timers) {
+  Forwarder(
+      Session session, ForwardingTransport courier, Supplier<Topology> newest, Scheduler timers) {
     this.session = session;
     this.courier = courier;
     this.newest = newest;
@@ -144,7 +153,7 @@ final class Forwarder implements Session.Forwarding {
       take(call, null);
       return;
     }
-    Courier.Link link = courier.link(call.caller, to.info(), call.kind != Kind.BRIEF);
+    ForwardingTransport.Link link = courier.link(call.caller, to.info(), call.kind != Kind.BRIEF);
     if (call.kind == Kind.BLOCKING) {
       waits.put(link, to.info());
     }
@@ -209,8 +218,13 @@ final class Forwarder implements Session.Forwarding {
   }
 
   /** Sends a command to a node, whatever its slots. The client must wait for the reply. */
-  void ask(Caller caller, NodeInfo node, boolean mayBlock, byte[] command, Consumer<byte[]> then) {
-    Courier.Link link = courier.link(caller, node, mayBlock);
+  void ask(
+      ForwardedClient caller,
+      NodeInfo node,
+      boolean mayBlock,
+      byte[] command,
+      Consumer<byte[]> then) {
+    ForwardingTransport.Link link = courier.link(caller, node, mayBlock);
     if (mayBlock) {
       waits.put(link, node);
     }
@@ -261,7 +275,7 @@ final class Forwarder implements Session.Forwarding {
   }
 
   /** The reply to EXEC when a watched key has changed. */
-  static byte[] aborted(Caller caller) {
+  static byte[] aborted(ForwardedClient caller) {
     return Bytes.of(caller.isResp3() ? "_\r\n" : "*-1\r\n");
   }
 
@@ -277,7 +291,7 @@ final class Forwarder implements Session.Forwarding {
   @Override
   public CompletableFuture<byte[]> unblock(boolean withError) {
     CompletableFuture<byte[]> result = CompletableFuture.completedFuture(Bytes.of(":0\r\n"));
-    for (Map.Entry<Courier.Link, NodeInfo> wait : List.copyOf(waits.entrySet())) {
+    for (Map.Entry<ForwardingTransport.Link, NodeInfo> wait : List.copyOf(waits.entrySet())) {
       String id = Long.toString(wait.getKey().clientId());
       byte[] command = RespWriter.command("CLIENT", "UNBLOCK", id, withError ? "ERROR" : "TIMEOUT");
       CompletableFuture<byte[]> reply = new CompletableFuture<>();
@@ -289,8 +303,8 @@ final class Forwarder implements Session.Forwarding {
   }
 
   /** The caller for commands that must run whatever the client's permissions are. */
-  private Caller asNode() {
-    return new Caller(session.outlet(), false, "", null, Session.Acks.DEFAULT);
+  private ForwardedClient asNode() {
+    return new ForwardedClient(session.outlet(), false, "", null, Session.Acks.DEFAULT);
   }
 
   @Override

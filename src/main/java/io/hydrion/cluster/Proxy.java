@@ -2,17 +2,20 @@ package io.hydrion.cluster;
 
 import io.hydrion.cluster.Forwarder.Call;
 import io.hydrion.cluster.Forwarder.Kind;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.Timers;
-import io.hydrion.model.Command;
-import io.hydrion.model.Flags;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Outlet;
+import io.hydrion.session.ClientOutput;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
 import java.util.BitSet;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -26,7 +29,7 @@ final class Proxy {
    * but different nodes work concurrently. If placeholders are unavailable, or the command may
    * block, the client is suspended until the reply arrives.
    */
-  private static final byte[] CROSS_SLOT = Bytes.of("-" + SlotGuard.CROSS_SLOT + "\r\n");
+  private static final byte[] CROSS_SLOT = Bytes.of("-" + SlotInterceptor.CROSS_SLOT + "\r\n");
 
   /**
    * Commands that change connection state. Proxy connections are shared, so the client must send
@@ -52,16 +55,16 @@ final class Proxy {
           "unsubscribe");
 
   private final Cluster cluster;
-  private final Timers timers;
+  private final Scheduler timers;
   private volatile boolean isOn;
   private volatile boolean maySplit;
 
   /** How the address of the port for cluster clients ends; null: it serves all clients. */
   private volatile @Nullable String directPort;
 
-  private final @Nullable Courier courier;
+  private final @Nullable ForwardingTransport courier;
 
-  Proxy(Cluster cluster, Timers timers, @Nullable Courier courier) {
+  Proxy(Cluster cluster, Scheduler timers, @Nullable ForwardingTransport courier) {
     this.courier = courier;
     this.cluster = cluster;
     this.timers = timers;
@@ -81,19 +84,19 @@ final class Proxy {
   }
 
   /** Whether a client relies on the nodes to route its commands. */
-  boolean serves(Session s) {
+  boolean serves(Session session) {
     String direct = directPort;
     return isOn
         && courier != null
-        && !s.knowsCluster()
-        && s.peer() == Session.Peer.CLIENT
-        && (direct == null || !s.localAddress().endsWith(direct));
+        && !session.knowsCluster()
+        && session.peer() == Session.Peer.CLIENT
+        && (direct == null || !session.localAddress().endsWith(direct));
   }
 
   /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */
-  boolean mayPassOn(Request q, String refusal) {
-    return q.session().peer() == Session.Peer.NODE
-        || (serves(q.session()) && isRedirection(refusal));
+  boolean mayPassOn(Request request, String refusal) {
+    return request.session().peer() == Session.Peer.NODE
+        || (serves(request.session()) && isRedirection(refusal));
   }
 
   static boolean isRedirection(String refusal) {
@@ -103,59 +106,63 @@ final class Proxy {
   }
 
   /** The forwarder of a client that this proxy {@link #serves}. */
-  Forwarder forwarder(Session s) {
-    if (s.forwarding() instanceof Forwarder known) {
+  Forwarder forwarder(Session session) {
+    if (session.forwarding() instanceof Forwarder known) {
       return known;
     }
     assert courier != null;
-    Forwarder made = new Forwarder(s, courier, () -> cluster.view().topology(), timers);
-    s.setForwarding(made);
+    Forwarder made = new Forwarder(session, courier, () -> cluster.view().topology(), timers);
+    session.setForwarding(made);
     return made;
   }
 
   /** Runs a client's current command again in a moment. */
-  void postponeBriefly(Session s) {
-    s.setHalt(Session.Halt.POSTPONED);
-    var unused = timers.after(1, s.outlet()::resume);
+  void postponeBriefly(Session session) {
+    session.setHalt(Session.Halt.POSTPONED);
+    var unused = timers.after(1, session.outlet()::resume);
   }
 
   /** Sends a refused command to the node that can run it; false when none can. */
-  boolean passOn(Request q, String refusal) {
-    Session s = q.session();
-    if (!serves(s) || (s.isInTransaction() && !q.command().has(Flags.LOCKS_QUEUED)) || stays(q)) {
+  boolean forward(Request request, String refusal) {
+    Session session = request.session();
+    if (!serves(session)
+        || (session.isInTransaction() && !request.command().has(CommandFlags.LOCKS_QUEUED))
+        || stays(request)) {
       return false;
     }
-    Forwarder forwarder = forwarder(s);
-    boolean isCrossing = refusal.equals(SlotGuard.CROSS_SLOT);
+    Forwarder forwarder = forwarder(session);
+    boolean isCrossing = refusal.equals(SlotInterceptor.CROSS_SLOT);
     boolean isWatched =
-        s.isInTransaction() && (forwarder.watchedSlot() >= 0 || s.watchedKeys() > 0);
-    if (isCrossing ? !isWatched && !Spread.canRun(q, maySplit) : !isRedirection(refusal)) {
+        session.isInTransaction() && (forwarder.watchedSlot() >= 0 || session.watchedKeys() > 0);
+    if (isCrossing
+        ? !isWatched && !ScatterGather.canRun(request, maySplit)
+        : !isRedirection(refusal)) {
       return false;
-    } else if (!q.command().has(Flags.READONLY)) {
+    } else if (!request.command().has(CommandFlags.READONLY)) {
       forwarder.noteWrite();
     }
     if (!isCrossing && !isWatched) {
-      forward(q, forwarder, refusal.startsWith("ASK "));
+      forward(request, forwarder, refusal.startsWith("ASK "));
     } else if (!forwarder.isIdle()) {
       forwarder.postpone();
     } else if (isWatched) {
-      execWatched(q, forwarder);
+      execWatched(request, forwarder);
     } else {
-      Spread.run(forwarder, cluster.view(), q, delivery(q, true));
+      ScatterGather.run(forwarder, cluster.view(), request, delivery(request, true));
     }
     return true;
   }
 
-  private void forward(Request q, Forwarder forwarder, boolean asks) {
-    View view = cluster.view();
+  private void forward(Request request, Forwarder forwarder, boolean asks) {
+    TopologyView view = cluster.view();
     Topology topology = view.topology();
     int[] found = {0};
-    q.route((each, i) -> found[0] = each.slot(i));
+    request.route((each, i) -> found[0] = each.slot(i));
     int slot = found[0];
     Kind kind =
-        q.command().name().equals("watch")
+        request.command().name().equals("watch")
             ? Kind.WATCH
-            : q.command().has(Flags.BLOCKING) ? Kind.BLOCKING : Kind.BRIEF;
+            : request.command().has(CommandFlags.BLOCKING) ? Kind.BLOCKING : Kind.BRIEF;
     // In these cases, the client's other commands on the slot may take another path.
     boolean isAlone =
         kind != Kind.BRIEF || topology.target(slot) != null || view.isSelf(topology.owner(slot));
@@ -164,45 +171,50 @@ final class Proxy {
     } else if (kind == Kind.WATCH
         && forwarder.watchedSlot() >= 0
         && forwarder.watchedSlot() != slot) {
-      delivery(q, true).accept(CROSS_SLOT);
+      delivery(request, true).accept(CROSS_SLOT);
     } else {
-      forwarder.send(call(q, kind, slot, isAlone), topology, asks);
+      forwarder.send(call(request, kind, slot, isAlone), topology, asks);
     }
   }
 
   /** Ends a transaction whose keys or watched keys are on another node. */
-  private static void execWatched(Request q, Forwarder forwarder) {
-    Session s = q.session();
+  private static void execWatched(Request request, Forwarder forwarder) {
+    Session session = request.session();
     BitSet slots = new BitSet();
-    q.route((each, i) -> slots.set(each.slot(i)));
+    request.route((each, i) -> slots.set(each.slot(i)));
     if (forwarder.watchedSlot() >= 0) {
       slots.set(forwarder.watchedSlot());
     }
-    Call call = call(q, Kind.WATCH, slots.nextSetBit(0), true);
-    if (slots.cardinality() > 1 || !s.watchesOnly(call.slot())) {
+    Call call = call(request, Kind.WATCH, slots.nextSetBit(0), true);
+    if (slots.cardinality() > 1 || !session.watchesOnly(call.slot())) {
       call.then().accept(CROSS_SLOT);
-    } else if (s.watchedKeys() > 0 || s.isDirty()) { // the slot has moved since WATCH
+    } else if (session.watchedKeys() > 0 || session.isDirty()) { // the slot has moved since WATCH
       call.then().accept(Forwarder.aborted(call.caller()));
     } else {
       forwarder.exec(call);
     }
   }
 
-  private static Call call(Request q, Kind kind, int slot, boolean suspends) {
+  private static Call call(Request request, Kind kind, int slot, boolean suspends) {
     RespWriter commands = new RespWriter();
-    int count = write(q, commands);
+    int count = write(request, commands);
     return new Call(
-        Caller.of(q.session()), kind, slot, commands.toBytes(), count, delivery(q, suspends));
+        ForwardedClient.of(request.session()),
+        kind,
+        slot,
+        commands.toBytes(),
+        count,
+        delivery(request, suspends));
   }
 
-  private static boolean stays(Request q) {
-    Transaction t = q.session().transaction();
-    return stays(q.command())
+  private static boolean stays(Request request) {
+    Transaction t = request.session().transaction();
+    return stays(request.command())
         || (t != null && t.commands().stream().anyMatch(queued -> stays(queued.command())));
   }
 
-  private static boolean stays(Command command) {
-    Command parent = command.parent();
+  private static boolean stays(CommandSpec command) {
+    CommandSpec parent = command.parent();
     return STAYING.contains((parent == null ? command : parent).name());
   }
 
@@ -221,16 +233,16 @@ final class Proxy {
   }
 
   /** Writes a command, or all of a transaction; returns how many there are. */
-  private static int write(Request q, RespWriter out) {
-    Transaction t = q.session().transaction();
+  private static int write(Request request, RespWriter out) {
+    Transaction t = request.session().transaction();
     if (t == null) {
-      q.writeTo(out);
+      request.writeTo(out);
       return 1;
     }
     out.array(1);
     out.bulk("MULTI");
     t.commands().forEach(command -> write(command, out));
-    q.writeTo(out);
+    request.writeTo(out);
     return t.size() + 2;
   }
 
@@ -242,42 +254,42 @@ final class Proxy {
   }
 
   /** Moves a blocked client's wait to the node that now has the slot. */
-  void passOnWaiting(Session s, QueuedCommand command, int slot) {
+  void forwardBlocked(Session session, QueuedCommand command, int slot) {
     RespWriter out = new RespWriter();
     write(command, out);
-    Consumer<byte[]> then = reply -> Blocking.release(s, reply, 0, null);
-    Call call = new Call(Caller.of(s), Kind.BLOCKING, slot, out.toBytes(), 1, then);
-    forwarder(s).send(call, cluster.view().topology(), false);
+    Consumer<byte[]> then = reply -> Blocking.release(session, reply, 0, null);
+    Call call = new Call(ForwardedClient.of(session), Kind.BLOCKING, slot, out.toBytes(), 1, then);
+    forwarder(session).send(call, cluster.view().topology(), false);
   }
 
   /**
    * Where the reply to a client's command goes; the client is suspended until then if necessary.
    */
-  private static Consumer<byte[]> delivery(Request q, boolean suspends) {
-    Session s = q.session();
-    boolean isMuted = q.worker().out().isMuted();
-    Outlet.Place place = suspends || isMuted ? null : s.outlet().reserve();
+  private static Consumer<byte[]> delivery(Request request, boolean suspends) {
+    Session session = request.session();
+    boolean isMuted = request.worker().out().isMuted();
+    ClientOutput.Place place = suspends || isMuted ? null : session.outlet().reserve();
     if (place != null) {
       return place::fill;
     }
-    s.setHalt(Session.Halt.BLOCKED);
-    return reply -> Blocking.release(s, reply, 0, null);
+    session.setHalt(Session.Halt.BLOCKED);
+    return reply -> Blocking.release(session, reply, 0, null);
   }
 
   /** Sends a command of a client to all other nodes without waiting. */
-  void spread(Request q) {
-    Courier current = courier;
-    Session.Peer peer = q.session().peer();
+  void spread(Request request) {
+    ForwardingTransport current = courier;
+    Session.Peer peer = request.session().peer();
     // Outside a forwarded transaction, what a node sends is a copy that it spreads itself.
     if (current == null
-        || !(peer == Session.Peer.CLIENT || (peer == Session.Peer.NODE && q.isNested()))) {
+        || !(peer == Session.Peer.CLIENT || (peer == Session.Peer.NODE && request.isNested()))) {
       return;
     }
     RespWriter command = new RespWriter();
-    q.writeTo(command);
+    request.writeTo(command);
     byte[] bytes = command.toBytes();
-    Caller caller = Caller.of(q.session());
-    View view = cluster.view();
+    ForwardedClient caller = ForwardedClient.of(request.session());
+    TopologyView view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
         current.link(caller, node.info(), false).send(caller, 0, bytes, 1, reply -> {});

@@ -1,7 +1,9 @@
 package io.hydrion.cluster;
 
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
-import io.hydrion.model.Flags;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -27,7 +29,7 @@ final class Routing implements Request.Route {
     READS_ONLY
   }
 
-  private final View view;
+  private final TopologyView view;
   private final Entry entry = new Entry();
   private int slot = NONE;
   private boolean isCrossing;
@@ -37,7 +39,7 @@ final class Routing implements Request.Route {
   private int missing;
   private int existing;
 
-  Routing(View view) {
+  Routing(TopologyView view) {
     this.view = view;
   }
 
@@ -47,20 +49,20 @@ final class Routing implements Request.Route {
   }
 
   @Override
-  public void add(Request q, int argument) {
-    int keySlot = q.slot(argument);
-    isChannel |= q.command().has(Flags.PUBSUB);
+  public void add(Request request, int argument) {
+    int keySlot = request.slot(argument);
+    isChannel |= request.command().has(CommandFlags.PUBSUB);
     if (slot == NONE) {
       slot = keySlot;
-      first = q.copy(argument);
+      first = request.copy(argument);
     } else if (slot != keySlot) {
       isCrossing = true;
       return;
     } else if (!hasSeveral) {
-      hasSeveral = !Arrays.equals(first, q.copy(argument));
+      hasSeveral = !Arrays.equals(first, request.copy(argument));
     }
     if (view.topology().target(slot) != null && !isChannel) {
-      if (exists(q, q.key(argument, entry))) {
+      if (exists(request, request.key(argument, entry))) {
         existing++;
       } else {
         missing++;
@@ -68,9 +70,10 @@ final class Routing implements Request.Route {
     }
   }
 
-  private static boolean exists(Request q, Entry e) {
-    Partition partition = q.keyspace().shardOfSlot(e.slot()).partition(q.db().index());
-    return partition != null && partition.find(e) && !q.db().isExpired(e);
+  private static boolean exists(Request request, Entry entry) {
+    Partition partition =
+        request.keyspace().shardOfSlot(entry.slot()).partition(request.db().index());
+    return partition != null && partition.find(entry) && !request.db().isExpired(entry);
   }
 
   /**
@@ -81,7 +84,7 @@ final class Routing implements Request.Route {
    * @param mayPublishWhenDown as {@code cluster-allow-pubsubshard-when-down} says
    */
   Verdict decide(
-      Request q, boolean isMajority, boolean mayReadWhenDown, boolean mayPublishWhenDown) {
+      Request request, boolean isMajority, boolean mayReadWhenDown, boolean mayPublishWhenDown) {
     if (slot == NONE) {
       return Verdict.RUN;
     }
@@ -93,29 +96,30 @@ final class Routing implements Request.Route {
     } else if (!view.isUp() || !isMajority) {
       if (isChannel ? !mayPublishWhenDown : !mayReadWhenDown) {
         return Verdict.DOWN;
-      } else if (!isChannel && q.isWrite()) {
+      } else if (!isChannel && request.isWrite()) {
         return Verdict.READS_ONLY;
       }
     }
     Node target = view.topology().target(slot);
     if (target != null && (view.isSelf(owner) || view.isSelf(target))) {
       // Keys may move in either direction: redis-cli --cluster fix brings them back to the owner.
-      if (q.command().name().equals("migrate") || q.command().has(Flags.ASKING)) {
+      if (request.command().name().equals("migrate")
+          || request.command().has(CommandFlags.ASKING)) {
         return Verdict.RUN;
       } else if (view.isSelf(owner)) {
         return missing == 0 ? Verdict.RUN : existing > 0 ? Verdict.TRY_AGAIN : Verdict.ASK;
-      } else if (q.session().isAsking()) {
+      } else if (request.session().isAsking()) {
         return hasSeveral && missing > 0 ? Verdict.TRY_AGAIN : Verdict.RUN;
       }
     }
-    return view.isSelf(owner) || isReplicaFor(owner, q) ? Verdict.RUN : Verdict.MOVED;
+    return view.isSelf(owner) || isReplicaFor(owner, request) ? Verdict.RUN : Verdict.MOVED;
   }
 
-  private boolean isReplicaFor(Node owner, Request q) {
+  private boolean isReplicaFor(Node owner, Request request) {
     Node self = view.self();
-    Session s = q.session();
+    Session session = request.session();
     return self != null
         && owner.id().equals(self.primary())
-        && (isChannel || (s.readsFromReplicas() && !q.isWrite()));
+        && (isChannel || (session.readsFromReplicas() && !request.isWrite()));
   }
 }

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
-import io.hydrion.util.FileReplacement;
+import io.hydrion.util.io.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.stream.Collectors;
@@ -40,7 +40,7 @@ final class SharedFile {
     try {
       byte[] bytes = content.getBytes(UTF_8);
       ClusterFile file = ClusterFile.parse(bytes);
-      FileReplacement.write(Path.of(path), bytes);
+      AtomicFile.write(Path.of(path), bytes);
       excludesThisNode = file.member(settings.text("cluster-file-node")) == null;
       settings.update(
           "cluster-seeds",

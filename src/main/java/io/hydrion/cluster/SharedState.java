@@ -1,9 +1,11 @@
 package io.hydrion.cluster;
 
-import io.hydrion.access.Rights;
-import io.hydrion.access.RuleException;
-import io.hydrion.access.User;
-import io.hydrion.access.Users;
+import io.hydrion.acl.AclRules;
+import io.hydrion.acl.RuleException;
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
 import java.util.HashMap;
 import java.util.List;
@@ -57,12 +59,6 @@ public final class SharedState {
     return !settings.text("cluster-secret").isEmpty();
   }
 
-  static long size(Map<String, String> entries) {
-    return entries.entrySet().stream()
-        .mapToLong(e -> e.getKey().length() + e.getValue().length())
-        .sum();
-  }
-
   /** Applies the entries that have changed. */
   synchronized void adopt() {
     Map<String, String> before = applied;
@@ -92,9 +88,9 @@ public final class SharedState {
   }
 
   private @Nullable String share(Map<String, String> values, Map<String, String> expected) {
-    return size(values) + size(expected) > CHANGE_MAX
+    return Topology.sharedBytes(values) + Topology.sharedBytes(expected) > CHANGE_MAX
         ? "ERR The change is too large for the cluster"
-        : cluster.change(new Change.Share(values, expected));
+        : cluster.change(new TopologyChange.Share(values, expected));
   }
 
   /** Creates or changes a user on all nodes (ACL SETUSER). */
@@ -112,7 +108,7 @@ public final class SharedState {
         }
       }
       String error = share(Map.of(key, definition), Map.of(key, expected));
-      if (!Change.Share.CONFLICT.equals(error)) {
+      if (!TopologyChange.Share.CONFLICT.equals(error)) {
         return error;
       }
       error = cluster.catchUp();
@@ -120,7 +116,7 @@ public final class SharedState {
         return error;
       }
     }
-    return Change.Share.CONFLICT;
+    return TopologyChange.Share.CONFLICT;
   }
 
   /** Deletes users on all nodes (ACL DELUSER). */
@@ -132,7 +128,7 @@ public final class SharedState {
 
   /** Replaces the users on all nodes by those of this node's file (ACL LOAD). */
   public @Nullable String loadUsers() {
-    Map<String, Rights> loaded = new HashMap<>();
+    Map<String, AclRules> loaded = new HashMap<>();
     String error = users.read(loaded);
     if (error != null) {
       return "ERR " + error;

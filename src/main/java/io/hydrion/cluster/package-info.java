@@ -1,10 +1,7 @@
 /**
- * A cluster of servers: which node serves which slot, and how all nodes come to agree on it.
- *
- * <p>{@link io.hydrion.cluster.Topology} is what they agree on, an immutable value. Only a {@link
- * io.hydrion.cluster.Change} produces the next one; {@link io.hydrion.cluster.Authority} totally
- * orders the changes from all nodes. {@link io.hydrion.cluster.Cluster} applies each topology to
- * this node, and the {@code SlotGuard} lets commands run only where their keys are.
+ * This server as a node of a cluster. {@code Cluster} applies each new topology, {@code
+ * SlotInterceptor} lets commands run only where their keys are, and {@code Proxy} forwards the
+ * commands of clients that know no clusters.
  */
 @NullMarked
 package io.hydrion.cluster;

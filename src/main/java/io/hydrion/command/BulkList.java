@@ -8,7 +8,7 @@ import java.util.Arrays;
 import java.util.Deque;
 
 /** Copies bulk strings for a reply whose length is only known at the end. */
-final class BulkList {
+public final class BulkList {
   /*
    * Stored as they will be sent, in pages of growing size; each page is released once written.
    */
@@ -19,7 +19,7 @@ final class BulkList {
   private static final int FRAME_BYTES = 15;
 
   /** The error when the list is full. */
-  static final String TOO_LARGE = "ERR the reply is too large for the memory that is left";
+  public static final String TOO_LARGE = "ERR the reply is too large for the memory that is left";
 
   private final Deque<byte[]> pages = new ArrayDeque<>();
   private byte[] page = Bytes.EMPTY;
@@ -29,20 +29,20 @@ final class BulkList {
   private boolean full;
 
   /** Whether the heap has no room for more. */
-  boolean isFull() {
+  public boolean isFull() {
     return full;
   }
 
-  long bytes() {
+  public long bytes() {
     return fullPageBytes + length;
   }
 
-  long count() {
+  public long count() {
     return count;
   }
 
   /** Adds a string, unless the list is full. */
-  void add(byte[] a, int off, int len) {
+  public void add(byte[] a, int off, int len) {
     if (full) {
       return;
     }
@@ -85,13 +85,13 @@ final class BulkList {
   }
 
   /** Writes an array of all strings and clears the list. */
-  void writeTo(RespWriter out) {
+  public void writeTo(RespWriter out) {
     out.array(count);
     writeAll(out);
   }
 
   /** As {@link #writeTo}, but writes a set. */
-  void writeSetTo(RespWriter out) {
+  public void writeSetTo(RespWriter out) {
     out.set(count);
     writeAll(out);
   }
@@ -113,7 +113,7 @@ final class BulkList {
   }
 
   /** Writes the only string, or null, and clears the list. */
-  void writeOneTo(RespWriter out) {
+  public void writeOneTo(RespWriter out) {
     assert count <= 1;
     if (count == 0) {
       out.nil();

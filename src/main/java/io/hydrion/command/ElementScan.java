@@ -5,13 +5,13 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
-import io.hydrion.util.DoubleText;
+import io.hydrion.util.text.DoubleText;
 
 /** A call of SSCAN, HSCAN or ZSCAN: collects the elements of the reply. */
-final class ElementScan {
+public final class ElementScan {
   /** Iterates over the elements of a value. */
   @FunctionalInterface
-  interface Walk {
+  public interface Walk {
     /**
      * Passes elements from a cursor on to the scan, at least one if there are any and only a few
      * more, and returns the next cursor; 0 at the end.
@@ -21,8 +21,8 @@ final class ElementScan {
 
   /** Creates the iteration over the value of an existing key of the right type. */
   @FunctionalInterface
-  interface Value {
-    Walk walk(Entry e);
+  public interface Value {
+    Walk walk(Entry entry);
   }
 
   private final ScanOptions options;
@@ -34,24 +34,24 @@ final class ElementScan {
   }
 
   /** Runs the command; its key is the first argument, its cursor the second. */
-  static void run(Request q, RespWriter out, ValueType type, Value value) {
+  public static void run(Request request, RespWriter out, ValueType type, Value value) {
     ScanOptions.Of what =
         switch (type) {
           case HASH -> ScanOptions.Of.FIELDS;
           case SORTED_SET -> ScanOptions.Of.SCORED_MEMBERS;
           default -> ScanOptions.Of.MEMBERS;
         };
-    ScanOptions options = new ScanOptions(q, what, 2);
+    ScanOptions options = new ScanOptions(request, what, 2);
     if (!options.checkCursor(out)) {
       return;
     }
-    Entry e = q.key(1);
-    if (!q.db().read(e)) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
       reply(out, 0, new BulkList());
-    } else if (e.type() != type) {
+    } else if (entry.type() != type) {
       out.error(Errors.WRONG_TYPE);
     } else if (options.read(out)) {
-      new ElementScan(options).run(out, value.walk(e));
+      new ElementScan(options).run(out, value.walk(entry));
     }
   }
 
@@ -77,7 +77,7 @@ final class ElementScan {
   }
 
   /** Adds a member of a set. */
-  void member(byte[] a, int at, int n) {
+  public void member(byte[] a, int at, int n) {
     visited++;
     if (options.pattern().matches(a, at, n)) {
       found.add(a, at, n);
@@ -85,7 +85,7 @@ final class ElementScan {
   }
 
   /** Adds a field of a hash with its value, unless the client wants no values. */
-  void field(byte[] a, int field, int fieldLength, int value, int valueLength) {
+  public void field(byte[] a, int field, int fieldLength, int value, int valueLength) {
     visited++;
     if (options.pattern().matches(a, field, fieldLength)) {
       found.add(a, field, fieldLength);
@@ -96,7 +96,7 @@ final class ElementScan {
   }
 
   /** Adds a member of a sorted set with its score, unless the client wants no scores. */
-  void scored(byte[] a, int at, int n, double score) {
+  public void scored(byte[] a, int at, int n, double score) {
     visited++;
     if (options.pattern().matches(a, at, n)) {
       found.add(a, at, n);
@@ -108,7 +108,7 @@ final class ElementScan {
   }
 
   /** Counts an element that is not returned: these count towards a call's limit too. */
-  void skipped() {
+  public void skipped() {
     visited++;
   }
 }

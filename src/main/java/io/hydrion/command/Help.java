@@ -3,7 +3,7 @@ package io.hydrion.command;
 import io.hydrion.protocol.RespWriter;
 
 /** The replies of the HELP subcommands. */
-final class Help {
+public final class Help {
   private Help() {}
 
   /**
@@ -12,7 +12,7 @@ final class Help {
    * @param lines each subcommand's syntax, followed by a description indented by four spaces; HELP
    *     itself is added
    */
-  static void reply(RespWriter out, String container, String lines) {
+  public static void reply(RespWriter out, String container, String lines) {
     String[] all = lines.stripTrailing().split("\n");
     out.array(all.length + 3L);
     out.simple(container + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");

@@ -1,30 +1,30 @@
 package io.hydrion.command;
 
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Glob;
 import io.hydrion.util.Slots;
+import io.hydrion.util.text.Glob;
 
 /** The glob pattern of KEYS or of a MATCH option; without one everything matches. */
-final class MatchPattern {
+public final class MatchPattern {
   private byte[] pattern = Bytes.EMPTY;
   private int offset;
   private int length;
   private boolean matchesAll = true;
 
   /** Sets the pattern; the last of several counts. */
-  void set(byte[] a, int off, int len) {
+  public void set(byte[] a, int off, int len) {
     pattern = a;
     offset = off;
     length = len;
     matchesAll = len == 1 && a[off] == '*';
   }
 
-  boolean matches(byte[] a, int off, int len) {
+  public boolean matches(byte[] a, int off, int len) {
     return matchesAll || Glob.matches(pattern, offset, length, a, off, len);
   }
 
   /** Whether the pattern can match more than one string. */
-  boolean hasWildcard() {
+  public boolean hasWildcard() {
     for (int i = offset; i < offset + length; i++) {
       if (isSpecial(pattern[i])) {
         return true;
@@ -37,7 +37,7 @@ final class MatchPattern {
    * The slot of all keys that match the pattern, known when it contains a literal hash tag and no
    * wildcard before its end; otherwise -1.
    */
-  int slotOfTag() {
+  public int slotOfTag() {
     int open = -1;
     for (int i = offset; i < offset + length; i++) {
       if (isSpecial(pattern[i])) {

@@ -8,7 +8,7 @@ import io.hydrion.protocol.RespWriter;
  * The arguments of commands that pop elements from the first non-empty of several keys: {@code
  * numkeys key [key ...] END [COUNT count]}, where END is one of two words.
  */
-final class MultiPopOptions {
+public final class MultiPopOptions {
   /*
    * The parsed options are packed into a long, so that nothing is allocated: the count in the lower
    * 31 bits, limited to these since no reply has more elements, then a bit for the first of the two
@@ -18,7 +18,7 @@ final class MultiPopOptions {
   private static final long COUNT_MAX = (1L << COUNT_BITS) - 1;
 
   /** Invalid options; the error has been replied. */
-  static final long REFUSED = -1;
+  public static final long REFUSED = -1;
 
   private MultiPopOptions() {}
 
@@ -28,49 +28,50 @@ final class MultiPopOptions {
    * @param first one of the two words, in lower case
    * @param second the other one
    */
-  static long of(Request q, RespWriter out, int numkeysAt, String first, String second) {
-    if (!q.isLong(numkeysAt) || q.longAt(numkeysAt) < 1) {
+  public static long of(
+      Request request, RespWriter out, int numkeysAt, String first, String second) {
+    if (!request.isLong(numkeysAt) || request.longAt(numkeysAt) < 1) {
       out.error("ERR numkeys should be greater than 0");
       return REFUSED;
     }
-    long keys = q.longAt(numkeysAt);
-    if (keys >= q.argc() - numkeysAt - 1) {
+    long keys = request.longAt(numkeysAt);
+    if (keys >= request.argc() - numkeysAt - 1) {
       out.error(Errors.SYNTAX);
       return REFUSED;
     }
     int endAt = numkeysAt + (int) keys + 1;
-    boolean isFirst = q.is(endAt, first);
-    if (!isFirst && !q.is(endAt, second)) {
+    boolean isFirst = request.is(endAt, first);
+    if (!isFirst && !request.is(endAt, second)) {
       out.error(Errors.SYNTAX);
       return REFUSED;
     }
     long count = 0;
-    for (int i = endAt + 1; i < q.argc(); i += 2) {
-      if (count != 0 || !q.is(i, "count") || i + 1 == q.argc()) {
+    for (int i = endAt + 1; i < request.argc(); i += 2) {
+      if (count != 0 || !request.is(i, "count") || i + 1 == request.argc()) {
         out.error(Errors.SYNTAX);
         return REFUSED;
       }
-      if (!q.isLong(i + 1) || q.longAt(i + 1) < 1) {
+      if (!request.isLong(i + 1) || request.longAt(i + 1) < 1) {
         out.error("ERR count should be greater than 0");
         return REFUSED;
       }
-      count = Math.min(q.longAt(i + 1), COUNT_MAX);
+      count = Math.min(request.longAt(i + 1), COUNT_MAX);
     }
     return keys << COUNT_BITS + 1 | (isFirst ? 1L << COUNT_BITS : 0) | Math.max(count, 1);
   }
 
   /** How many keys there are; the first follows their number. */
-  static int keys(long options) {
+  public static int keys(long options) {
     return (int) (options >>> COUNT_BITS + 1);
   }
 
   /** Whether the first of the two words was given. */
-  static boolean isFirst(long options) {
+  public static boolean isFirst(long options) {
     return (options >>> COUNT_BITS & 1) != 0;
   }
 
   /** The maximum number of elements, at least 1. */
-  static long count(long options) {
+  public static long count(long options) {
     return options & COUNT_MAX;
   }
 }

@@ -7,7 +7,7 @@ import java.util.random.RandomGenerator;
  * Selects random elements of an iteration, with all selections of the given size equally likely.
  * Also limits how many elements a client may request when they may repeat.
  */
-final class RandomSelection {
+public final class RandomSelection {
   /*
    * Knuth's algorithm S: an element is taken with a probability of the number still wanted divided
    * by the number still to come.
@@ -22,14 +22,14 @@ final class RandomSelection {
    * @param wanted how many elements to select
    * @param size how many elements the iteration has, at least {@code wanted}
    */
-  RandomSelection(long wanted, long size, RandomGenerator random) {
+  public RandomSelection(long wanted, long size, RandomGenerator random) {
     this.wanted = wanted;
     left = size;
     this.random = random;
   }
 
   /** Whether to select the next element. */
-  boolean takesNext() {
+  public boolean takesNext() {
     boolean takes = random.nextLong(left) < wanted;
     left--;
     wanted -= takes ? 1 : 0;
@@ -40,7 +40,7 @@ final class RandomSelection {
    * Whether a reply with this many bulk strings would exceed the memory for all clients: then it is
    * refused, since nothing else would stop it.
    */
-  static boolean isTooMany(Request q, long count) {
-    return count > q.worker().environment().clientMemory().bound() / BULK_BYTES_MIN;
+  public static boolean isTooMany(Request request, long count) {
+    return count > request.worker().environment().clientMemory().bound() / BULK_BYTES_MIN;
   }
 }

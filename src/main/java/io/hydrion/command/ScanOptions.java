@@ -6,9 +6,9 @@ import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
 /** The cursor and options of SCAN, SSCAN, HSCAN and ZSCAN, and the limits of a call. */
-final class ScanOptions {
+public final class ScanOptions {
   /** What is scanned, which determines the options allowed. */
-  enum Of {
+  public enum Of {
     KEYS,
     FIELDS,
     MEMBERS,
@@ -19,7 +19,7 @@ final class ScanOptions {
   private static final int COUNT_MAX = 10_000;
 
   /** A call ends once it has found this many bytes, whatever its COUNT. */
-  static final int REPLY_BYTES = 4 << 20;
+  public static final int REPLY_BYTES = 4 << 20;
 
   private static final int DEFAULT_COUNT = 10;
 
@@ -34,14 +34,14 @@ final class ScanOptions {
   /**
    * @param cursorAt the position of the cursor; the options follow it
    */
-  ScanOptions(Request q, Of what, int cursorAt) {
-    this.q = q;
+  public ScanOptions(Request request, Of what, int cursorAt) {
+    this.q = request;
     this.what = what;
     this.cursorAt = cursorAt;
   }
 
   /** Whether the cursor is valid; if not, the error has been replied. */
-  boolean checkCursor(RespWriter out) {
+  public boolean checkCursor(RespWriter out) {
     if (!isCursor()) {
       out.error("ERR invalid cursor");
       return false;
@@ -50,7 +50,7 @@ final class ScanOptions {
   }
 
   /** Parses the options; false when they are invalid: the error has been replied then. */
-  boolean read(RespWriter out) {
+  public boolean read(RespWriter out) {
     String error = null;
     for (int i = cursorAt + 1; i < q.argc() && error == null; i++) {
       boolean hasValue = i + 1 < q.argc();
@@ -84,17 +84,17 @@ final class ScanOptions {
     return count < 1 ? Errors.SYNTAX : null;
   }
 
-  MatchPattern pattern() {
+  public MatchPattern pattern() {
     return pattern;
   }
 
   /** How many keys or elements to scan. */
-  int count() {
+  public int count() {
     return (int) Math.min(count, COUNT_MAX);
   }
 
   /** The name of the wanted type; null for any. */
-  @Nullable String type() {
+  public @Nullable String type() {
     return type;
   }
 
@@ -142,7 +142,7 @@ final class ScanOptions {
   }
 
   /** The cursor, which has been checked. */
-  long cursor() {
+  public long cursor() {
     long value = 0;
     boolean isNegative = false;
     int from = q.offset(cursorAt);

@@ -1,7 +1,8 @@
 /**
- * The commands, one file per family: a table of rows at the top, and the handlers below in the same
- * order. A handler reads its arguments, works on its keys and writes the reply. It does not lock
- * its keys, write to the log or send notifications; the execution core does.
+ * What the command families share. Each family has a subpackage, with a table of definitions at the
+ * top of each file and the handlers below in the same order. A handler reads its arguments, works
+ * on its keys and writes the reply. It does not lock its keys, write to the log or send
+ * notifications; the executor does.
  */
 @NullMarked
 package io.hydrion.command;

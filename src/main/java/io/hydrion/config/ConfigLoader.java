@@ -1,6 +1,6 @@
 package io.hydrion.config;
 
-import io.hydrion.util.OsErrors;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -72,7 +72,7 @@ final class ConfigLoader {
     if (variables.containsKey("HYDRION_SAVE")) {
       savePointsGiven = false;
     }
-    Environment.forEach(variables, this::apply, warnings::add);
+    EnvironmentParser.forEach(variables, this::apply, warnings::add);
   }
 
   void arguments(CommandLine line) {

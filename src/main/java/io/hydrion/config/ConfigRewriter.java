@@ -1,6 +1,6 @@
 package io.hydrion.config;
 
-import io.hydrion.util.FileReplacement;
+import io.hydrion.util.io.AtomicFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -56,7 +56,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
           rewriter.drop(statement);
         });
     rewriter.blankLeftovers();
-    FileReplacement.write(file, rewriter.content().getBytes(StandardCharsets.ISO_8859_1));
+    AtomicFile.write(file, rewriter.content().getBytes(StandardCharsets.ISO_8859_1));
   }
 
   private void read(Path file) throws IOException {

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  * are written one after another: a reader may see one new value before another that was set with
  * it.
  */
-abstract class HotValues implements ConfigView {
+public abstract class HotValues implements ConfigView {
   private volatile int tcpKeepalive;
   private volatile int timeout;
   private volatile boolean protectedMode;

@@ -1,6 +1,6 @@
 package io.hydrion.config;
 
-import io.hydrion.util.ProcessFigures;
+import io.hydrion.util.io.ProcessStats;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -217,7 +217,7 @@ abstract class Kind {
   /** A percentage of the memory that the machine or container has. */
   record MemoryShare(long percent) {
     long bytes() {
-      return ProcessFigures.availableBytes() / 100 * percent;
+      return ProcessStats.availableBytes() / 100 * percent;
     }
   }
 

@@ -1,6 +1,6 @@
 package io.hydrion.config;
 
-import io.hydrion.util.OsErrors;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -241,7 +241,7 @@ public final class Settings extends HotValues {
   }
 
   /** Runs a task now and whenever CONFIG SET changes one of these directives. */
-  public void follow(Runnable task, String... names) {
+  public void addListener(Runnable task, String... names) {
     ApplyHook hook =
         s -> {
           task.run();

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
-import io.hydrion.util.OsErrors;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.hydrion.engine;
 
-import io.hydrion.execution.Timers;
+import io.hydrion.util.Scheduler;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -11,7 +11,7 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** A thread for the server's own background tasks. Thread-safe. */
-final class Cron implements Timers, AutoCloseable {
+final class Cron implements Scheduler, AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Cron.class);
 
   /** How long {@link #close} waits for the thread. */

@@ -1,6 +1,7 @@
 /**
- * Assembles a server: {@link io.hydrion.engine.Engine} creates all parts, connects them, and closes
- * them.
+ * Wiring only. {@code Engine} creates the parts of a server and connects them, {@code Commands} and
+ * {@code HttpRoutes} hand them to the command families and routes, and {@code Server} adds the
+ * ports and the life cycle.
  */
 @NullMarked
 package io.hydrion.engine;

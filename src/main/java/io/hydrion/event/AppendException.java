@@ -45,7 +45,7 @@ public final class AppendException extends RuntimeException {
     this.currentVersion = currentVersion;
   }
 
-  AppendException(Reason reason, Throwable cause) {
+  public AppendException(Reason reason, Throwable cause) {
     super(reason + ": " + cause.getMessage(), cause);
     this.reason = reason;
     currentVersion = -1;

@@ -24,4 +24,7 @@ public record Event(
     String type,
     long timeMillis,
     byte[] data,
-    boolean isDeletion) {}
+    boolean isDeletion) {
+  /** The maximum data size of an event or a snapshot, in bytes. */
+  public static final int DATA_MAX = 16 << 20;
+}

@@ -32,7 +32,7 @@ public record Selection(@Nullable String stream, long from, boolean includesDele
     return new Selection(stream, from, true);
   }
 
-  Selection from(long next) {
+  public Selection from(long next) {
     return new Selection(stream, next, includesDeleted);
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.event;
 
+
 /**
  * The version range of a stream.
  *
@@ -14,6 +15,6 @@ public record StreamVersions(long first, long next) {
 
   /** The expected version for an append that requires the stream to be unchanged. */
   public long expected() {
-    return next > first ? next : EventStore.NO_STREAM;
+    return next > first ? next : 0;
   }
 }

@@ -1,14 +1,4 @@
-/**
- * An on-disk event store, with streams that can be appended to, read and subscribed to. {@link
- * io.hydrion.event.EventStore} is the entry point. It is independent of the server's keys and
- * protocols, and works without a server.
- *
- * <p>An append submits a {@code Request} to the {@code Appender}, whose thread alone decides order,
- * versions and ids, and writes accepted events through a {@code SegmentWriter}. The {@code Index}
- * finds events by stream and by id. An {@code EventReader} reads pages of events with a {@code
- * RecordCursor}; a {@code Feed} delivers them to a subscriber. The {@code Scavenger} compacts
- * segments. {@code docs/decisions/0041} explains the file design.
- */
+/** The values of the event store's API: events, selections and results. All are immutable. */
 @NullMarked
 package io.hydrion.event;
 

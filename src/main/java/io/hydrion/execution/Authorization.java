@@ -1,8 +1,8 @@
 package io.hydrion.execution;
 
-import io.hydrion.access.AccessLog;
-import io.hydrion.access.Denial;
-import io.hydrion.access.User;
+import io.hydrion.acl.AclLog;
+import io.hydrion.acl.Denial;
+import io.hydrion.acl.User;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -14,19 +14,21 @@ public final class Authorization {
   /**
    * Why a client may not run a command; null when it may.
    *
-   * @param q the command, which may be nested in the client's current one
+   * @param request the command, which may be nested in the client's current one
    */
-  public static @Nullable Denial check(Session s, Request q, AccessLog.Context context) {
-    User user = s.account();
-    if (user == null || !s.isLimited()) {
+  public static @Nullable Denial check(Session session, Request request, AclLog.Context context) {
+    User user = session.account();
+    if (user == null || !session.isLimited()) {
       return null;
     }
-    Denial denial = user.check(q.command(), q);
+    Denial denial = user.check(request.command(), request);
     if (denial != null) {
       int i = denial.argument();
       String object =
-          i == 0 ? q.command().fullName() : Bytes.string(q.bytes(), q.offset(i), q.length(i));
-      log(s, q, denial.reason(), context, object, user.name());
+          i == 0
+              ? request.command().fullName()
+              : Bytes.string(request.bytes(), request.offset(i), request.length(i));
+      log(session, request, denial.reason(), context, object, user.name());
     }
     return denial;
   }
@@ -36,49 +38,49 @@ public final class Authorization {
    *
    * @return the error to reply; null when the command may run
    */
-  static @Nullable String refuse(Session s, Request q) {
-    if (s.peer() == Session.Peer.NODE && q.command().name().equals("replconf")) {
+  public static @Nullable String refuse(Session session, Request request) {
+    if (session.peer() == Session.Peer.NODE && request.command().name().equals("replconf")) {
       return null; // the node itself names its next client
     }
-    Denial denial = check(s, q, contextOf(s));
-    return denial == null ? null : "NOPERM " + describe(denial, s, q);
+    Denial denial = check(session, request, contextOf(session));
+    return denial == null ? null : "NOPERM " + describe(denial, session, request);
   }
 
   /** Logs that a client could not log in. */
-  public static void refusedLogin(Request q, String user) {
-    Session s = q.session();
-    log(s, q, Denial.Reason.AUTH, contextOf(s), q.text(0), user);
+  public static void refusedLogin(Request request, String user) {
+    Session session = request.session();
+    log(session, request, Denial.Reason.AUTH, contextOf(session), request.text(0), user);
   }
 
-  private static AccessLog.Context contextOf(Session s) {
-    return s.isInTransaction() ? AccessLog.Context.MULTI : AccessLog.Context.TOPLEVEL;
+  private static AclLog.Context contextOf(Session session) {
+    return session.isInTransaction() ? AclLog.Context.MULTI : AclLog.Context.TOPLEVEL;
   }
 
   private static void log(
-      Session s,
-      Request q,
+      Session session,
+      Request request,
       Denial.Reason reason,
-      AccessLog.Context context,
+      AclLog.Context context,
       String object,
       String user) {
-    Environment environment = q.worker().environment();
+    ServerContext environment = request.worker().environment();
     environment
         .users()
         .log()
-        .add(reason, context, object, user, () -> ClientLine.of(s, q), q.now());
+        .add(reason, context, object, user, () -> ClientInfo.of(session, request), request.now());
   }
 
   /** The error for a refused command, without a code. */
-  public static String describe(Denial denial, Session s, Request q) {
-    return denial.describe(s.user(), q.command().fullName(), "");
+  public static String describe(Denial denial, Session session, Request request) {
+    return denial.describe(session.user(), request.command().fullName(), "");
   }
 
   /**
    * Whether the client may run its command although that reads keys whose names are not among the
    * arguments.
    */
-  public static boolean mayReadAnyKey(Request q) {
-    User user = q.session().account();
-    return user == null || !user.isLimited() || user.mayReadAnyKey(q.command(), q);
+  public static boolean mayReadAnyKey(Request request) {
+    User user = request.session().account();
+    return user == null || !user.isLimited() || user.mayReadAnyKey(request.command(), request);
   }
 }

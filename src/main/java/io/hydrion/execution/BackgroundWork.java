@@ -24,9 +24,9 @@ public final class BackgroundWork {
    */
   private static final long CLOSE_MILLIS_MAX = 1000;
 
-  private final Environment environment;
-  private final Execution execution;
-  private final SpareWorkers workers;
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final WorkerPool workers;
   private final Set<Thread> running = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
 
@@ -34,7 +34,7 @@ public final class BackgroundWork {
   private record Job(
       Session session, QueuedCommand command, long shards, long redacted, long beganNanos) {}
 
-  BackgroundWork(Environment environment, Execution execution, SpareWorkers workers) {
+  BackgroundWork(ServerContext environment, CommandExecutor execution, WorkerPool workers) {
     this.environment = environment;
     this.execution = execution;
     this.workers = workers;
@@ -46,9 +46,15 @@ public final class BackgroundWork {
   }
 
   /** Starts the work that a command needs; its locks are held. */
-  void begin(Request q, Request.Work work) {
-    Session session = q.session();
-    Job job = new Job(session, q.queue(), q.shardSet(), q.redacted(), environment.clock().nanos());
+  void begin(Request request, Request.Work work) {
+    Session session = request.session();
+    Job job =
+        new Job(
+            session,
+            request.queue(),
+            request.shardSet(),
+            request.redacted(),
+            environment.clock().nanos());
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.setBackgroundThread(thread);
@@ -73,43 +79,44 @@ public final class BackgroundWork {
 
   /** Does one piece of work and finishes the command; returns the work still to do, or null. */
   private Request.@Nullable Work runOnce(Job job, Request.Work work) {
-    Handler then = work.then();
+    CommandHandler then = work.then();
     try {
       work.task().run();
     } catch (RuntimeException | Error e) {
       then =
-          (q, out) -> {
+          (request, out) -> {
             throw new IllegalStateException(e); // logged and answered like any bug of ours
           };
     }
-    Worker w = workers.take();
+    Worker worker = workers.take();
     try {
-      return finish(w, job, then);
+      return finish(worker, job, then);
     } finally {
-      workers.giveBack(w);
+      workers.giveBack(worker);
     }
   }
 
-  private Request.@Nullable Work finish(Worker w, Job job, Handler then) {
-    Request q = w.request();
+  private Request.@Nullable Work finish(Worker worker, Job job, CommandHandler then) {
+    Request request = worker.request();
     byte[] reply;
     Request.Work more;
-    w.begin(job.beganNanos);
+    worker.begin(job.beganNanos);
     try {
-      w.out().setResp3(job.session.isResp3());
-      q.point(job.command, job.session);
-      q.setRetry();
-      q.setRedacted(job.redacted);
-      reply = execution.finish(w, q, job.shards, then);
-      more = q.work();
+      worker.out().setResp3(job.session.isResp3());
+      request.point(job.command, job.session);
+      request.setRetry();
+      request.setRedacted(job.redacted);
+      reply = execution.finish(worker, request, job.shards, then);
+      more = request.work();
     } finally {
-      w.end();
+      worker.end();
     }
     if (reply != null) {
       job.session.setBackgroundThread(null);
-      Blocking.release(job.session, reply, w.effects().takePosition(), w.takeUnconfirmed());
+      Blocking.release(
+          job.session, reply, worker.effects().takePosition(), worker.takeUnconfirmed());
     }
-    execution.settle(w);
+    execution.settle(worker);
     return reply == null ? more : null;
   }
 

@@ -1,16 +1,17 @@
 package io.hydrion.execution;
 
-import io.hydrion.observation.Stats;
+import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.BlockedClient;
+import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
-import io.hydrion.session.Unconfirmed;
-import io.hydrion.session.Waiter;
-import io.hydrion.session.Waiters;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.util.Scheduler;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -37,11 +38,11 @@ public final class Blocking {
    */
   private static final long CHECK_MILLIS_MAX = 100;
 
-  private final Environment environment;
-  private final Execution execution;
-  private final Timers timers;
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final Scheduler timers;
   private final Keyspace keyspace;
-  private final Waiters waiters;
+  private final BlockedClients waiters;
   private final AtomicLong order = new AtomicLong();
 
   /** When to retry the commands that wait for a key although nobody has changed it. */
@@ -51,12 +52,12 @@ public final class Blocking {
   private @Nullable Worker retrying;
 
   /** Counts the commands that threads without a worker refuse. */
-  private @Nullable Stats refusals;
+  private @Nullable WorkerStats refusals;
 
   private @Nullable Future<?> nextCheck;
   private long nextLookMillis;
 
-  Blocking(Environment environment, Execution execution, Timers timers) {
+  Blocking(ServerContext environment, CommandExecutor execution, Scheduler timers) {
     this.environment = environment;
     this.execution = execution;
     this.timers = timers;
@@ -65,19 +66,19 @@ public final class Blocking {
   }
 
   /** Blocks the client of a command, whose locks are held. */
-  void begin(Request q, Request.Wait wait) {
+  void begin(Request request, Request.Wait wait) {
     long timeoutMillis = wait.timeoutMillis();
-    long deadline = timeoutMillis == 0 ? Long.MAX_VALUE : q.now() + timeoutMillis;
+    long deadline = timeoutMillis == 0 ? Long.MAX_VALUE : request.now() + timeoutMillis;
     if (deadline < 0) {
       deadline = Long.MAX_VALUE;
     }
-    Session session = q.session();
-    Waiter waiter =
-        new Waiter(
+    Session session = request.session();
+    BlockedClient waiter =
+        new BlockedClient(
             session,
             wait.command(),
             wait.keys(),
-            q.shardSet(),
+            request.shardSet(),
             deadline,
             wait.timeoutReply(),
             order.getAndIncrement());
@@ -98,14 +99,14 @@ public final class Blocking {
   }
 
   private void tryAgain(DatabaseKey key) {
-    Worker w = retrying;
-    if (w == null) {
-      w = new Worker(environment);
-      retrying = w;
+    Worker worker = retrying;
+    if (worker == null) {
+      worker = new Worker(environment);
+      retrying = worker;
     }
-    w.readClock();
-    w.changes().addReady(key);
-    execution.settle(w);
+    worker.readClock();
+    worker.changes().addReady(key);
+    execution.settle(worker);
   }
 
   /** Schedules the next check of the clock for the earliest deadline, or earlier. */
@@ -137,7 +138,7 @@ public final class Blocking {
     }
     try {
       long now = environment.clock().millis();
-      for (Waiter waiter : waiters.timed()) {
+      for (BlockedClient waiter : waiters.timed()) {
         if (waiter.deadlineMillis > now) {
           break;
         }
@@ -159,8 +160,8 @@ public final class Blocking {
    *
    * @return false when the client is not blocked
    */
-  public boolean unblock(Worker w, Session session, boolean withError) {
-    Waiter waiter = session.waiter();
+  public boolean unblock(Worker worker, Session session, boolean withError) {
+    BlockedClient waiter = session.waiter();
     if (waiter == null) {
       return false;
     }
@@ -169,20 +170,20 @@ public final class Blocking {
     }
     boolean ended = end(waiter, out -> out.error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
     if (ended) {
-      w.stats().failed[waiter.command.command().id()]++;
+      worker.stats().failed[waiter.command.command().id()]++;
     }
     return ended;
   }
 
   /** Ends the wait of a client, if it is blocked, with an error. */
   public void refuse(Session session, String error) {
-    Waiter waiter = session.waiter();
+    BlockedClient waiter = session.waiter();
     if (waiter != null && end(waiter, out -> out.error(error))) {
       countFailure(waiter);
     }
   }
 
-  private synchronized void countFailure(Waiter waiter) {
+  private synchronized void countFailure(BlockedClient waiter) {
     if (refusals == null) {
       refusals = environment.observation().counters().newStats();
     }
@@ -191,13 +192,13 @@ public final class Blocking {
 
   /** Ends the wait of a client, if it is blocked, as if it had timed out. */
   public void timeOut(Session session) {
-    Waiter waiter = session.waiter();
+    BlockedClient waiter = session.waiter();
     if (waiter != null) {
       boolean unused = end(waiter, waiter.timeoutReply);
     }
   }
 
-  private boolean end(Waiter waiter, Consumer<RespWriter> reply) {
+  private boolean end(BlockedClient waiter, Consumer<RespWriter> reply) {
     if (!finish(waiter)) {
       return false;
     }
@@ -211,7 +212,7 @@ public final class Blocking {
   }
 
   /** Ends a wait unless it has already ended; takes its locks. */
-  private boolean finish(Waiter waiter) {
+  private boolean finish(BlockedClient waiter) {
     keyspace.locks().lock(waiter.shardSet);
     try {
       boolean first = waiter.done.compareAndSet(false, true);
@@ -231,14 +232,14 @@ public final class Blocking {
    * @param unconfirmed what it must wait for from replicas; null: nothing
    */
   public static void release(
-      Session session, byte[] reply, long position, @Nullable Unconfirmed unconfirmed) {
+      Session session, byte[] reply, long position, @Nullable PendingReplies unconfirmed) {
     reply(session, reply, position, unconfirmed);
     session.outlet().resume();
   }
 
   /** Sends a waiting client replies to some of its commands; {@link #release} follows. */
   static void reply(
-      Session session, byte[] replies, long position, @Nullable Unconfirmed unconfirmed) {
+      Session session, byte[] replies, long position, @Nullable PendingReplies unconfirmed) {
     if (session.takesReplies() && replies.length > 0) {
       session.outlet().reply(replies, position, unconfirmed);
     }
@@ -250,7 +251,7 @@ public final class Blocking {
    * @return false when it is not blocked, or its wait is just being ended
    */
   public boolean forget(Session session) {
-    Waiter waiter = session.waiter();
+    BlockedClient waiter = session.waiter();
     if (waiter == null || !finish(waiter)) {
       return false;
     }
@@ -261,41 +262,41 @@ public final class Blocking {
   // ---- serving
 
   /** Runs the commands that wait for a key, oldest first, until the key is used up. */
-  void serve(Worker w, DatabaseKey key) {
+  void serve(Worker worker, DatabaseKey key) {
     byte[] bytes = key.key().bytes();
-    Entry e = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
-    Shard shard = keyspace.shardOfSlot(e.slot());
-    List<Waiter> waiting;
+    Entry entry = new Entry().key(bytes, 0, bytes.length, keyspace.seed());
+    Shard shard = keyspace.shardOfSlot(entry.slot());
+    List<BlockedClient> waiting;
     boolean there;
     shard.lock();
     try {
       waiting = waiters.of(key);
-      there = isThere(shard, key, e);
+      there = isThere(shard, key, entry);
     } finally {
       shard.unlock();
     }
-    for (Waiter waiter : waiting) {
-      byte[] reply = execution.serve(w, waiter);
+    for (BlockedClient waiter : waiting) {
+      byte[] reply = execution.serve(worker, waiter);
       if (reply != null) {
         waiter.session.setWaiter(null);
-        release(waiter.session, reply, w.effects().position(), w.takeServedUnconfirmed());
-      } else if (there && !isThereNow(shard, key, e)) {
+        release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
+      } else if (there && !isThereNow(shard, key, entry)) {
         return;
       }
     }
   }
 
-  private static boolean isThereNow(Shard shard, DatabaseKey key, Entry e) {
+  private static boolean isThereNow(Shard shard, DatabaseKey key, Entry entry) {
     shard.lock();
     try {
-      return isThere(shard, key, e);
+      return isThere(shard, key, entry);
     } finally {
       shard.unlock();
     }
   }
 
-  private static boolean isThere(Shard shard, DatabaseKey key, Entry e) {
+  private static boolean isThere(Shard shard, DatabaseKey key, Entry entry) {
     Partition partition = shard.partition(key.database());
-    return partition != null && partition.find(e);
+    return partition != null && partition.find(entry);
   }
 }

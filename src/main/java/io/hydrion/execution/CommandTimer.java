@@ -1,8 +1,8 @@
 package io.hydrion.execution;
 
-import io.hydrion.model.Command;
-import io.hydrion.observation.Stats;
-import io.hydrion.util.Clock;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.metrics.WorkerStats;
+import io.hydrion.time.Clock;
 
 /** Times and counts the commands of one thread. */
 final class CommandTimer {
@@ -20,8 +20,8 @@ final class CommandTimer {
   static final long IN_RUN = -1;
 
   private final Clock clock;
-  private final Conditions conditions;
-  private final Stats stats;
+  private final ServerFlags conditions;
+  private final WorkerStats stats;
   private final int[] run = new int[RUN_MAX];
   private int runLength;
   private long lastNanos;
@@ -29,7 +29,7 @@ final class CommandTimer {
   private long turnNsMax = Long.MAX_VALUE;
   private boolean turnOver;
 
-  CommandTimer(Clock clock, Conditions conditions, Stats stats) {
+  CommandTimer(Clock clock, ServerFlags conditions, WorkerStats stats) {
     this.clock = clock;
     this.conditions = conditions;
     this.stats = stats;
@@ -89,7 +89,7 @@ final class CommandTimer {
   }
 
   /** Called before a command runs. */
-  void calling(Command command) {
+  void calling(CommandSpec command) {
     if (runLength > 0 && (!command.isBrief() || runLength == RUN_MAX)) {
       endRun(clock.nanos(), Long.MAX_VALUE);
     }
@@ -103,7 +103,7 @@ final class CommandTimer {
    * @param isRetry whether it was already counted when its client blocked
    * @return how long it took in ns, or {@link #IN_RUN}
    */
-  long called(Command command, long bytes, long began, boolean isRetry) {
+  long called(CommandSpec command, long bytes, long began, boolean isRetry) {
     if (command.isBrief()
         && bytes < BRIEF_BYTES_MAX
         && !conditions.timesEachCommand()
@@ -134,7 +134,7 @@ final class CommandTimer {
    * Counts a command that blocks its client; its latency is known when the client is served. A
    * retry that keeps waiting is not counted again.
    */
-  void waits(Command command, boolean isRetry) {
+  void waits(CommandSpec command, boolean isRetry) {
     long now = clock.nanos();
     if (runLength > 0) {
       endRun(now, BRIEF_NS_MAX);

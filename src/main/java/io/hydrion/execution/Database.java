@@ -1,27 +1,27 @@
 package io.hydrion.execution;
 
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.ConfigView;
 import io.hydrion.config.KeyspaceEvents;
 import io.hydrion.config.Settings;
-import io.hydrion.model.Flags;
+import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
-import io.hydrion.session.Waiters;
 import io.hydrion.session.Watches;
 import io.hydrion.store.AggregateValue;
-import io.hydrion.store.ArrayValue;
-import io.hydrion.store.Draft;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
-import io.hydrion.store.HashValue;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.ListValue;
 import io.hydrion.store.Partition;
-import io.hydrion.store.SetValue;
 import io.hydrion.store.Shard;
-import io.hydrion.store.SortedSetValue;
-import io.hydrion.store.StoreFullException;
-import io.hydrion.store.StreamValue;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.store.type.ValueDraft;
+import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,12 +39,12 @@ public final class Database implements AggregateValue.Owner {
   private final Request request;
   private final Worker worker;
   private final Settings settings;
-  private final Conditions conditions;
-  private final KeyUsage usage;
+  private final ServerFlags conditions;
+  private final AccessTracker usage;
   private final Watches watches;
-  private final Waiters waiters;
+  private final BlockedClients waiters;
   private final Keyspace keyspace;
-  private final List<Draft> drafts = new ArrayList<>();
+  private final List<ValueDraft> drafts = new ArrayList<>();
   private int index;
   private @Nullable SetValue set;
   private @Nullable SetValue otherSet;
@@ -64,7 +64,7 @@ public final class Database implements AggregateValue.Owner {
   Database(Request request, Worker worker) {
     this.request = request;
     this.worker = worker;
-    Environment environment = worker.environment();
+    ServerContext environment = worker.environment();
     settings = environment.settings();
     conditions = environment.conditions();
     usage = environment.usage();
@@ -83,31 +83,31 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Looks up a key to read it: counts a hit or a miss and marks the key as used. */
-  public boolean read(Entry e) {
-    boolean found = peek(e);
+  public boolean read(Entry entry) {
+    boolean found = peek(entry);
     if (found) {
       worker.stats().keyspaceHits++;
-      used(e);
+      used(entry);
     } else {
-      miss(e);
+      miss(entry);
     }
     return found;
   }
 
   /** As {@link #read}, but does not mark the key as used. */
-  public boolean readQuietly(Entry e) {
-    boolean found = peek(e);
+  public boolean readQuietly(Entry entry) {
+    boolean found = peek(entry);
     if (found) {
       worker.stats().keyspaceHits++;
     } else {
-      miss(e);
+      miss(entry);
     }
     return found;
   }
 
   /** As {@link #readQuietly}, but publishes no event for a miss (OBJECT and similar). */
-  public boolean inspect(Entry e) {
-    boolean found = peek(e);
+  public boolean inspect(Entry entry) {
+    boolean found = peek(entry);
     if (found) {
       worker.stats().keyspaceHits++;
     } else {
@@ -116,69 +116,69 @@ public final class Database implements AggregateValue.Owner {
     return found;
   }
 
-  private void miss(Entry e) {
+  private void miss(Entry entry) {
     worker.stats().keyspaceMisses++;
-    noteEvent(e, KeyspaceEvents.KEY_MISS, "keymiss");
+    noteEvent(entry, KeyspaceEvents.KEY_MISS, "keymiss");
   }
 
   /** Looks up a key to change it: marks it as used, but counts neither hit nor miss. */
-  public boolean write(Entry e) {
-    boolean found = lookUp(e, true);
+  public boolean write(Entry entry) {
+    boolean found = lookUp(entry, true);
     if (found) {
-      used(e);
+      used(entry);
     }
     return found;
   }
 
   /** Marks a key as used, unless the client has CLIENT NO-TOUCH on. */
-  private void used(Entry e) {
+  private void used(Entry entry) {
     if (!request.session().isNoTouch() || request.command().name().equals("touch")) {
-      usage.used(e, worker.nowMillis());
+      usage.used(entry, worker.nowMillis());
     }
   }
 
   /** Looks up a key without side effects, except that an expired key is removed. */
-  public boolean peek(Entry e) {
-    return lookUp(e, conditions.expiresKeys());
+  public boolean peek(Entry entry) {
+    return lookUp(entry, conditions.expiresKeys());
   }
 
   /** An expired key counts as missing, whether or not it is removed. */
-  private boolean lookUp(Entry e, boolean removesExpired) {
-    Shard shard = keyspace.shardOfSlot(e.slot());
+  private boolean lookUp(Entry entry, boolean removesExpired) {
+    Shard shard = keyspace.shardOfSlot(entry.slot());
     Partition partition = shard.partition(index);
-    if (partition == null || !partition.find(e)) {
+    if (partition == null || !partition.find(entry)) {
       if (partition == null) {
-        e.absent();
+        entry.absent();
       }
       return false;
     }
-    if (isExpired(e)) {
+    if (isExpired(entry)) {
       if (removesExpired) {
-        noteExpired(e);
-        partition.delete(e);
-        partition.find(e); // finds the place for the key
+        noteExpired(entry);
+        partition.delete(entry);
+        partition.find(entry); // finds the place for the key
       } else {
-        e.absent();
+        entry.absent();
       }
       return false;
     }
-    if (request.does(Flags.CHANGES)) {
-      partition.beforeChange(e);
+    if (request.does(CommandFlags.CHANGES)) {
+      partition.beforeChange(entry);
     }
     return true;
   }
 
   /** Whether a record that still exists has expired. */
-  public boolean isExpired(Entry e) {
-    return e.hasExpiry() && e.expireAt() <= worker.nowMillis() && !request.ignoresExpiry();
+  public boolean isExpired(Entry entry) {
+    return entry.hasExpiry() && entry.expireAt() <= worker.nowMillis() && !request.ignoresExpiry();
   }
 
   /**
    * Wakes clients that wait for new entries of a stream that is about to be replaced or removed.
    */
-  private void wakeStreamReaders(Entry e) {
-    if (e.exists() && e.type() == ValueType.STREAM) {
-      ready(e);
+  private void wakeStreamReaders(Entry entry) {
+    if (entry.exists() && entry.type() == ValueType.STREAM) {
+      ready(entry);
     }
   }
 
@@ -188,133 +188,133 @@ public final class Database implements AggregateValue.Owner {
    *
    * @param lazily whether Redis frees values lazily in this case
    */
-  public void noteFreed(Entry e, boolean lazily) {
+  public void noteFreed(Entry entry, boolean lazily) {
     if (lazily
-        && e.exists()
-        && e.encoding() == Encoding.LINKED
-        && AggregateValue.of(partition(e), e).size() > LAZILY_FREED_MIN) {
+        && entry.exists()
+        && entry.encoding() == Encoding.LINKED
+        && AggregateValue.of(partition(entry), entry).size() > LAZILY_FREED_MIN) {
       worker.stats().lazyFreed++;
     }
   }
 
   /** The type of a key's value; null when there is none. */
-  public static @Nullable ValueType typeOf(Entry e) {
-    return e.exists() ? e.type() : null;
+  public static @Nullable ValueType typeOf(Entry entry) {
+    return entry.exists() ? entry.type() : null;
   }
 
   /** Publishes that a key's value has replaced one of the given type, unless that is null. */
-  public void noteOverwritten(Entry e, @Nullable ValueType old) {
+  public void noteOverwritten(Entry entry, @Nullable ValueType old) {
     if (old != null) {
-      noteEvent(e, KeyspaceEvents.OVERWRITTEN, "overwritten");
-      if (old != e.type()) {
-        noteEvent(e, KeyspaceEvents.TYPE_CHANGED, "type_changed");
+      noteEvent(entry, KeyspaceEvents.OVERWRITTEN, "overwritten");
+      if (old != entry.type()) {
+        noteEvent(entry, KeyspaceEvents.TYPE_CHANGED, "type_changed");
       }
     }
   }
 
-  private void noteReplaced(Entry e) {
-    wakeStreamReaders(e);
-    noteFreed(e, settings.lazyfreeLazyServerDel());
+  private void noteReplaced(Entry entry) {
+    wakeStreamReaders(entry);
+    noteFreed(entry, settings.lazyfreeLazyServerDel());
   }
 
   /** Counts an expired key and publishes its event; the caller removes it. */
-  void noteExpired(Entry e) {
-    wakeStreamReaders(e);
-    noteFreed(e, settings.lazyfreeLazyExpire());
+  public void noteExpired(Entry entry) {
+    wakeStreamReaders(entry);
+    noteFreed(entry, settings.lazyfreeLazyExpire());
     worker.stats().expiredKeys++;
-    worker.effects().deleted(index, e, "lazyfree-lazy-expire");
+    worker.effects().deleted(index, entry, "lazyfree-lazy-expire");
     if (conditions.isObserved()) {
-      watches.expired(index, e);
-      noteEvent(e, KeyspaceEvents.EXPIRED, "expired");
+      watches.expired(index, entry);
+      noteEvent(entry, KeyspaceEvents.EXPIRED, "expired");
     }
   }
 
   /** Notes a key that another node of the cluster has now; the caller removes it. */
-  void noteMoved(Entry e) {
-    wakeStreamReaders(e);
-    noteFreed(e, settings.lazyfreeLazyServerDel());
-    worker.effects().deleted(index, e, "lazyfree-lazy-server-del");
+  public void noteMoved(Entry entry) {
+    wakeStreamReaders(entry);
+    noteFreed(entry, settings.lazyfreeLazyServerDel());
+    worker.effects().deleted(index, entry, "lazyfree-lazy-server-del");
   }
 
   /** Publishes the event of a key that is being evicted; the caller removes it. */
-  void noteEvicted(Entry e) {
-    wakeStreamReaders(e);
-    noteFreed(e, settings.lazyfreeLazyEviction());
-    worker.effects().deleted(index, e, "lazyfree-lazy-eviction");
-    signalChange(e, KeyspaceEvents.EVICTED, "evicted");
+  public void noteEvicted(Entry entry) {
+    wakeStreamReaders(entry);
+    noteFreed(entry, settings.lazyfreeLazyEviction());
+    worker.effects().deleted(index, entry, "lazyfree-lazy-eviction");
+    signalChange(entry, KeyspaceEvents.EVICTED, "evicted");
   }
 
   /** Sets a key to a string. */
-  public void setString(Entry e, byte[] value, int off, int len, long expireAt) {
+  public void setString(Entry entry, byte[] value, int off, int len, long expireAt) {
     Encoding encoding =
         len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(value, off, len) ? Encoding.INT : Encoding.RAW;
-    ValueType old = typeOf(e);
-    store(e, encoding, len, expireAt, false);
-    System.arraycopy(value, off, e.bytes(), e.valueOffset(), len);
-    noteOverwritten(e, old);
-    changedValue(e);
+    ValueType old = typeOf(entry);
+    store(entry, encoding, len, expireAt, false);
+    System.arraycopy(value, off, entry.bytes(), entry.valueOffset(), len);
+    noteOverwritten(entry, old);
+    changedValue(entry);
   }
 
   /**
    * Sets a key to a string of the given length, which the caller writes, and notes the change. The
    * old value is lost.
    */
-  public void newString(Entry e, int length, Encoding encoding, long expireAt) {
-    ValueType old = typeOf(e);
-    store(e, encoding, length, expireAt, false);
-    noteOverwritten(e, old);
-    changedValue(e);
+  public void newString(Entry entry, int length, Encoding encoding, long expireAt) {
+    ValueType old = typeOf(entry);
+    store(entry, encoding, length, expireAt, false);
+    noteOverwritten(entry, old);
+    changedValue(entry);
   }
 
   /**
    * Changes the length of a key's string, keeping its first bytes; the caller writes the rest.
    * Notes the change.
    */
-  public void resizeString(Entry e, int length, Encoding encoding) {
-    resizeQuietly(e, length, encoding);
-    changedValue(e);
+  public void resizeString(Entry entry, int length, Encoding encoding) {
+    resizeQuietly(entry, length, encoding);
+    changedValue(entry);
   }
 
   /** As {@link #resizeString}, but the caller notes the change, if there is one. */
-  public void resizeQuietly(Entry e, int length, Encoding encoding) {
-    store(e, encoding, length, e.exists() ? e.expireAt() : Partition.NEVER, true);
+  public void resizeQuietly(Entry entry, int length, Encoding encoding) {
+    store(entry, encoding, length, entry.exists() ? entry.expireAt() : Partition.NEVER, true);
   }
 
   /** Sets a key to a number in decimal; the expiry stays. */
-  public void setInteger(Entry e, long value) {
+  public void setInteger(Entry entry, long value) {
     int length = Bytes.decimalLength(value);
-    store(e, Encoding.INT, length, e.exists() ? e.expireAt() : Partition.NEVER, false);
-    Bytes.putDecimal(e.bytes(), e.valueOffset(), value);
-    changedValue(e);
+    store(entry, Encoding.INT, length, entry.exists() ? entry.expireAt() : Partition.NEVER, false);
+    Bytes.putDecimal(entry.bytes(), entry.valueOffset(), value);
+    changedValue(entry);
   }
 
-  private void store(Entry e, Encoding encoding, int length, long expireAt, boolean keep) {
-    store(e, ValueType.STRING, encoding, length, expireAt, keep);
+  private void store(Entry entry, Encoding encoding, int length, long expireAt, boolean keep) {
+    store(entry, ValueType.STRING, encoding, length, expireAt, keep);
   }
 
   private void store(
-      Entry e, ValueType type, Encoding encoding, int length, long expireAt, boolean keep) {
-    boolean isNew = !e.exists();
+      Entry entry, ValueType type, Encoding encoding, int length, long expireAt, boolean keep) {
+    boolean isNew = !entry.exists();
     if (!isNew && type != ValueType.STREAM) {
-      wakeStreamReaders(e);
+      wakeStreamReaders(entry);
     }
-    int access = isNew ? usage.initial(worker.nowMillis()) : e.access();
-    partition(e).store(e, type, encoding, length, expireAt, access, keep);
+    int access = isNew ? usage.initial(worker.nowMillis()) : entry.access();
+    partition(entry).store(entry, type, encoding, length, expireAt, access, keep);
     if (isNew) {
-      noteEvent(e, KeyspaceEvents.NEW, "new");
+      noteEvent(entry, KeyspaceEvents.NEW, "new");
     }
   }
 
   /** The partition that an entry's key belongs to. */
-  public Partition partition(Entry e) {
-    return partition(index, e);
+  public Partition partition(Entry entry) {
+    return partition(index, entry);
   }
 
   // ---- collections
 
   @Override
-  public void store(Entry e, ValueType type, Encoding encoding, int n) {
-    store(e, type, encoding, n, e.exists() ? e.expireAt() : Partition.NEVER, true);
+  public void store(Entry entry, ValueType type, Encoding encoding, int n) {
+    store(entry, type, encoding, n, entry.exists() ? entry.expireAt() : Partition.NEVER, true);
   }
 
   @Override
@@ -326,45 +326,45 @@ public final class Database implements AggregateValue.Owner {
    * The set at a key that has just been looked up, empty when there is none; null when the key has
    * a value of another type. Valid until the next call.
    */
-  public @Nullable SetValue set(Entry e) {
-    if (isOther(e, ValueType.SET)) {
+  public @Nullable SetValue set(Entry entry) {
+    if (isOther(entry, ValueType.SET)) {
       return null;
     }
-    set = set == null ? new SetValue(this, partition(e), e) : set;
-    set.open(partition(e), e);
+    set = set == null ? new SetValue(this, partition(entry), entry) : set;
+    set.open(partition(entry), entry);
     return set;
   }
 
   /** A second set, usable at the same time as {@link #set}. */
-  public @Nullable SetValue otherSet(Entry e) {
+  public @Nullable SetValue otherSet(Entry entry) {
     SetValue first = set;
     set = otherSet;
-    otherSet = set(e);
+    otherSet = set(entry);
     set = first;
     return otherSet;
   }
 
   /** As {@link #set}, but it stays valid after further calls. */
-  public @Nullable SetValue newSet(Entry e) {
-    if (isOther(e, ValueType.SET)) {
+  public @Nullable SetValue newSet(Entry entry) {
+    if (isOther(entry, ValueType.SET)) {
       return null;
     }
-    SetValue own = new SetValue(this, partition(e), e);
-    own.open(partition(e), e);
+    SetValue own = new SetValue(this, partition(entry), entry);
+    own.open(partition(entry), entry);
     return own;
   }
 
   /** As {@link #set}, for a hash. */
-  public @Nullable HashValue hash(Entry e) {
-    if (isOther(e, ValueType.HASH)) {
+  public @Nullable HashValue hash(Entry entry) {
+    if (isOther(entry, ValueType.HASH)) {
       return null;
     }
     if (!expiredNames.isEmpty() || !changedNames.isEmpty()) {
       expiredNames.clear();
       changedNames.clear();
     }
-    hash = hash == null ? new HashValue(this, partition(e), e) : hash;
-    hash.open(partition(e), e);
+    hash = hash == null ? new HashValue(this, partition(entry), entry) : hash;
+    hash.open(partition(entry), entry);
     long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
     hash.setNow(now, conditions.expiresKeys(), onExpiredField);
     return hash;
@@ -378,106 +378,106 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** As {@link #set}, for a stream. */
-  public @Nullable StreamValue stream(Entry e) {
-    if (isOther(e, ValueType.STREAM)) {
+  public @Nullable StreamValue stream(Entry entry) {
+    if (isOther(entry, ValueType.STREAM)) {
       return null;
     }
-    stream = stream == null ? new StreamValue(this, partition(e), e) : stream;
-    stream.open(partition(e), e);
+    stream = stream == null ? new StreamValue(this, partition(entry), entry) : stream;
+    stream.open(partition(entry), entry);
     return stream;
   }
 
   /** As {@link #set}, for an array. */
-  public @Nullable ArrayValue array(Entry e) {
-    if (isOther(e, ValueType.ARRAY)) {
+  public @Nullable ArrayValue array(Entry entry) {
+    if (isOther(entry, ValueType.ARRAY)) {
       return null;
     }
-    array = array == null ? new ArrayValue(this, partition(e), e) : array;
-    array.open(partition(e), e);
+    array = array == null ? new ArrayValue(this, partition(entry), entry) : array;
+    array.open(partition(entry), entry);
     return array;
   }
 
   /** As {@link #set}, for a sorted set. */
-  public @Nullable SortedSetValue sortedSet(Entry e) {
-    if (isOther(e, ValueType.SORTED_SET)) {
+  public @Nullable SortedSetValue sortedSet(Entry entry) {
+    if (isOther(entry, ValueType.SORTED_SET)) {
       return null;
     }
-    sortedSet = sortedSet == null ? new SortedSetValue(this, partition(e), e) : sortedSet;
-    sortedSet.open(partition(e), e);
+    sortedSet = sortedSet == null ? new SortedSetValue(this, partition(entry), entry) : sortedSet;
+    sortedSet.open(partition(entry), entry);
     return sortedSet;
   }
 
   /** As {@link #sortedSet}, but it stays valid after further calls. */
-  public @Nullable SortedSetValue newSortedSet(Entry e) {
-    if (isOther(e, ValueType.SORTED_SET)) {
+  public @Nullable SortedSetValue newSortedSet(Entry entry) {
+    if (isOther(entry, ValueType.SORTED_SET)) {
       return null;
     }
-    SortedSetValue own = new SortedSetValue(this, partition(e), e);
-    own.open(partition(e), e);
+    SortedSetValue own = new SortedSetValue(this, partition(entry), entry);
+    own.open(partition(entry), entry);
     return own;
   }
 
   /** As {@link #set}, for a list. */
-  public @Nullable ListValue list(Entry e) {
-    if (isOther(e, ValueType.LIST)) {
+  public @Nullable ListValue list(Entry entry) {
+    if (isOther(entry, ValueType.LIST)) {
       return null;
     }
-    list = list == null ? new ListValue(this, partition(e), e) : list;
-    list.open(partition(e), e);
+    list = list == null ? new ListValue(this, partition(entry), entry) : list;
+    list.open(partition(entry), entry);
     return list;
   }
 
   /** A second list, usable at the same time as {@link #list}. */
-  public @Nullable ListValue otherList(Entry e) {
-    if (isOther(e, ValueType.LIST)) {
+  public @Nullable ListValue otherList(Entry entry) {
+    if (isOther(entry, ValueType.LIST)) {
       return null;
     }
-    otherList = otherList == null ? new ListValue(this, partition(e), e) : otherList;
-    otherList.open(partition(e), e);
+    otherList = otherList == null ? new ListValue(this, partition(entry), entry) : otherList;
+    otherList.open(partition(entry), entry);
     return otherList;
   }
 
-  private static boolean isOther(Entry e, ValueType type) {
-    return e.exists() && e.type() != type;
+  private static boolean isOther(Entry entry, ValueType type) {
+    return entry.exists() && entry.type() != type;
   }
 
   /**
    * Notes a change of a collection's elements with an event of its type, and removes the key if the
    * collection has become empty.
    */
-  public void changedElements(Entry e, AggregateValue value, String event) {
-    changedElements(e, value, event, 1);
+  public void changedElements(Entry entry, AggregateValue value, String event) {
+    changedElements(entry, value, event, 1);
   }
 
   /** As above, for the given number of changes. */
-  public void changedElements(Entry e, AggregateValue value, String event, long changes) {
-    changedElements(e, event, changes);
+  public void changedElements(Entry entry, AggregateValue value, String event, long changes) {
+    changedElements(entry, event, changes);
     if (value.isEmpty()) {
-      deleteToo(e);
+      deleteToo(entry);
     }
   }
 
-  private void changedElements(Entry e, String event, long changes) {
+  private void changedElements(Entry entry, String event, long changes) {
     worker.stats().dirty += changes;
-    signalChange(e, eventClass(e.type()), event);
+    signalChange(entry, eventClass(entry.type()), event);
   }
 
   /** Notes the removal of all elements of a collection, and removes its key. */
-  public void removedElements(Entry e, AggregateValue value, String event) {
-    changedElements(e, event, value.size());
-    deleteToo(e);
+  public void removedElements(Entry entry, AggregateValue value, String event) {
+    changedElements(entry, event, value.size());
+    deleteToo(entry);
   }
 
-  private void deleteToo(Entry e) {
-    signalChange(e, KeyspaceEvents.GENERIC, "del");
-    partition(e).delete(e);
+  private void deleteToo(Entry entry) {
+    signalChange(entry, KeyspaceEvents.GENERIC, "del");
+    partition(entry).delete(entry);
   }
 
   /**
    * A value under construction, to be stored at a key of this database. It ends with the command.
    */
-  public Draft draft() {
-    drafts.add(new Draft(limits(), keyspace));
+  public ValueDraft draft() {
+    drafts.add(new ValueDraft(limits(), keyspace));
     return drafts.getLast();
   }
 
@@ -505,7 +505,7 @@ public final class Database implements AggregateValue.Owner {
    *
    * @throws StoreFullException when there is no room; the key keeps its old value
    */
-  public void storeDraft(Entry to, Draft draft, long expireAt, String event, long changes) {
+  public void storeDraft(Entry to, ValueDraft draft, long expireAt, String event, long changes) {
     ValueType old = typeOf(to);
     storeDraft(to, draft, expireAt);
     noteOverwritten(to, old);
@@ -513,7 +513,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** As above, but the caller notes the change. */
-  public void storeDraft(Entry to, Draft draft, long expireAt) {
+  public void storeDraft(Entry to, ValueDraft draft, long expireAt) {
     boolean isNew = !to.exists();
     noteFreed(to, settings.lazyfreeLazyServerDel());
     Entry from = draft.entry();
@@ -536,9 +536,9 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Notes that fields of a hash have expired and been removed, if there are any. */
-  public void expiredFields(Entry e, HashValue fields) {
+  public void expiredFields(Entry entry, HashValue fields) {
     if (fields.expired() > 0) {
-      changedFields(e, fields, 0, "", null);
+      changedFields(entry, fields, 0, "", null);
     }
   }
 
@@ -549,35 +549,35 @@ public final class Database implements AggregateValue.Owner {
    * @param also a second event for the same changes
    */
   public void changedFields(
-      Entry e, HashValue fields, int changes, String event, @Nullable String also) {
+      Entry entry, HashValue fields, int changes, String event, @Nullable String also) {
     int expired = fields.expired();
     if (expired > 0) {
       worker.stats().expiredFields += expired;
-      signalChange(e, "hexpired", expiredNames);
+      signalChange(entry, "hexpired", expiredNames);
     }
     if (changes > 0) {
       worker.stats().dirty += changes;
-      signalChange(e, event, changedNames);
+      signalChange(entry, event, changedNames);
       if (also != null) {
-        signalChange(e, also, changedNames);
+        signalChange(entry, also, changedNames);
       }
     }
     if (expired + changes > 0 && fields.isEmpty()) {
-      signalChange(e, KeyspaceEvents.GENERIC, "del");
-      if (e.exists()) {
-        partition(e).delete(e);
+      signalChange(entry, KeyspaceEvents.GENERIC, "del");
+      if (entry.exists()) {
+        partition(entry).delete(entry);
       }
     }
   }
 
   /** Removes up to {@code most} expired fields of a key's hash, and returns how many it found. */
-  int sweepFields(Entry e, int most) {
-    if (!peek(e)) {
+  public int sweepFields(Entry entry, int most) {
+    if (!peek(entry)) {
       return 1;
     }
-    HashValue fields = Objects.requireNonNull(hash(e));
+    HashValue fields = Objects.requireNonNull(hash(entry));
     int met = fields.sweep(most);
-    expiredFields(e, fields);
+    expiredFields(entry, fields);
     return Math.max(1, met);
   }
 
@@ -603,8 +603,8 @@ public final class Database implements AggregateValue.Owner {
     stored(to);
   }
 
-  private Partition partition(int database, Entry e) {
-    return keyspace.shardOfSlot(e.slot()).partitionForWrite(database);
+  private Partition partition(int database, Entry entry) {
+    return keyspace.shardOfSlot(entry.slot()).partitionForWrite(database);
   }
 
   private void stored(Entry to) {
@@ -615,33 +615,33 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Removes an existing key; the caller names the event ("del", "rename_from", ...). */
-  public void delete(Entry e, String event) {
-    wakeStreamReaders(e);
-    changed(e, KeyspaceEvents.GENERIC, event);
-    partition(e).delete(e);
+  public void delete(Entry entry, String event) {
+    wakeStreamReaders(entry);
+    changed(entry, KeyspaceEvents.GENERIC, event);
+    partition(entry).delete(entry);
   }
 
   /** Sets when a key expires, and notes it as "expire". */
-  public void setExpiry(Entry e, long expireAt) {
-    partition(e).setExpiry(e, expireAt);
-    changed(e, KeyspaceEvents.GENERIC, "expire");
+  public void setExpiry(Entry entry, long expireAt) {
+    partition(entry).setExpiry(entry, expireAt);
+    changed(entry, KeyspaceEvents.GENERIC, "expire");
   }
 
   /** Removes a key's expiry, and notes it as "persist". */
-  public void persist(Entry e) {
-    partition(e).setExpiry(e, Partition.NEVER);
-    changed(e, KeyspaceEvents.GENERIC, "persist");
+  public void persist(Entry entry) {
+    partition(entry).setExpiry(entry, Partition.NEVER);
+    changed(entry, KeyspaceEvents.GENERIC, "persist");
   }
 
   /** Notes a change of a value with the event of the command's row. */
-  public void changedValue(Entry e) {
-    changed(e, eventClass(e.type()), request.command().event());
+  public void changedValue(Entry entry) {
+    changed(entry, eventClass(entry.type()), request.command().event());
   }
 
   /** As above, for the given number of changes. */
-  public void changedValue(Entry e, long changes) {
+  public void changedValue(Entry entry, long changes) {
     worker.stats().dirty += changes - 1;
-    changedValue(e);
+    changedValue(entry);
   }
 
   private static int eventClass(ValueType type) {
@@ -657,49 +657,53 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Notes a change of a key. */
-  public void changed(Entry e, int eventClass, String event) {
+  public void changed(Entry entry, int eventClass, String event) {
     worker.stats().dirty++;
-    signalChange(e, eventClass, event);
+    signalChange(entry, eventClass, event);
   }
 
-  private void signalChange(Entry e, String event, List<byte[]> fields) {
+  private void signalChange(Entry entry, String event, List<byte[]> fields) {
     if (conditions.isObserved()) {
-      watches.changed(index, e);
-      noteEvent(e, event, fields);
+      watches.changed(index, entry);
+      noteEvent(entry, event, fields);
     }
   }
 
   /** Signals a change to watching and listening clients, without counting another change. */
-  public void signalChange(Entry e, int eventClass, String event) {
+  public void signalChange(Entry entry, int eventClass, String event) {
     if (conditions.isObserved()) {
-      watches.changed(index, e);
-      noteEvent(e, eventClass, event);
+      watches.changed(index, entry);
+      noteEvent(entry, eventClass, event);
     }
   }
 
   /**
    * Notes a change of a stream's groups with an event (empty: none); it does not invalidate WATCH.
    */
-  public void changedGroups(Entry e, String event) {
+  public void changedGroups(Entry entry, String event) {
     worker.stats().dirty++;
     if (!event.isEmpty()) {
-      noteEvent(e, KeyspaceEvents.STREAM, event);
+      noteEvent(entry, KeyspaceEvents.STREAM, event);
     }
   }
 
-  private void noteEvent(Entry e, int eventClass, String event) {
+  private void noteEvent(Entry entry, int eventClass, String event) {
     if ((conditions.notifiedClasses() & eventClass) != 0) {
-      worker.changes().add(new Changes.Event(eventClass, event, index, e.copyKey(), List.of()));
+      worker
+          .changes()
+          .add(new PostCommandTasks.Event(eventClass, event, index, entry.copyKey(), List.of()));
     }
   }
 
   /** Publishes an event of a hash with the names of its fields. */
-  private void noteEvent(Entry e, String event, List<byte[]> fields) {
+  private void noteEvent(Entry entry, String event, List<byte[]> fields) {
     if ((conditions.notifiedClasses() & KeyspaceEvents.HASH) != 0) {
       List<byte[]> names = List.copyOf(fields);
       worker
           .changes()
-          .add(new Changes.Event(KeyspaceEvents.HASH, event, index, e.copyKey(), names));
+          .add(
+              new PostCommandTasks.Event(
+                  KeyspaceEvents.HASH, event, index, entry.copyKey(), names));
     }
   }
 
@@ -723,9 +727,9 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Signals to clients blocked on a key that they may now be served. */
-  public void ready(Entry e) {
+  public void ready(Entry entry) {
     if (waiters.size() > 0) {
-      DatabaseKey key = waiters.awaited(index, e);
+      DatabaseKey key = waiters.awaited(index, entry);
       if (key != null) {
         worker.changes().addReady(key);
       }

@@ -1,10 +1,10 @@
 package io.hydrion.execution;
 
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.model.Arguments;
-import io.hydrion.model.Command;
-import io.hydrion.model.CommandTable;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -90,7 +90,7 @@ public final class Effects {
   }
 
   /** Begins a command, whose locks are held. */
-  void begin() {
+  public void begin() {
     isNamed = false;
     // Replicas of a replica get the source; only an append log needs the effects.
     isKept =
@@ -130,24 +130,26 @@ public final class Effects {
   }
 
   /** Logs only the named effects for the current command, not the command itself. */
-  Effects named() {
+  public Effects named() {
     isNamed = true;
     isAwaited = true;
     return this;
   }
 
   /** Logs the current command, which has changed something, unless it names other effects. */
-  void changed(Request q) {
+  void changed(Request request) {
     isAwaited = true;
     if (!isNamed) {
-      begin(q.db().index(), q.argc()).name(q).arguments(q, 1, q.argc());
+      begin(request.db().index(), request.argc())
+          .name(request)
+          .arguments(request, 1, request.argc());
     }
   }
 
   /** Logs the current command as the client sent it, even if it has changed nothing. */
-  void asSent(Request q) {
+  void asSent(Request request) {
     if (isKept && !isNamed) {
-      changed(q);
+      changed(request);
       isNamed = true;
     }
   }
@@ -167,11 +169,11 @@ public final class Effects {
    *
    * @param lazily the name of the setting that decides between UNLINK and DEL
    */
-  void deleted(int inDatabase, Entry e, String lazily) {
+  void deleted(int inDatabase, Entry entry, String lazily) {
     if (isKept) {
       begin(inDatabase, 2)
           .word(settings.flag(lazily) ? "UNLINK" : "DEL")
-          .bytes(e.keyBytes(), e.keyOffset(), e.keyLength());
+          .bytes(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
   }
 
@@ -194,20 +196,23 @@ public final class Effects {
   }
 
   /** Tells replicas of a command that changes no key, and thus is not logged. */
-  void tell(Request q) {
+  void tell(Request request) {
     if (!journal.hasReaders()) {
       return;
     }
-    if (q.worker().isNested()) { // it keeps its place among the changes around it
+    if (request.worker().isNested()) { // it keeps its place among the changes around it
       int before = targets;
       setTargets(before & Journal.READERS);
-      Effects unused = begin(q.db().index(), q.argc()).name(q).arguments(q, 1, q.argc());
+      Effects unused =
+          begin(request.db().index(), request.argc())
+              .name(request)
+              .arguments(request, 1, request.argc());
       setTargets(before);
     } else {
       RespWriter command = new RespWriter();
-      command.array(q.argc());
-      for (int i = 0; i < q.argc(); i++) {
-        command.bulk(q.bytes(), q.offset(i), q.length(i));
+      command.array(request.argc());
+      for (int i = 0; i < request.argc(); i++) {
+        command.bulk(request.bytes(), request.offset(i), request.length(i));
       }
       journal.tell(command.toBytes());
     }
@@ -216,7 +221,7 @@ public final class Effects {
   // ---- naming effects
 
   /** Begins a command of {@code argc} arguments, including its name; they must follow. */
-  Effects begin(int inDatabase, int argc) {
+  public Effects begin(int inDatabase, int argc) {
     if (isKept) {
       assert missing == 0 : missing + " arguments missing";
       select(inDatabase);
@@ -243,12 +248,12 @@ public final class Effects {
    * Adds the current command's name as the client wrote it, or its original name if it has been
    * renamed.
    */
-  public Effects name(Request q) {
+  public Effects name(Request request) {
     if (!isRenaming) {
-      return argument(q, 0);
+      return argument(request, 0);
     }
-    Command command = q.command();
-    Command parent = command.parent();
+    CommandSpec command = request.command();
+    CommandSpec parent = command.parent();
     return word((parent == null ? command : parent).name());
   }
 
@@ -356,7 +361,7 @@ public final class Effects {
    * Sets the bytes of the primary's stream that the next command ends. They are passed on to
    * replicas together with its effects, so that the keys and the offset always match.
    */
-  void setSource(byte[] a, int off, int len) {
+  public void setSource(byte[] a, int off, int len) {
     source = a;
     sourceFrom = off;
     sourceLength = len;
@@ -368,7 +373,7 @@ public final class Effects {
   }
 
   /** Passes the bytes set by {@link #setSource} on, unless that has been done. */
-  void passSource() {
+  public void passSource() {
     if (hasSource()) {
       journal.pass(source, sourceFrom, sourceLength);
       setSource(Bytes.EMPTY, 0, 0);
@@ -376,7 +381,7 @@ public final class Effects {
   }
 
   /** Appends the effects as one record, under the locks of their keys: they are atomic. */
-  void append() {
+  public void append() {
     if (collects) {
       return;
     }
@@ -425,12 +430,12 @@ public final class Effects {
   }
 
   /** From now on, keeps the effects of the primary's commands for {@link #takeOver}. */
-  void collect() {
+  public void collect() {
     collects = true;
   }
 
   /** Moves the effects that another worker has collected into this record. */
-  void takeOver(Effects other) {
+  public void takeOver(Effects other) {
     other.endPart();
     other.parts.forEach(this::add);
     other.forget();

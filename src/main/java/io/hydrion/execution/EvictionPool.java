@@ -12,27 +12,27 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /** The best candidates for eviction that one worker has sampled. Belongs to that worker. */
-final class EvictionPool {
+public final class EvictionPool {
   private static final int SIZE_MAX = 16;
 
   private static final long LOCK_TIMEOUT_NS = 50_000_000;
 
   /** Keys are sampled for several evictions at once, so that the waits for memory overlap. */
-  static final int EVICTIONS_PER_SAMPLE = 4;
+  public static final int EVICTIONS_PER_SAMPLE = 4;
 
   /** The keys of all partitions are counted again after this many draws. */
   private static final int DRAWS_PER_COUNT = 64;
 
   /** Where a key was, and its score then. It may have been changed or deleted since. */
-  static final class Candidate {
-    int database;
-    int slot;
-    long element;
-    long score;
+  public static final class Candidate {
+    public int database;
+    public int slot;
+    public long element;
+    public long score;
   }
 
-  final Entry entry = new Entry();
-  final RandomGenerator random;
+  public final Entry entry = new Entry();
+  public final RandomGenerator random;
   private final Keyspace keyspace;
 
   /** The first {@link #size} by ascending score; the others are for reuse. */
@@ -58,7 +58,7 @@ final class EvictionPool {
   }
 
   /** Draws a partition, in proportion to its number of keys; false when there are no keys. */
-  boolean drawPartition(boolean volatileOnly) {
+  public boolean drawPartition(boolean volatileOnly) {
     if (--drawsLeft < 0) {
       count(volatileOnly);
     }
@@ -71,16 +71,16 @@ final class EvictionPool {
     return true;
   }
 
-  int drawnShard() {
+  public int drawnShard() {
     return drawn % keyspace.shardCount();
   }
 
-  int drawnDatabase() {
+  public int drawnDatabase() {
     return drawn / keyspace.shardCount();
   }
 
   /** Makes the next draw count the keys first. */
-  void recount() {
+  public void recount() {
     drawsLeft = 0;
   }
 
@@ -88,7 +88,7 @@ final class EvictionPool {
    * Locks a shard, unless something like a script holds it for long. Passing over one that is only
    * busy would evict better keys elsewhere.
    */
-  boolean tryLock(Shard shard) {
+  public boolean tryLock(Shard shard) {
     long bit = 1L << shard.index();
     boolean isLocked = shard.tryLock() || ((stuck & bit) == 0 && shard.tryLock(LOCK_TIMEOUT_NS));
     stuck = isLocked ? stuck & ~bit : stuck | bit;
@@ -114,17 +114,17 @@ final class EvictionPool {
   }
 
   /** Whether so few candidates are left that the best of them may be a poor choice. */
-  boolean isLow() {
+  public boolean isLow() {
     return size < SIZE_MAX / 2;
   }
 
   /** Whether this eviction has to sample, for itself and the next ones. */
-  boolean isSampleDue() {
+  public boolean isSampleDue() {
     return ++evictions % EVICTIONS_PER_SAMPLE == 0 || isLow();
   }
 
   /** Adds a key of the drawn partition, if it scores high enough. */
-  void offer(Entry key, long score) {
+  public void offer(Entry key, long score) {
     if (size == SIZE_MAX && score <= candidates[0].score) {
       return;
     }
@@ -162,7 +162,7 @@ final class EvictionPool {
   }
 
   /** Removes the best candidate, which is valid until the next offer; null when there is none. */
-  @Nullable Candidate poll() {
+  public @Nullable Candidate poll() {
     return size == 0 ? null : candidates[--size];
   }
 }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Keys to which clients of a writable replica have given an expiry. Its primary does not know of
  * them, so the replica has to delete them itself. Thread-safe.
  */
-final class LocalExpiries {
+public final class LocalExpiries {
   private final Keyspace keyspace;
   private final Set<DatabaseKey> keys = ConcurrentHashMap.newKeySet();
 
@@ -27,21 +27,22 @@ final class LocalExpiries {
   }
 
   /** Notes those keys of a command that have an expiry; their locks are held. */
-  void note(Request q) {
-    Entry e = new Entry();
-    int database = q.db().index();
+  void note(Request request) {
+    Entry entry = new Entry();
+    int database = request.db().index();
     boolean unused =
-        q.keys(
+        request.keys(
             (i, flags) -> {
-              Partition partition = keyspace.shardOfSlot(q.key(i, e).slot()).partition(database);
-              if (partition != null && partition.find(e) && e.hasExpiry()) {
-                keys.add(new DatabaseKey(database, new ByteKey(q.copy(i))));
+              Partition partition =
+                  keyspace.shardOfSlot(request.key(i, entry).slot()).partition(database);
+              if (partition != null && partition.find(entry) && entry.hasExpiry()) {
+                keys.add(new DatabaseKey(database, new ByteKey(request.copy(i))));
               }
             });
   }
 
   /** The next key to look at; null at the end of each round. */
-  @Nullable DatabaseKey next() {
+  public @Nullable DatabaseKey next() {
     if (round.hasNext()) {
       return round.next();
     }
@@ -49,12 +50,12 @@ final class LocalExpiries {
     return null;
   }
 
-  void forget(DatabaseKey key) {
+  public void forget(DatabaseKey key) {
     keys.remove(key);
   }
 
   /** Forgets all keys: they expire like all others now. */
-  void clear() {
+  public void clear() {
     if (!keys.isEmpty()) {
       keys.clear();
     }

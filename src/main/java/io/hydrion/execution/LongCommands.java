@@ -1,9 +1,9 @@
 package io.hydrion.execution;
 
-import io.hydrion.model.Flags;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.session.PendingReplies;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
-import io.hydrion.session.Unconfirmed;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * Runs commands that may take long, above all scripts with loops, on threads of their own. Their
  * clients wait meanwhile; all others are served as usual. Thread-safe.
  */
-final class LongCommands {
+public final class LongCommands {
   /*
    * Commands that may reach for undeclared keys run one at a time anyway (ShardLocks). They have a
    * thread to themselves: several would only wake each other up, which costs more than most scripts.
@@ -37,13 +37,13 @@ final class LongCommands {
   /** Larger replies are sent by themselves, which saves two copies. */
   private static final int JOINED_MAX = 64 * 1024;
 
-  private final Environment environment;
-  private final Execution execution;
+  private final ServerContext environment;
+  private final CommandExecutor execution;
   private final ExecutorService threads = threads("hydrion-long-", THREADS);
   private final ExecutorService reachingThread = threads("hydrion-reach-", 1);
-  private final SpareWorkers workers;
+  private final WorkerPool workers;
 
-  LongCommands(Environment environment, Execution execution, SpareWorkers workers) {
+  LongCommands(ServerContext environment, CommandExecutor execution, WorkerPool workers) {
     this.environment = environment;
     this.execution = execution;
     this.workers = workers;
@@ -67,7 +67,7 @@ final class LongCommands {
    * A client's commands that run one after the other on another thread while the client waits. They
    * share the way there and back, which costs more than a short script.
    */
-  final class Turn {
+  public final class Turn {
     private final Session session;
     private final boolean reaches;
     private final List<QueuedCommand> commands = new ArrayList<>();
@@ -81,73 +81,74 @@ final class LongCommands {
      * Adds a command that has passed the checks; false when it has to wait for the client's next
      * turn.
      */
-    boolean add(Request q) {
-      boolean fits = commands.size() < COMMANDS_MAX && q.does(Flags.REACHES) == reaches;
+    boolean add(Request request) {
+      boolean fits =
+          commands.size() < COMMANDS_MAX && request.does(CommandFlags.UNDECLARED_KEYS) == reaches;
       if (fits) {
-        commands.add(q.queue());
+        commands.add(request.queue());
       }
       return fits;
     }
 
-    void start() {
+    public void start() {
       (reaches ? reachingThread : threads).execute(() -> run(this));
     }
   }
 
   /** Makes a client wait for a command that has passed the checks; no lock is held. */
-  Turn begin(Request q) {
-    Turn turn = new Turn(q.session(), q.does(Flags.REACHES));
-    turn.add(q);
-    q.session().setHalt(Session.Halt.BLOCKED);
+  Turn begin(Request request) {
+    Turn turn = new Turn(request.session(), request.does(CommandFlags.UNDECLARED_KEYS));
+    turn.add(request);
+    request.session().setHalt(Session.Halt.BLOCKED);
     return turn;
   }
 
   private void run(Turn turn) {
     Session session = turn.session;
-    Worker w = workers.take();
+    Worker worker = workers.take();
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     long position = 0;
-    Unconfirmed unconfirmed = null;
+    PendingReplies unconfirmed = null;
     long began = environment.clock().nanos();
     for (QueuedCommand command : turn.commands) {
       if (session.isClosing() || threads.isShutdown()) {
         break;
       }
-      byte[] reply = run(w, session, command);
+      byte[] reply = run(worker, session, command);
       if (reply.length > JOINED_MAX) {
         Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
         replies.reset();
         unconfirmed = null;
-        Blocking.reply(session, reply, w.effects().takePosition(), w.takeUnconfirmed());
+        Blocking.reply(session, reply, worker.effects().takePosition(), worker.takeUnconfirmed());
         reply = Bytes.EMPTY;
       }
-      position = Math.max(position, w.effects().takePosition());
-      unconfirmed = Unconfirmed.join(unconfirmed, w.takeUnconfirmed(), replies.size());
+      position = Math.max(position, worker.effects().takePosition());
+      unconfirmed = PendingReplies.join(unconfirmed, worker.takeUnconfirmed(), replies.size());
       replies.writeBytes(reply);
       long now = environment.clock().nanos();
       // Nobody waits for the next command's end to learn of this one's.
-      if (now - began > REPLY_DELAY_NS || !w.changes().isEmpty()) {
+      if (now - began > REPLY_DELAY_NS || !worker.changes().isEmpty()) {
         Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
         replies.reset();
         position = 0;
         unconfirmed = null;
         began = now;
-        execution.settle(w);
+        execution.settle(worker);
       }
     }
     Blocking.release(session, replies.toByteArray(), position, unconfirmed);
-    workers.giveBack(w);
+    workers.giveBack(worker);
   }
 
-  private byte[] run(Worker w, Session session, QueuedCommand command) {
-    w.begin(environment.clock().nanos());
+  private byte[] run(Worker worker, Session session, QueuedCommand command) {
+    worker.begin(environment.clock().nanos());
     try {
-      w.out().setResp3(session.isResp3());
-      Request q = w.request();
-      q.point(command, session);
-      return execution.runAside(w, q);
+      worker.out().setResp3(session.isResp3());
+      Request request = worker.request();
+      request.point(command, session);
+      return execution.runAside(worker, request);
     } finally {
-      w.end();
+      worker.end();
     }
   }
 

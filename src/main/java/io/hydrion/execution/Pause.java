@@ -1,8 +1,9 @@
 package io.hydrion.execution;
 
-import io.hydrion.model.Flags;
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.session.Session;
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Scheduler;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -23,8 +24,8 @@ public final class Pause {
   private static final long TIMER_STEP_MILLIS = 100;
 
   private final Clock clock;
-  private final Timers timers;
-  private final Conditions conditions;
+  private final Scheduler timers;
+  private final ServerFlags conditions;
   private final Set<Session> postponed = new LinkedHashSet<>();
   private volatile Mode mode = Mode.OFF;
   private volatile long untilMillis;
@@ -34,7 +35,7 @@ public final class Pause {
   /** How many calls of {@link #holdWrites} have not been ended. */
   private volatile int holds;
 
-  public Pause(Clock clock, Timers timers, Conditions conditions) {
+  public Pause(Clock clock, Scheduler timers, ServerFlags conditions) {
     this.clock = clock;
     this.timers = timers;
     this.conditions = conditions;
@@ -49,14 +50,14 @@ public final class Pause {
   public synchronized void begin(Mode wanted, long until) {
     untilMillis = mode == Mode.OFF ? until : Math.max(untilMillis, until);
     mode = mode == Mode.ALL ? Mode.ALL : wanted;
-    conditions.restrict(Conditions.PAUSED, true);
+    conditions.restrict(ServerFlags.PAUSED, true);
     schedule();
   }
 
   /** Postpones writes until {@link #releaseWrites}; CLIENT UNPAUSE does not end this. */
   public synchronized void holdWrites() {
     holds++;
-    conditions.restrict(Conditions.PAUSED, true);
+    conditions.restrict(ServerFlags.PAUSED, true);
   }
 
   /** Ends one call of {@link #holdWrites}. */
@@ -91,7 +92,7 @@ public final class Pause {
   public synchronized void end() {
     mode = Mode.OFF;
     untilMillis = 0;
-    conditions.restrict(Conditions.PAUSED, holds > 0);
+    conditions.restrict(ServerFlags.PAUSED, holds > 0);
     if (timer != null) {
       timer.cancel(false);
       timer = null;
@@ -121,7 +122,7 @@ public final class Pause {
   /**
    * Whether a command with these flags is postponed; if so, the client is resumed when it may run.
    */
-  boolean postpones(Session session, int flags) {
+  public boolean postpones(Session session, int flags) {
     if (mode() == Mode.OFF) {
       return false;
     }
@@ -153,7 +154,8 @@ public final class Pause {
       end();
     }
     return mode == Mode.ALL
-        || (mode() == Mode.WRITES && (flags & (Flags.WRITE | Flags.MAY_REPLICATE)) != 0);
+        || (mode() == Mode.WRITES
+            && (flags & (CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) != 0);
   }
 
   /** Forgets a client; false when it is not postponed, or has already been resumed. */
@@ -166,7 +168,7 @@ public final class Pause {
    *
    * @throws IllegalStateException when the server has been closed
    */
-  synchronized void awaitWrites() {
+  public synchronized void awaitWrites() {
     boolean isInterrupted = false;
     while (mode() != Mode.OFF && !closed) {
       try {

@@ -1,9 +1,10 @@
 package io.hydrion.execution;
 
-import io.hydrion.model.Command;
-import io.hydrion.model.CommandTable;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.index.HashTable;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
@@ -22,7 +23,7 @@ public final class Prefetch {
 
   private final CommandTable table;
   private final Keyspace keyspace;
-  private final @Nullable Command[] commands = new Command[CommandBatch.COMMANDS_MAX];
+  private final @Nullable CommandSpec[] commands = new CommandSpec[CommandBatch.COMMANDS_MAX];
   private int[] slots = new int[INITIAL_ARGUMENTS];
   private int[] hashes = new int[INITIAL_ARGUMENTS];
   private final int[] touchSlots = new int[KEYS_MAX];
@@ -38,7 +39,7 @@ public final class Prefetch {
   }
 
   /** The command that a request of the batch names; null when it is unknown. */
-  public @Nullable Command command(int i) {
+  public @Nullable CommandSpec command(int i) {
     return commands[i];
   }
 
@@ -64,7 +65,7 @@ public final class Prefetch {
     int keys = 0;
     int elements = 0;
     long lastName = 0;
-    @Nullable Command command = null;
+    @Nullable CommandSpec command = null;
     for (int i = 0, n = batch.count(); i < n; i++) {
       int at = batch.first(i);
       // A pipeline mostly repeats one command.
@@ -102,9 +103,16 @@ public final class Prefetch {
       }
     }
     if (keys > 1) {
-      keyspace.touch(database, touchSlots, touchHashes, touchElements, keys);
-      keyspace.touchElements(
-          database, touchSlots, touchElements, elementKeys, elementHashes, elementPlaces, elements);
+      keyspace.prefetch(database, touchSlots, touchHashes, touchElements, keys);
+      keyspace.prefetchElements(
+          HashTable::prefetch,
+          database,
+          touchSlots,
+          touchElements,
+          elementKeys,
+          elementHashes,
+          elementPlaces,
+          elements);
     }
   }
 

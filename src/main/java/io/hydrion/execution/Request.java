@@ -1,11 +1,12 @@
 package io.hydrion.execution;
 
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.KeyFinder;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.model.Arguments;
-import io.hydrion.model.Command;
-import io.hydrion.model.Flags;
-import io.hydrion.model.KeyFinder;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.PubSub;
@@ -14,12 +15,14 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.StoreFullException;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.time.Clock;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Clock;
 import io.hydrion.util.Slots;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -57,7 +60,7 @@ public final class Request implements Arguments {
   private boolean waits;
   private @Nullable Wait wait;
   private @Nullable Work work;
-  private Command command;
+  private CommandSpec command;
   private Session session;
 
   /** What a client that found nothing to take is to wait for. */
@@ -68,13 +71,13 @@ public final class Request implements Arguments {
       Consumer<RespWriter> timeoutReply) {}
 
   /** Work to do without locks before a command can be finished. */
-  record Work(Runnable task, Handler then) {}
+  record Work(Runnable task, CommandHandler then) {}
 
   Request(Worker worker) {
     this.worker = worker;
     database = new Database(this, worker);
-    command = Commandless.COMMAND;
-    session = Internal.SESSION;
+    command = NoCommand.COMMAND;
+    session = InternalSession.SESSION;
   }
 
   /** Points at a command that is kept elsewhere. */
@@ -93,7 +96,7 @@ public final class Request implements Arguments {
   /** Points at a command among the received bytes. */
   public void point(
       Session toSession,
-      Command toCommand,
+      CommandSpec toCommand,
       byte[] a,
       int[] argOffsets,
       int[] argLengths,
@@ -143,16 +146,16 @@ public final class Request implements Arguments {
       hashes = keyHashes;
     }
     // Only the keys at fixed positions have been hashed, and they cannot be told from the others.
-    hashed = command.firstKey() > 0 && !command.has(Flags.MOVABLEKEYS);
+    hashed = command.firstKey() > 0 && !command.has(CommandFlags.MOVABLEKEYS);
   }
 
   /** The flags of this call; for EXEC also those of all queued commands. */
-  int flags() {
+  public int flags() {
     int known = flags;
     if (known == UNKNOWN) {
       known = command.flags(this);
       Transaction t = session.transaction();
-      if (t != null && command.has(Flags.LOCKS_QUEUED)) {
+      if (t != null && command.has(CommandFlags.LOCKS_QUEUED)) {
         known = t.flagsOfExec(known);
       }
       flags = known;
@@ -161,7 +164,7 @@ public final class Request implements Arguments {
   }
 
   /** Whether this call has any of these flags. */
-  boolean does(int anyOf) {
+  public boolean does(int anyOf) {
     return (flags() & anyOf) != 0;
   }
 
@@ -169,17 +172,17 @@ public final class Request implements Arguments {
    * Drops references to all arrays: they may be large, and the next command may take long to
    * arrive.
    */
-  void letGo() {
+  void clear() {
     bytes = Bytes.EMPTY;
     for (Entry entry : entries) {
-      entry.letGo();
+      entry.clear();
     }
   }
 
   /** See {@link Worker#forgetValues}. */
   void forgetValues() {
     for (Entry entry : entries) {
-      entry.letGo();
+      entry.clear();
     }
     db().forgetValues();
   }
@@ -189,11 +192,11 @@ public final class Request implements Arguments {
    *
    * @return the command to run; null when there is no such subcommand
    */
-  public @Nullable Command resolve(Command row) {
+  public @Nullable CommandSpec resolve(CommandSpec row) {
     if (row.subcommands().isEmpty() || argc == 1) {
       return row;
     }
-    Command subcommand =
+    CommandSpec subcommand =
         length(1) > NAME_MAX ? null : row.subcommands().get(text(1).toLowerCase(Locale.ROOT));
     if (subcommand != null) {
       command = subcommand;
@@ -204,7 +207,7 @@ public final class Request implements Arguments {
   }
 
   /** The index of the shard of the key at an argument. */
-  int shardOfKey(int i) {
+  public int shardOfKey(int i) {
     return keyspace().shardIndexOfSlot(slot(i));
   }
 
@@ -230,7 +233,7 @@ public final class Request implements Arguments {
   }
 
   /** Access statistics of keys. */
-  public KeyUsage usage() {
+  public AccessTracker usage() {
     return worker.environment().usage();
   }
 
@@ -242,7 +245,7 @@ public final class Request implements Arguments {
     return session;
   }
 
-  public Command command() {
+  public CommandSpec command() {
     return command;
   }
 
@@ -282,8 +285,8 @@ public final class Request implements Arguments {
    * Whether this command may use an existing value as a string. Tables count only in a replay:
    * their changes are logged as string commands.
    */
-  public boolean isString(Entry e) {
-    return e.isString() && (!e.isTable() || isReplaying());
+  public boolean isString(Entry entry) {
+    return entry.isString() && (!entry.isTable() || isReplaying());
   }
 
   /**
@@ -361,13 +364,13 @@ public final class Request implements Arguments {
     if (!worker.isNested()) {
       return pubSub.publish(worker, kind, channel, message);
     }
-    worker.changes().add(new Changes.Message(kind, channel, message));
+    worker.changes().add(new PostCommandTasks.Message(kind, channel, message));
     return pubSub.receivers(kind, channel);
   }
 
   /** Runs a task after the command: what it sends to the client follows the reply. */
   public void follow(Runnable task) {
-    worker.changes().add(new Changes.Sequel(task));
+    worker.changes().add(new PostCommandTasks.AfterReplyTask(task));
   }
 
   /** The number of arguments, including the command's name. */
@@ -394,7 +397,7 @@ public final class Request implements Arguments {
    * @throws StoreFullException in that case
    */
   public void requireHeadroom() {
-    long needed = Reclaimer.LARGE_BYTES + 1L + byteCount();
+    long needed = SlabAllocator.SMALL_MAX + 1L + byteCount();
     if (!worker.environment().keyspace().slabs().hasRoomFor(needed)) {
       throw new StoreFullException(needed);
     }
@@ -461,15 +464,15 @@ public final class Request implements Arguments {
   public boolean mayBlock() {
     return !session.isInTransaction()
         && !worker.isNested()
-        && session != Internal.SESSION
+        && session != InternalSession.SESSION
         && !isReplaying();
   }
 
   /** Whether the command may run on another thread while its client waits. */
-  public boolean mayRunAside() {
+  public boolean mayOffload() {
     return !worker.isNested()
         && worker.current() == session
-        && session != Internal.SESSION
+        && session != InternalSession.SESSION
         && !isReplaying();
   }
 
@@ -538,7 +541,7 @@ public final class Request implements Arguments {
    *
    * @param then runs in place of the command's handler; it may make the client wait again
    */
-  public void await(Runnable task, Handler then) {
+  public void await(Runnable task, CommandHandler then) {
     waits = true;
     work = new Work(task, then);
   }
@@ -632,8 +635,8 @@ public final class Request implements Arguments {
   }
 
   /** The shards of the command's keys; all shards if it demands them. */
-  long shardSet() {
-    if (command.has(Flags.ALL_SHARDS)) {
+  public long shardSet() {
+    if (command.has(CommandFlags.ALL_SHARDS)) {
       return keyspace().allShards();
     }
     ShardSet set = new ShardSet();
@@ -652,7 +655,7 @@ public final class Request implements Arguments {
   }
 
   /** A command contained in the arguments of this one, from the given argument to the last. */
-  public Request tail(Command toCommand, int from) {
+  public Request tail(CommandSpec toCommand, int from) {
     Request tail = new Request(worker);
     tail.point(session, toCommand, bytes, offsets, lengths, first + from, argc - from);
     return tail;
@@ -670,10 +673,10 @@ public final class Request implements Arguments {
   /** Receives the keys that decide where a command runs. */
   public interface Route {
     /**
-     * @param q the command, or one that it has queued
+     * @param request the command, or one that it has queued
      * @param argument the position of the key, or channel
      */
-    void add(Request q, int argument);
+    void add(Request request, int argument);
   }
 
   /**
@@ -682,7 +685,7 @@ public final class Request implements Arguments {
    */
   public void route(Route to) {
     Transaction t = session.transaction();
-    if (t == null || !command.has(Flags.LOCKS_QUEUED)) {
+    if (t == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
       boolean unused = command.route(this, (i, keyFlags) -> to.add(this, i));
       return;
     }
@@ -709,7 +712,7 @@ public final class Request implements Arguments {
 
   /** Whether this call writes; for EXEC whether any queued command does. */
   public boolean isWrite() {
-    return does(Flags.WRITE);
+    return does(CommandFlags.WRITE);
   }
 
   /** A copy that outlives the read, for MULTI to queue. */
@@ -745,5 +748,11 @@ public final class Request implements Arguments {
           copyLengths[i]);
     }
     return new QueuedCommand(command, flags(), copy, copyOffsets, copyLengths);
+  }
+
+  /** An argument as text; null if it is not valid UTF-8. */
+  public @Nullable String utf8(int i) {
+    String text = new String(bytes(), offset(i), length(i), StandardCharsets.UTF_8);
+    return Arrays.equals(Bytes.utf8(text), copy(i)) ? text : null;
   }
 }

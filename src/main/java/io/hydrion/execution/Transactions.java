@@ -1,7 +1,7 @@
 package io.hydrion.execution;
 
-import io.hydrion.access.AccessLog;
-import io.hydrion.access.Denial;
+import io.hydrion.acl.AclLog;
+import io.hydrion.acl.Denial;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
@@ -34,12 +34,12 @@ public final class Transactions {
       "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC"
           + " call. This command is no longer allowed for the following reason: ";
 
-  private final Environment environment;
-  private final Execution execution;
+  private final ServerContext environment;
+  private final CommandExecutor execution;
   private final Watches watches;
   private final ClientMemory clientMemory;
 
-  public Transactions(Environment environment, Execution execution) {
+  public Transactions(ServerContext environment, CommandExecutor execution) {
     this.environment = environment;
     this.execution = execution;
     clientMemory = environment.clientMemory();
@@ -47,8 +47,8 @@ public final class Transactions {
   }
 
   /** Starts queueing a client's commands. */
-  public void begin(Session s) {
-    s.setTransaction(new Transaction());
+  public void begin(Session session) {
+    session.setTransaction(new Transaction());
   }
 
   /**
@@ -57,21 +57,22 @@ public final class Transactions {
    * @return false when there is no memory for it; no reply has been written then
    */
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
-  boolean add(Session s, Transaction t, Request q) {
-    if (t.hasFailed() || s.isDirty()) {
+  public boolean add(Session session, Transaction t, Request request) {
+    if (t.hasFailed() || session.isDirty()) {
       return true;
     }
-    if (t.memory() + q.byteCount() > LARGE && !Heap.hasRoomFor(q.byteCount())) {
+    if (t.memory() + request.byteCount() > LARGE && !Heap.hasRoomFor(request.byteCount())) {
       return false;
     }
-    t.add(q.queue());
-    if (q.byteCount() > LARGE) { // its query buffer is about to be released, and must not count too
-      s.queryCapacity = Math.max(0, s.queryCapacity - q.byteCount());
+    t.add(request.queue());
+    if (request.byteCount()
+        > LARGE) { // its query buffer is about to be released, and must not count too
+      session.queryCapacity = Math.max(0, session.queryCapacity - request.byteCount());
     }
-    clientMemory.update(s);
+    clientMemory.update(session);
     if (t.memory() > environment.settings().clientQueryBufferLimit()) {
-      LOG.warn("Closing client {} that queued too much in a transaction", s.address());
-      s.closeAfterReply();
+      LOG.warn("Closing client {} that queued too much in a transaction", session.address());
+      session.closeAfterReply();
     }
     return true;
   }
@@ -80,76 +81,76 @@ public final class Transactions {
    * Discards a client's queued commands and watches. The caller holds the locks of the shards of
    * all watched keys, or no lock.
    */
-  public void discard(Session s) {
-    discard(environment, s);
+  public void discard(Session session) {
+    discard(environment, session);
   }
 
-  static void discard(Environment environment, Session s) {
-    if (s.isInTransaction()) {
-      s.setTransaction(null);
-      environment.clientMemory().update(s);
+  static void discard(ServerContext environment, Session session) {
+    if (session.isInTransaction()) {
+      session.setTransaction(null);
+      environment.clientMemory().update(session);
     }
-    environment.watches().unwatchAll(s);
+    environment.watches().unwatchAll(session);
   }
 
   /** Makes the client watch its command's keys, starting at an argument; their locks are held. */
-  public void watch(Request q, int firstKey) {
-    Session s = q.session();
-    if (s.isDirty()) {
+  public void watch(Request request, int firstKey) {
+    Session session = request.session();
+    if (session.isDirty()) {
       return; // EXEC will fail anyway
     }
-    for (int i = firstKey; i < q.argc(); i++) {
-      watches.watch(s, q.db().index(), q.key(i), q.now());
+    for (int i = firstKey; i < request.argc(); i++) {
+      watches.watch(session, request.db().index(), request.key(i), request.now());
     }
   }
 
   /** Removes all watches of a client. The caller holds no lock. */
-  public void unwatch(Session s) {
-    watches.unwatchAll(s);
+  public void unwatch(Session session) {
+    watches.unwatchAll(session);
   }
 
   /** The shards whose locks EXEC needs. */
-  static long shards(Worker w, Session s, Transaction t) {
-    Environment environment = w.environment();
-    long set = environment.watches().shards(s);
-    if (t.hasFailed() || s.isDirty()) {
+  static long shards(Worker worker, Session session, Transaction t) {
+    ServerContext environment = worker.environment();
+    long set = environment.watches().shards(session);
+    if (t.hasFailed() || session.isDirty()) {
       return set;
     }
-    Request q = w.beginNested();
+    Request request = worker.beginNested();
     try {
       for (QueuedCommand command : t.commands()) {
         if (command.command().mayWalk()) {
           return environment.keyspace().allShards();
         }
-        q.point(command, s);
-        set |= q.shardSet();
+        request.point(command, session);
+        set |= request.shardSet();
       }
       return set;
     } finally {
-      w.endNested();
+      worker.endNested();
     }
   }
 
   /** Runs a client's queued commands, under the locks of {@link #shards}. */
-  public void exec(Request q, RespWriter out) {
-    Session s = q.session();
-    Transaction t = s.transaction();
+  public void exec(Request request, RespWriter out) {
+    Session session = request.session();
+    Transaction t = session.transaction();
     if (t == null) {
       out.error("ERR EXEC without MULTI");
       return;
     }
-    q.worker().readClock();
+    request.worker().readClock();
     try {
       if (t.hasFailed()) {
         out.error(Errors.EXEC_ABORT);
-      } else if (s.isDirty() || watches.anyExpired(s, q.now())) {
+      } else if (session.isDirty() || watches.anyExpired(session, request.now())) {
         out.nilArray();
       } else {
-        watches.unwatchAll(s);
-        run(q.worker(), s, t, out);
+        watches.unwatchAll(session);
+        run(request.worker(), session, t, out);
       }
     } finally {
-      discard(s);
+      discard(session);
       t.commands().forEach(command -> BufferPool.release(command.bytes()));
     }
   }
@@ -163,21 +164,21 @@ public final class Transactions {
     };
   }
 
-  private void run(Worker w, Session s, Transaction t, RespWriter out) {
+  private void run(Worker worker, Session session, Transaction t, RespWriter out) {
     out.array(t.size());
-    Request q = w.beginNested();
+    Request request = worker.beginNested();
     try {
       for (QueuedCommand command : t.commands()) {
-        q.point(command, s);
-        Denial denial = Authorization.check(s, q, AccessLog.Context.MULTI);
+        request.point(command, session);
+        Denial denial = Authorization.check(session, request, AclLog.Context.MULTI);
         if (denial == null) {
-          execution.runNested(w, q, out);
+          execution.runNested(worker, request, out);
         } else {
           out.error(NO_LONGER_ALLOWED + reason(denial));
         }
       }
     } finally {
-      w.endNested();
+      worker.endNested();
     }
   }
 }

@@ -1,13 +1,13 @@
 package io.hydrion.execution;
 
-import io.hydrion.model.Command;
-import io.hydrion.model.Flags;
-import io.hydrion.observation.Stats;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.metrics.WorkerStats;
 import io.hydrion.protocol.CommandBatch;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Messenger;
+import io.hydrion.session.MessageSender;
+import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
-import io.hydrion.session.Unconfirmed;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -17,18 +17,18 @@ import org.jspecify.annotations.Nullable;
  * What one thread needs to run commands: the parsed batch, the current request, the replies, the
  * locks, and the counters. Belongs to that thread; others only read the counters.
  */
-public final class Worker implements Messenger {
+public final class Worker implements MessageSender {
   /** How often to call {@link #forgetValues}. A busy worker does it by itself. */
   public static final long FORGET_MILLIS = 1000;
 
-  private final Environment environment;
+  private final ServerContext environment;
   private final CommandBatch batch = new CommandBatch();
   private final Prefetch prefetch;
   private final RespWriter out;
-  private final Stats stats;
+  private final WorkerStats stats;
   private final CommandTimer timer;
-  private final Locks locks;
-  private final Changes changes = new Changes();
+  private final HeldLocks locks;
+  private final PostCommandTasks changes = new PostCommandTasks();
   private final Effects effects;
   private final boolean replaying;
   private final Request request;
@@ -48,10 +48,10 @@ public final class Worker implements Messenger {
   private final List<byte[]> ownMessages = new ArrayList<>();
 
   /** Which of the replies in {@link #out} have to wait for replicas; null: none. */
-  private @Nullable Unconfirmed unconfirmed;
+  private @Nullable PendingReplies unconfirmed;
 
   /** The same for the reply in {@link #servingOut}. */
-  private @Nullable Unconfirmed servedUnconfirmed;
+  private @Nullable PendingReplies servedUnconfirmed;
 
   /** Whether messages to the current client are held until its reply has been written. */
   private boolean holdsMessages;
@@ -63,23 +63,23 @@ public final class Worker implements Messenger {
   private long forgotMillis;
 
   /** The size of the allocation for which the last command is to be repeated. */
-  long lackingBytes;
+  public long lackingBytes;
 
   /** Long commands of the current client that are about to start; null: none. */
   private LongCommands.@Nullable Turn longTurn;
 
   /** A worker for a thread that runs commands of clients. */
-  public Worker(Environment environment) {
+  public Worker(ServerContext environment) {
     this(environment, false);
   }
 
-  private Worker(Environment environment, boolean replaying) {
+  private Worker(ServerContext environment, boolean replaying) {
     this.environment = environment;
     this.replaying = replaying;
     out = newWriter();
     stats = environment.observation().counters().newStats();
     timer = new CommandTimer(environment.clock(), environment.conditions(), stats);
-    locks = new Locks(environment.keyspace(), environment.settings());
+    locks = new HeldLocks(environment.keyspace(), environment.settings());
     effects =
         new Effects(
             environment.journal(), environment.settings(), environment.commands(), replaying);
@@ -92,7 +92,7 @@ public final class Worker implements Messenger {
    * A worker that replays logged commands: keys do not expire meanwhile, and nothing is logged or
    * published.
    */
-  public static Worker replaying(Environment environment) {
+  public static Worker replaying(ServerContext environment) {
     return new Worker(environment, true);
   }
 
@@ -112,15 +112,15 @@ public final class Worker implements Messenger {
     return replaying;
   }
 
-  public Environment environment() {
+  public ServerContext environment() {
     return environment;
   }
 
-  LongCommands.@Nullable Turn longTurn() {
+  public LongCommands.@Nullable Turn longTurn() {
     return longTurn;
   }
 
-  void setLongTurn(LongCommands.@Nullable Turn value) {
+  public void setLongTurn(LongCommands.@Nullable Turn value) {
     longTurn = value;
   }
 
@@ -138,7 +138,7 @@ public final class Worker implements Messenger {
     return out;
   }
 
-  public Stats stats() {
+  public WorkerStats stats() {
     return stats;
   }
 
@@ -146,11 +146,11 @@ public final class Worker implements Messenger {
     return timer;
   }
 
-  Locks locks() {
+  public HeldLocks locks() {
     return locks;
   }
 
-  Changes changes() {
+  public PostCommandTasks changes() {
     return changes;
   }
 
@@ -174,7 +174,7 @@ public final class Worker implements Messenger {
    * script has been running for so long that the server is busy: it may be waiting for a deadline.
    */
   public long nowMicros() {
-    if (depth == 0 || (environment.conditions().restrictions() & Conditions.BUSY) != 0) {
+    if (depth == 0 || (environment.conditions().restrictions() & ServerFlags.BUSY) != 0) {
       return environment.clock().micros();
     } else if (nestedMicros == 0) {
       nestedMicros = environment.clock().micros();
@@ -197,7 +197,7 @@ public final class Worker implements Messenger {
    * @param bytes how many bytes of commands have been received
    * @param free how many more bytes their buffer has room for
    */
-  void begin(Session session, int bytes, int free) {
+  public void begin(Session session, int bytes, int free) {
     reset();
     current = session;
     inputBytes = bytes;
@@ -212,7 +212,7 @@ public final class Worker implements Messenger {
    *
    * @param sinceNanos when the command began to run
    */
-  void begin(long sinceNanos) {
+  public void begin(long sinceNanos) {
     reset();
     readClock();
     timer.begin(sinceNanos);
@@ -233,12 +233,12 @@ public final class Worker implements Messenger {
   }
 
   /** Ends what {@link #begin} began. */
-  void end() {
+  public void end() {
     try {
       timer.end();
     } finally {
       locks.release();
-      request.letGo();
+      request.clear();
       if (nowMillis - forgotMillis >= FORGET_MILLIS) {
         forgetValues();
       }
@@ -255,11 +255,11 @@ public final class Worker implements Messenger {
       servingRequest.forgetValues();
     }
     if (evictionPool != null) {
-      evictionPool.entry.letGo();
+      evictionPool.entry.clear();
     }
   }
 
-  EvictionPool evictionPool() {
+  public EvictionPool evictionPool() {
     if (evictionPool == null) {
       evictionPool = new EvictionPool(environment.keyspace(), environment.random().nextLong());
     }
@@ -294,9 +294,9 @@ public final class Worker implements Messenger {
   }
 
   /** The client's latest command, which may still be running; null: none yet. */
-  public @Nullable Command running() {
-    Command command = request.command();
-    return command == Commandless.COMMAND ? null : command;
+  public @Nullable CommandSpec running() {
+    CommandSpec command = request.command();
+    return command == NoCommand.COMMAND ? null : command;
   }
 
   /** How many bytes of commands the current client has in its buffer. */
@@ -318,7 +318,7 @@ public final class Worker implements Messenger {
 
   /** Whether a script calls the running command, not a client or a transaction. */
   boolean isCalledByScript() {
-    return depth > (request.command().has(Flags.LOCKS_QUEUED) ? 1 : 0);
+    return depth > (request.command().has(CommandFlags.LOCKS_QUEUED) ? 1 : 0);
   }
 
   /** Starts running nested commands; {@link #endNested} must follow. */
@@ -365,9 +365,9 @@ public final class Worker implements Messenger {
    */
   void holdReply(RespWriter to, long written, long offset, boolean isChange, boolean needsAll) {
     boolean isServed = to == servingOut;
-    Unconfirmed held = isServed ? servedUnconfirmed : unconfirmed;
+    PendingReplies held = isServed ? servedUnconfirmed : unconfirmed;
     if (held == null) {
-      held = new Unconfirmed();
+      held = new PendingReplies();
       if (isServed) {
         servedUnconfirmed = held;
       } else {
@@ -381,16 +381,16 @@ public final class Worker implements Messenger {
    * Returns which of the replies in {@link #out} have to wait for replicas, null when none has, and
    * forgets it.
    */
-  public @Nullable Unconfirmed takeUnconfirmed() {
-    Unconfirmed taken = unconfirmed;
+  public @Nullable PendingReplies takeUnconfirmed() {
+    PendingReplies taken = unconfirmed;
     if (taken != null) {
       unconfirmed = null;
     }
     return taken;
   }
 
-  @Nullable Unconfirmed takeServedUnconfirmed() {
-    Unconfirmed taken = servedUnconfirmed;
+  @Nullable PendingReplies takeServedUnconfirmed() {
+    PendingReplies taken = servedUnconfirmed;
     servedUnconfirmed = null;
     return taken;
   }

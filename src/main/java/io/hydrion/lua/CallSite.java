@@ -3,17 +3,17 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /** A place in a program where a value is called. Outcomes are those of {@link LuaFunction}. */
-final class CallSite extends Site {
+public final class CallSite extends Site {
   /** Whether the call is the last thing that its function does. */
   private final boolean isTail;
 
   /** A call of the function that the operand names. */
-  CallSite(ChunkName chunk, int line, @Nullable Operand function, boolean isTail) {
+  public CallSite(ChunkName chunk, int line, @Nullable Operand function, boolean isTail) {
     super(chunk, line, function);
     this.isTail = isTail;
   }
 
-  @Nullable Object call(LuaClosure caller, @Nullable Object f) {
+  public @Nullable Object call(LuaClosure caller, @Nullable Object f) {
     if (!(f instanceof LuaFunction g)) {
       return callValue(caller, f);
     } else if (defers(caller.state, g)) {
@@ -26,7 +26,7 @@ final class CallSite extends Site {
     }
   }
 
-  @Nullable Object call(LuaClosure caller, @Nullable Object f, @Nullable Object a) {
+  public @Nullable Object call(LuaClosure caller, @Nullable Object f, @Nullable Object a) {
     if (!(f instanceof LuaFunction g)) {
       return callValue(caller, f, a);
     } else if (defers(caller.state, g)) {
@@ -39,7 +39,7 @@ final class CallSite extends Site {
     }
   }
 
-  @Nullable Object call(
+  public @Nullable Object call(
       LuaClosure caller, @Nullable Object f, @Nullable Object a, @Nullable Object b) {
     if (!(f instanceof LuaFunction g)) {
       return callValue(caller, f, a, b);
@@ -53,7 +53,7 @@ final class CallSite extends Site {
     }
   }
 
-  @Nullable Object call(
+  public @Nullable Object call(
       LuaClosure caller,
       @Nullable Object f,
       @Nullable Object a,
@@ -71,7 +71,7 @@ final class CallSite extends Site {
     }
   }
 
-  @Nullable Object callAll(LuaClosure caller, @Nullable Object f, @Nullable Object[] args) {
+  public @Nullable Object callAll(LuaClosure caller, @Nullable Object f, @Nullable Object[] args) {
     if (!(f instanceof LuaFunction g)) {
       return callValue(caller, f, args);
     } else if (defers(caller.state, g)) {
@@ -90,7 +90,7 @@ final class CallSite extends Site {
     if (!(caller.state.metamethod(value, Metamethod.CALL) instanceof LuaFunction f)) {
       throw typeError("call", operands[0], value);
     }
-    return callAll(caller, f, BaseLibrary.prepend(value, args));
+    return callAll(caller, f, Values.prepend(value, args));
   }
 
   /** Whether the call must wait until its caller has returned, so that the stack stays shallow. */

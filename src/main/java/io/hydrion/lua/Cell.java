@@ -3,10 +3,10 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /** A local variable that inner functions use too. */
-final class Cell {
-  @Nullable Object value;
+public final class Cell {
+  public @Nullable Object value;
 
-  Cell(@Nullable Object value) {
+  public Cell(@Nullable Object value) {
     this.value = value;
   }
 }

@@ -6,11 +6,11 @@ package io.hydrion.lua;
  * @param given the name that it was loaded with: {@code @name}, {@code =name}, or its source text
  * @param shown the form shown in messages
  */
-record ChunkName(String given, String shown) {
+public record ChunkName(String given, String shown) {
   /** The maximum length of a name in a message, including its delimiters. */
   private static final int SHOWN_MAX = 60;
 
-  static ChunkName of(String given) {
+  public static ChunkName of(String given) {
     return new ChunkName(given, show(given));
   }
 

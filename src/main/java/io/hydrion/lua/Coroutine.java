@@ -3,12 +3,12 @@ package io.hydrion.lua;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** A coroutine. It runs in a {@link Strand} from its first resumption on. */
+/** A coroutine. It runs in a {@link CoroutineThread} from its first resumption on. */
 public final class Coroutine {
   /** The stack size of an active virtual thread, for memory accounting. */
   private static final int STRAND_BYTES = 8192;
 
-  enum Status {
+  public enum Status {
     SUSPENDED,
     RUNNING,
     NORMAL,
@@ -17,20 +17,20 @@ public final class Coroutine {
 
   private final LuaState state;
   private final LuaFunction function;
-  private @Nullable Strand strand;
+  private @Nullable CoroutineThread strand;
   private @Nullable Coroutine resumer;
   private Status status = Status.SUSPENDED;
 
   /** The depth of Java callbacks when it was resumed. It can't yield from a greater depth. */
   private int nested;
 
-  Coroutine(LuaState state, LuaFunction function) {
+  public Coroutine(LuaState state, LuaFunction function) {
     this.state = state;
     this.function = function;
   }
 
   /** A coroutine dies when the program that has started it ends. */
-  Status status() {
+  public Status status() {
     return strand != null && strand.isAbandoned() ? Status.DEAD : status;
   }
 
@@ -40,7 +40,7 @@ public final class Coroutine {
    * @return what it yields or returns, as an outcome
    * @throws LuaError if the coroutine fails or can't be resumed
    */
-  @Nullable Object resume(@Nullable Object[] args) {
+  public @Nullable Object resume(@Nullable Object[] args) {
     if (status() != Status.SUSPENDED) {
       String now = status().name().toLowerCase(Locale.ROOT);
       throw LuaError.of(LuaString.of("cannot resume " + now + " coroutine"), 0);
@@ -84,7 +84,7 @@ public final class Coroutine {
   }
 
   /** Suspends the running coroutine of a state; returns what it is resumed with. */
-  static @Nullable Object suspendRunning(LuaState state, @Nullable Object[] values) {
+  public static @Nullable Object suspendRunning(LuaState state, @Nullable Object[] values) {
     Coroutine running = state.running;
     if (running == null || state.nested > running.nested) {
       String message = "attempt to yield across metamethod/C-call boundary";
@@ -94,7 +94,7 @@ public final class Coroutine {
   }
 
   private @Nullable Object suspend(@Nullable Object[] values) {
-    Strand current = state.strand;
+    CoroutineThread current = state.strand;
     assert current != null;
     return current == strand ? current.suspend(values) : current.ask(() -> suspend(values));
   }

@@ -6,13 +6,13 @@ import org.jspecify.annotations.Nullable;
  * Asks the function that called {@code getfenv} or {@code setfenv} for its own environment: a Java
  * function does not know its caller, but the call site does.
  */
-final class EnvironmentRequest extends LuaError {
+public final class EnvironmentRequest extends LuaError {
   private static final long serialVersionUID = 1;
 
   private final transient @Nullable LuaTable replacement;
 
   /** A request to set the environment, or to get it where there is no replacement. */
-  EnvironmentRequest(@Nullable LuaTable replacement) {
+  public EnvironmentRequest(@Nullable LuaTable replacement) {
     super(LuaString.of("no function environment for this level"), 1, 0);
     this.replacement = replacement;
   }

@@ -7,9 +7,23 @@ import org.jspecify.annotations.Nullable;
  * values from the table without calls.
  */
 @SuppressWarnings("ReferenceEquality") // recognises two functions by identity
-final class Iteration {
-  @Nullable Object first;
-  @Nullable Object second;
+public final class Iteration {
+  /** {@code next}; loops over {@code pairs} recognise it. */
+  public static final LuaFunction NEXT = LuaFunction.of(Iteration::next);
+
+  /** The iterator that {@code ipairs} returns; loops recognise it too. */
+  public static final LuaFunction IPAIRS_NEXT =
+      new LuaFunction() {
+        @Override
+        public @Nullable Object call(LuaState state, @Nullable Object[] args) {
+          int index = (int) LuaArguments.integer(args, 1) + 1;
+          Object value = LuaArguments.table(args, 0).get(index);
+          return value == null ? null : new Object[] {(double) index, value};
+        }
+      };
+
+  public @Nullable Object first;
+  public @Nullable Object second;
 
   private final LuaState state;
   private final Site site;
@@ -21,20 +35,19 @@ final class Iteration {
   private @Nullable Object outcome;
 
   /** Begins a loop with the values after {@code in}. */
-  Iteration(LuaState state, Site site, @Nullable Object[] values) {
+  public Iteration(LuaState state, Site site, @Nullable Object[] values) {
     this.state = state;
     this.site = site;
-    function = Arguments.get(values, 0);
-    subject = Arguments.get(values, 1);
-    first = Arguments.get(values, 2);
-    isList =
-        function == BaseLibrary.IPAIRS_NEXT && first instanceof Double d && d.doubleValue() == 0;
-    boolean isKnown = isList || (function == BaseLibrary.NEXT && first == null);
+    function = LuaArguments.get(values, 0);
+    subject = LuaArguments.get(values, 1);
+    first = LuaArguments.get(values, 2);
+    isList = function == IPAIRS_NEXT && first instanceof Double d && d.doubleValue() == 0;
+    boolean isKnown = isList || (function == NEXT && first == null);
     table = isKnown && subject instanceof LuaTable t ? t : null;
   }
 
   /** Takes the next step; false at the end. */
-  boolean next() {
+  public boolean next() {
     if (table == null) {
       return call();
     }
@@ -55,8 +68,8 @@ final class Iteration {
   private boolean call() {
     outcome = site.iterate(state, function, subject, first);
     if (outcome instanceof Object[] results) {
-      first = Arguments.get(results, 0);
-      second = Arguments.get(results, 1);
+      first = LuaArguments.get(results, 0);
+      second = LuaArguments.get(results, 1);
     } else {
       first = outcome;
       second = null;
@@ -65,7 +78,13 @@ final class Iteration {
   }
 
   /** The value of the third or a later loop variable, by zero-based index. */
-  @Nullable Object get(int index) {
-    return outcome instanceof Object[] results ? Arguments.get(results, index) : null;
+  public @Nullable Object get(int index) {
+    return outcome instanceof Object[] results ? LuaArguments.get(results, index) : null;
+  }
+
+  private static @Nullable Object next(LuaState state, @Nullable Object[] args) {
+    LuaTable table = LuaArguments.table(args, 0);
+    int at = table.next(table.positionOf(LuaArguments.get(args, 1)));
+    return at == 0 ? null : new Object[] {table.keyAt(at), table.valueAt(at)};
   }
 }

@@ -3,13 +3,13 @@ package io.hydrion.lua;
 import org.jspecify.annotations.Nullable;
 
 /** A function written in Lua, with the variables of enclosing functions that it uses. */
-final class LuaClosure extends LuaFunction {
-  final Prototype prototype;
-  final LuaState state;
-  final Cell[] upvalues;
+public final class LuaClosure extends LuaFunction {
+  public final Prototype prototype;
+  public final LuaState state;
+  public final Cell[] upvalues;
 
   /** The table of its global variables. */
-  LuaTable environment;
+  public LuaTable environment;
 
   LuaClosure(Prototype prototype, LuaState state, Cell[] upvalues, LuaTable environment) {
     this.prototype = prototype;

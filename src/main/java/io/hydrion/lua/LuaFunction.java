@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * read such an outcome.
  *
  * <p><b>A Java function</b> extends this class and implements {@link #call(LuaState, Object[])},
- * the general form; it may keep neither the array nor the state. {@link Arguments} reads the
+ * the general form; it may keep neither the array nor the state. {@link LuaArguments} reads the
  * arguments and raises Lua's own errors. Where speed counts it also overrides a form of fixed arity
  * for the types it expects and leaves all else, errors too, to {@code super}:
  *

@@ -38,9 +38,9 @@ public final class LuaState {
   private static final int DEEP_STRANDS_MAX = 32;
 
   /** The strand that runs now, null on the thread that called {@link #run}. */
-  @Nullable Strand strand;
+  @Nullable CoroutineThread strand;
 
-  @Nullable Coroutine running;
+  public @Nullable Coroutine running;
 
   /** The number of frames in use on this stack, plus {@link #CALL} times the number of calls. */
   long depth;
@@ -57,26 +57,15 @@ public final class LuaState {
   private @Nullable Object[] tailArguments = LuaFunction.NONE;
 
   /** Strands that wait in a coroutine. */
-  private final Set<Strand> suspended = new LinkedHashSet<>();
+  private final Set<CoroutineThread> suspended = new LinkedHashSet<>();
 
   /** All strands with a large stack, free or not. */
-  private final List<Strand> deepStrands = new ArrayList<>();
+  private final List<CoroutineThread> deepStrands = new ArrayList<>();
 
-  /**
-   * A state with the functions of the base library and {@code coroutine}; the host adds others.
-   *
-   * @param memoryLimit how many bytes a program may hold before it fails with "not enough memory"
-   */
-  public LuaState(long memoryLimit) {
-    this(new LuaMemory(() -> memoryLimit));
-  }
-
-  /** A state that shares a limit with others. */
+  /** A state without any global variables, which shares a memory limit with others. */
   public LuaState(LuaMemory memory) {
     account = new MemoryAccount(memory);
     globals = newTable();
-    BaseLibrary.install(this);
-    CoroutineLibrary.install(this);
   }
 
   public LuaTable globals() {
@@ -93,8 +82,8 @@ public final class LuaState {
   }
 
   /** The main function of a program, with this state's globals. */
-  public LuaFunction load(Chunk chunk) {
-    return new LuaClosure(chunk.prototype, this, new Cell[0], globals);
+  public LuaFunction load(Prototype main) {
+    return new LuaClosure(main, this, new Cell[0], globals);
   }
 
   /** The metatable of any value. */
@@ -107,7 +96,7 @@ public final class LuaState {
     return value instanceof LuaUserdata u ? u.metatable : null;
   }
 
-  @Nullable Object metamethod(@Nullable Object value, Metamethod event) {
+  public @Nullable Object metamethod(@Nullable Object value, Metamethod event) {
     LuaTable metatable = metatable(value);
     return metatable == null ? null : metatable.metamethod(event);
   }
@@ -139,7 +128,7 @@ public final class LuaState {
   }
 
   /** Charges the size of a new object to the program, and returns the object. */
-  <T> T charged(T object, long bytes) {
+  public <T> T charged(T object, long bytes) {
     account.charge(object, bytes);
     return object;
   }
@@ -154,14 +143,14 @@ public final class LuaState {
     account.clear();
   }
 
-  LuaClosure newClosure(Prototype prototype, Cell[] upvalues, LuaTable environment) {
+  public LuaClosure newClosure(Prototype prototype, Cell[] upvalues, LuaTable environment) {
     LuaClosure closure = new LuaClosure(prototype, this, upvalues, environment);
     account.charge(closure, CLOSURE_BYTES + (long) UPVALUE_BYTES * upvalues.length);
     return closure;
   }
 
   /** The {@code arg} table of a vararg function. */
-  LuaTable argumentTable(@Nullable Object[] args) {
+  public LuaTable argumentTable(@Nullable Object[] args) {
     LuaTable table = newTable(args.length, 1);
     for (int i = 0; i < args.length; i++) {
       table.put(i + 1, args[i]);
@@ -209,7 +198,7 @@ public final class LuaState {
    * thread-bound state go through this, since coroutines and deep calls run on other threads.
    */
   public @Nullable Object onProgramThread(Supplier<@Nullable Object> action) {
-    Strand current = strand;
+    CoroutineThread current = strand;
     return current == null ? action.get() : current.ask(() -> onProgramThread(action));
   }
 
@@ -255,7 +244,7 @@ public final class LuaState {
     if (function instanceof LuaFunction f) {
       outcome = f.call(this, args);
     } else if (metamethod(function, Metamethod.CALL) instanceof LuaFunction f) {
-      outcome = f.call(this, BaseLibrary.prepend(function, args));
+      outcome = f.call(this, Values.prepend(function, args));
     } else {
       throw LuaError.of(LuaString.of("attempt to call a " + Values.type(function) + " value"), 0);
     }
@@ -268,25 +257,25 @@ public final class LuaState {
    * {@link #call}; no coroutine can yield inside them. After an error, {@link #endCallbacks} is not
    * needed.
    */
-  void beginCallbacks() {
+  public void beginCallbacks() {
     if (nested >= NESTED_MAX) {
       throw new LuaError("C stack overflow");
     }
     nested++;
   }
 
-  void endCallbacks() {
+  public void endCallbacks() {
     nested--;
   }
 
   /** Implements {@code pcall}: returns true and the results, or false and the handler's result. */
-  @Nullable Object[] protect(
+  public @Nullable Object[] protect(
       Supplier<@Nullable Object> body, UnaryOperator<@Nullable Object> handler) {
     long outerDepth = depth;
     int outerNested = nested;
     Object value;
     try {
-      return BaseLibrary.prepend(true, body.get());
+      return Values.prepend(true, body.get());
     } catch (StackOverflowError e) {
       value = LuaString.of("stack overflow");
     } catch (LuaError e) {
@@ -305,7 +294,7 @@ public final class LuaState {
   }
 
   /** Begins a call that needs this many frames; false if they do not fit on this stack. */
-  boolean enter(int frames) {
+  public boolean enter(int frames) {
     if (interrupt != null) {
       takeInterrupt();
     }
@@ -317,7 +306,7 @@ public final class LuaState {
     return true;
   }
 
-  void leave(int frames) {
+  public void leave(int frames) {
     depth -= CALL + frames;
   }
 
@@ -347,22 +336,22 @@ public final class LuaState {
   // ---- strands
 
   private void abandonStrands() {
-    suspended.forEach(Strand::abandon);
+    suspended.forEach(CoroutineThread::abandon);
     suspended.clear();
-    deepStrands.forEach(Strand::abandon);
+    deepStrands.forEach(CoroutineThread::abandon);
     deepStrands.clear();
   }
 
   /** Continues in a strand with a large stack. */
-  @Nullable Object callDeeper(Supplier<@Nullable Object> call) {
+  public @Nullable Object callDeeper(Supplier<@Nullable Object> call) {
     if (depthLimit == DEEP_MAX) {
       throw new LuaError("stack overflow");
     }
     return freeDeepStrand().start(call, depth & -CALL);
   }
 
-  private Strand freeDeepStrand() {
-    for (Strand deep : deepStrands) {
+  private CoroutineThread freeDeepStrand() {
+    for (CoroutineThread deep : deepStrands) {
       if (deep.isDone()) {
         return deep;
       }
@@ -372,25 +361,26 @@ public final class LuaState {
     }
     Thread.Builder thread =
         Thread.ofPlatform().daemon().name("lua-deep").stackSize(DEEP_STACK_BYTES);
-    deepStrands.add(new Strand(this, thread, DEEP_MAX));
+    deepStrands.add(new CoroutineThread(this, thread, DEEP_MAX));
     return deepStrands.getLast();
   }
 
   /** Calls a function again, in a strand with a large stack. */
-  @Nullable Object callDeeper(LuaClosure closure, @Nullable Object[] args) {
+  public @Nullable Object callDeeper(LuaClosure closure, @Nullable Object[] args) {
     return callDeeper(() -> closure.prototype.code.call(closure, args));
   }
 
   /** Creates a strand for a coroutine and charges it to the program. */
-  Strand newStrand(Coroutine coroutine, int bytes) {
+  CoroutineThread newStrand(Coroutine coroutine, int bytes) {
     account.charge(coroutine, bytes);
     account.checkHeld((suspended.size() + 1L) * bytes);
-    Strand made = new Strand(this, Thread.ofVirtual().name("lua-coroutine"), DEPTH_MAX);
+    CoroutineThread made =
+        new CoroutineThread(this, Thread.ofVirtual().name("lua-coroutine"), DEPTH_MAX);
     suspended.add(made);
     return made;
   }
 
-  void endStrand(Strand ended) {
+  void endStrand(CoroutineThread ended) {
     suspended.remove(ended);
     ended.abandon();
   }

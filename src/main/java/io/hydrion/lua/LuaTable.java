@@ -434,7 +434,7 @@ public final class LuaTable {
   }
 
   /** Up to this position the key is the position itself. */
-  int arraySize() {
+  public int arraySize() {
     return array.length;
   }
 
@@ -505,7 +505,7 @@ public final class LuaTable {
   }
 
   /** Looks up an event's metamethod in this metatable. Its absence is cached. */
-  @Nullable Object metamethod(Metamethod event) {
+  public @Nullable Object metamethod(Metamethod event) {
     if ((absent & event.bit) != 0) {
       return null;
     }

@@ -7,7 +7,7 @@ public final class LuaUserdata {
   /** C's null pointer, which {@code tostring} shows as {@code userdata: (nil)}. */
   public static final LuaUserdata NULL = new LuaUserdata(null);
 
-  @Nullable LuaTable metatable;
+  public @Nullable LuaTable metatable;
 
   /** A userdata with a metatable, or without one. */
   public LuaUserdata(@Nullable LuaTable metatable) {

@@ -1,8 +1,8 @@
 package io.hydrion.lua;
 
 import io.hydrion.util.Bytes;
-import io.hydrion.util.DecimalText;
-import io.hydrion.util.DoubleText;
+import io.hydrion.util.text.DecimalText;
+import io.hydrion.util.text.DoubleText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Numbers {
   /** The longest text that {@link #put} writes with up to 17 digits. */
-  static final int LENGTH_MAX = 24;
+  public static final int LENGTH_MAX = 24;
 
   private static final int PRECISION = 14;
   private static final double WHOLE_MAX = 1e14;
 
   private static final int BASE_MAX = 36;
-  static final byte[] NAN = Bytes.of("nan");
-  static final byte[] INFINITY = Bytes.of("inf");
+  public static final byte[] NAN = Bytes.of("nan");
+  public static final byte[] INFINITY = Bytes.of("inf");
 
   /** Prints as {@code -nan}; {@code -Double.NaN} is folded into the other one. */
   private static final double NEGATIVE_NAN = Double.longBitsToDouble(0xfff8L << 48);
@@ -39,7 +39,7 @@ public final class Numbers {
   }
 
   /** Writes what {@link #format} returns; see {@link #put(byte[], int, double, int)}. */
-  static int put(byte[] a, int at, double value) {
+  public static int put(byte[] a, int at, double value) {
     return put(a, at, value, PRECISION);
   }
 
@@ -48,7 +48,7 @@ public final class Numbers {
    *
    * @return the offset after its last character
    */
-  static int put(byte[] a, int from, double value, int precision) {
+  public static int put(byte[] a, int from, double value, int precision) {
     int at = from;
     if (Double.doubleToRawLongBits(value) < 0) {
       a[at++] = '-';
@@ -80,7 +80,7 @@ public final class Numbers {
   }
 
   /** The end of the number at the start of a range, or the start if there is none. */
-  static int end(byte[] a, int from, int to) {
+  public static int end(byte[] a, int from, int to) {
     int at = skipBlanks(a, from, to);
     if (at < to && (a[at] == '-' || a[at] == '+')) {
       at++;
@@ -100,7 +100,7 @@ public final class Numbers {
   }
 
   /** The value of a range that {@link #end} has found; too large a number is an infinity. */
-  static double value(byte[] a, int from, int end) {
+  public static double value(byte[] a, int from, int end) {
     int start = skipBlanks(a, from, end);
     int last = Bytes.lower(a[end - 1]);
     if (last == 'n' || last == ')') {
@@ -143,7 +143,7 @@ public final class Numbers {
   }
 
   /** An unsigned number as the nearest double. */
-  static double unsigned(long value) {
+  public static double unsigned(long value) {
     return value >= 0 ? value : (value >>> 1 | (value & 1)) * 2.0;
   }
 

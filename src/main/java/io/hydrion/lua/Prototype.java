@@ -1,5 +1,6 @@
 package io.hydrion.lua;
 
+
 /** A function definition, from which closures are created. States may share it. */
 public final class Prototype {
   private static final int HOT = 2000;
@@ -7,22 +8,22 @@ public final class Prototype {
   public final Syntax.Function function;
 
   /** Threads may see an older value for a while: every value works. */
-  Code code;
+  public Code code;
 
   /** The number of calls and loop iterations so far. */
   private int heat;
 
-  Prototype(Syntax.Function function) {
+  public Prototype(Syntax.Function function, Code code) {
     this.function = function;
-    this.code = new InterpretedCode(function);
+    this.code = code;
   }
 
   /** Counts calls and loop iterations; a function that becomes hot is compiled. */
-  void heat(int count) {
+  public void heat(int count) {
     int before = heat;
     heat = before + count;
     if (before < HOT && heat >= HOT) {
-      Compiler.request(this);
+      code.onHot(this);
     }
   }
 }

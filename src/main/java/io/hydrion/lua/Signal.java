@@ -1,7 +1,7 @@
 package io.hydrion.lua;
 
 /** A control-flow signal that a statement or call returns instead of function results. */
-enum Signal {
+public enum Signal {
   /** The statement ended as usual: the next one follows. */
   DONE,
 

@@ -8,11 +8,11 @@ import org.jspecify.annotations.Nullable;
  * the rest to this class: string coercion, metamethods, errors.
  */
 @SuppressWarnings("ReferenceEquality") // whether a message is about the operand itself
-class Site {
+public class Site {
   /** What an operand is: "local", "upvalue", "global", "field" or "method", and its name. */
-  record Operand(String kind, String name) {
+  public record Operand(String kind, String name) {
     /** The name of an expression in messages, or null if it has none. */
-    static @Nullable Operand of(Syntax.Expression e) {
+    public static @Nullable Operand of(Syntax.Expression e) {
       return switch (e) {
         case Syntax.Local l -> new Operand("local", l.variable().name.toString());
         case Syntax.Outer o -> new Operand("upvalue", o.name().toString());
@@ -33,14 +33,14 @@ class Site {
   final int line;
   final @Nullable Operand[] operands;
 
-  Site(ChunkName chunk, int line, @Nullable Operand... operands) {
+  public Site(ChunkName chunk, int line, @Nullable Operand... operands) {
     this.chunk = chunk;
     this.line = line;
     this.operands = operands;
   }
 
   /** Called after each loop iteration. An error raised by an interrupt is reported at this site. */
-  final void checkInterrupt(LuaState state) {
+  public final void checkInterrupt(LuaState state) {
     try {
       state.checkInterrupt();
     } catch (LuaError e) {
@@ -91,7 +91,7 @@ class Site {
   }
 
   /** A bound of a loop as a number. */
-  double loopNumber(@Nullable Object value, String what) {
+  public double loopNumber(@Nullable Object value, String what) {
     Double number = Values.toNumber(value);
     if (number == null) {
       throw error("'for' " + what + " must be a number");
@@ -102,7 +102,7 @@ class Site {
   // ---- fields
 
   /** {@code object[key]}. */
-  final @Nullable Object get(LuaState state, @Nullable Object object, @Nullable Object key) {
+  public final @Nullable Object get(LuaState state, @Nullable Object object, @Nullable Object key) {
     if (object instanceof LuaTable t) {
       Object value = t.get(key);
       if (value != null || t.metatable() == null) {
@@ -113,7 +113,7 @@ class Site {
   }
 
   /** {@code object.key}. */
-  final @Nullable Object get(LuaState state, @Nullable Object object, LuaString key) {
+  public final @Nullable Object get(LuaState state, @Nullable Object object, LuaString key) {
     if (object instanceof LuaTable t) {
       Object value = t.get(key);
       if (value != null || t.metatable() == null) {
@@ -124,7 +124,7 @@ class Site {
   }
 
   /** {@code object[key]} where the key is known to be a number. */
-  final @Nullable Object get(LuaState state, @Nullable Object object, double key) {
+  public final @Nullable Object get(LuaState state, @Nullable Object object, double key) {
     if (object instanceof LuaTable t) {
       Object value = t.get(key);
       if (value != null || t.metatable() == null) {
@@ -135,7 +135,7 @@ class Site {
   }
 
   /** {@code object[key] = value}. */
-  final void set(
+  public final void set(
       LuaState state, @Nullable Object object, @Nullable Object key, @Nullable Object value) {
     if (object instanceof LuaTable t && t.isPlain()) {
       if (key instanceof LuaString s) {
@@ -150,7 +150,8 @@ class Site {
   }
 
   /** {@code object[key] = value} where the key is known to be a number. */
-  final void set(LuaState state, @Nullable Object object, double key, @Nullable Object value) {
+  public final void set(
+      LuaState state, @Nullable Object object, double key, @Nullable Object value) {
     if (object instanceof LuaTable t && t.isPlain() && !Double.isNaN(key)) {
       t.put(key, value);
     } else {
@@ -158,7 +159,7 @@ class Site {
     }
   }
 
-  @Nullable Object index(LuaState state, @Nullable Object object, @Nullable Object key) {
+  public @Nullable Object index(LuaState state, @Nullable Object object, @Nullable Object key) {
     Object at = object;
     for (int i = 0; i < CHAIN_MAX; i++) {
       Object handler;
@@ -186,7 +187,7 @@ class Site {
     throw error("loop in gettable");
   }
 
-  void setIndex(
+  public void setIndex(
       LuaState state, @Nullable Object object, @Nullable Object key, @Nullable Object value) {
     Object at = object;
     for (int i = 0; i < CHAIN_MAX; i++) {
@@ -227,7 +228,7 @@ class Site {
 
   // ---- operators
 
-  @Nullable Object arithmetic(
+  public @Nullable Object arithmetic(
       LuaState state, Metamethod event, @Nullable Object a, @Nullable Object b) {
     Double x = Values.toNumber(a);
     Double y = Values.toNumber(b);
@@ -256,7 +257,7 @@ class Site {
     };
   }
 
-  static double modulo(double x, double y) {
+  public static double modulo(double x, double y) {
     return x - Math.floor(x / y) * y;
   }
 
@@ -266,7 +267,7 @@ class Site {
     return method != null ? method : state.metamethod(b, event);
   }
 
-  @Nullable Object length(LuaState state, @Nullable Object value) {
+  public @Nullable Object length(LuaState state, @Nullable Object value) {
     if (value instanceof LuaTable t) {
       return (double) t.length();
     } else if (value instanceof LuaString s) {
@@ -279,7 +280,7 @@ class Site {
     return callMethod(state, method, value, null);
   }
 
-  boolean equal(LuaState state, @Nullable Object a, @Nullable Object b) {
+  public boolean equal(LuaState state, @Nullable Object a, @Nullable Object b) {
     if (Values.rawEqual(a, b)) {
       return true;
     }
@@ -293,7 +294,7 @@ class Site {
     return method != null && Values.isTrue(callMethod(state, method, a, b));
   }
 
-  boolean lessThan(LuaState state, @Nullable Object a, @Nullable Object b) {
+  public boolean lessThan(LuaState state, @Nullable Object a, @Nullable Object b) {
     if (a instanceof Double x && b instanceof Double y) {
       return x < y;
     } else if (a instanceof LuaString x && b instanceof LuaString y) {
@@ -306,7 +307,7 @@ class Site {
     return Values.isTrue(callMethod(state, method, a, b));
   }
 
-  boolean lessOrEqual(LuaState state, @Nullable Object a, @Nullable Object b) {
+  public boolean lessOrEqual(LuaState state, @Nullable Object a, @Nullable Object b) {
     if (a instanceof Double x && b instanceof Double y) {
       return x <= y;
     } else if (a instanceof LuaString x && b instanceof LuaString y) {
@@ -345,7 +346,7 @@ class Site {
   }
 
   /** Joins two or more values from the right, as {@code ..} does; the array is overwritten. */
-  @Nullable Object concat(LuaState state, @Nullable Object[] values) {
+  public @Nullable Object concat(LuaState state, @Nullable Object[] values) {
     int last = values.length - 1;
     while (last > 0) {
       int first = last;

@@ -6,14 +6,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The syntax tree of a chunk. Names are resolved: a variable is local to its function, one of an
- * enclosing function (an upvalue) or global. {@link InterpreterBuilder} and the compiler read it.
+ * enclosing function (an upvalue) or global. {@code InterpreterBuilder} and the compiler read it.
  *
  * <p>Expressions that can nest to the left without limit, as {@code a.b.c} and {@code a + b + c}
  * do, record their depth in {@code spine}.
  */
 public final class Syntax {
   /** Chains that nest deeper to the left are not traversed recursively. */
-  static final int SPINE_MAX = 50;
+  public static final int SPINE_MAX = 50;
 
   private Syntax() {}
 
@@ -30,7 +30,7 @@ public final class Syntax {
     /** Whether anything is assigned to it after its declaration. */
     public boolean assigned;
 
-    Variable(LuaString name, int slot) {
+    public Variable(LuaString name, int slot) {
       this.name = name;
       this.slot = slot;
     }
@@ -44,7 +44,7 @@ public final class Syntax {
 
   /** A function: the main one of a chunk or one that it defines. */
   public static final class Function {
-    final ChunkName chunk;
+    public final ChunkName chunk;
     public final int line;
     public final List<Variable> parameters;
     public final boolean isVararg;
@@ -60,7 +60,7 @@ public final class Syntax {
     /** The variable {@code arg} of a vararg function; it holds a table unless {@link #usesDots}. */
     public final @Nullable Variable arg;
 
-    Function(
+    public Function(
         ChunkName chunk,
         int line,
         List<Variable> parameters,
@@ -183,7 +183,7 @@ public final class Syntax {
    * Whether an operand is a local variable to which a later operand may assign, by a call. Lua 5.1
    * reads local variables only when all operands are known.
    */
-  static boolean readsLate(Expression... operands) {
+  public static boolean readsLate(Expression... operands) {
     boolean isRead = false;
     for (Expression operand : operands) {
       if (isRead && mayCall(operand)) {
@@ -195,7 +195,7 @@ public final class Syntax {
   }
 
   /** Whether an expression is a local variable that inner functions use too. */
-  static boolean isCaptured(Expression e) {
+  public static boolean isCaptured(Expression e) {
     return e instanceof Local l && l.variable().captured;
   }
 

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
  * Fills the table of a constructor. Elements are stored in batches, as in Lua 5.1, so that the same
  * value wins when a key is set twice.
  */
-final class TableBuilder {
+public final class TableBuilder {
   private static final int BATCH = 50;
 
   private final LuaState state;
@@ -17,7 +17,7 @@ final class TableBuilder {
   private int stored;
 
   /** The sizes are those of {@link #roundUp}. */
-  TableBuilder(LuaState state, Site site, int elements, int fields) {
+  public TableBuilder(LuaState state, Site site, int elements, int fields) {
     this.state = state;
     this.site = site;
     table = state.newTable(elements, fields);
@@ -27,29 +27,29 @@ final class TableBuilder {
   /**
    * Rounds up to a size that Lua's new-table instruction can encode: 8 to 15 times a power of two.
    */
-  static int roundUp(int size) {
+  public static int roundUp(int size) {
     int shift = Math.max(0, 28 - Integer.numberOfLeadingZeros(size));
     return ((size + (1 << shift) - 1) >> shift) << shift;
   }
 
   /** Begins the next item, storing the pending elements if the batch is full. */
-  void item() {
+  public void item() {
     if (waiting == BATCH) {
       store(batch, waiting);
       waiting = 0;
     }
   }
 
-  void field(@Nullable Object key, @Nullable Object value) {
+  public void field(@Nullable Object key, @Nullable Object value) {
     site.set(state, table, key, value);
   }
 
-  void element(@Nullable Object value) {
+  public void element(@Nullable Object value) {
     batch[waiting++] = value;
   }
 
   /** Ends the table with all values of an outcome. */
-  LuaTable finish(@Nullable Object outcome) {
+  public LuaTable finish(@Nullable Object outcome) {
     if (!(outcome instanceof Object[] results)) {
       element(outcome);
       return finish();
@@ -59,7 +59,7 @@ final class TableBuilder {
     return table;
   }
 
-  LuaTable finish() {
+  public LuaTable finish() {
     store(batch, waiting);
     return table;
   }

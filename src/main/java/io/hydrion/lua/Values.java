@@ -55,4 +55,29 @@ public final class Values {
     }
     return value instanceof Double d ? Numbers.format(d) : null;
   }
+
+  /** Prepends a value to an outcome. */
+  public static @Nullable Object[] prepend(@Nullable Object first, @Nullable Object outcome) {
+    if (!(outcome instanceof Object[] results)) {
+      return new Object[] {first, outcome};
+    }
+    @Nullable Object[] all = new Object[results.length + 1];
+    all[0] = first;
+    System.arraycopy(results, 0, all, 1, results.length);
+    return all;
+  }
+
+  /** Appends the values of an outcome to an array of values. */
+  public static @Nullable Object[] append(@Nullable Object[] values, @Nullable Object outcome) {
+    return join(values, values.length, LuaFunction.all(outcome));
+  }
+
+  /** The first {@code count} values, followed by the rest. */
+  public static @Nullable Object[] join(
+      @Nullable Object[] values, int count, @Nullable Object[] rest) {
+    @Nullable Object[] all = new Object[count + rest.length];
+    System.arraycopy(values, 0, all, 0, count);
+    System.arraycopy(rest, 0, all, count, rest.length);
+    return all;
+  }
 }

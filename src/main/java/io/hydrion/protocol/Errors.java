@@ -51,4 +51,6 @@ public final class Errors {
   public static String invalidExpire(String command) {
     return "ERR invalid expire time in '" + command + "' command";
   }
+
+  public static final String CLUSTER_DISABLED = "ERR This instance has cluster support disabled";
 }

@@ -1,7 +1,7 @@
 package io.hydrion.protocol;
 
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Network;
+import io.hydrion.util.io.Network;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;

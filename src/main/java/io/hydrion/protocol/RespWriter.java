@@ -2,7 +2,7 @@ package io.hydrion.protocol;
 
 import io.hydrion.memory.Heap;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.DoubleText;
+import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -427,5 +427,14 @@ public final class RespWriter {
       out.bulk(word);
     }
     return out.toBytes();
+  }
+
+  /** Writes the error, or OK if it is null. */
+  public void okOr(@Nullable String error) {
+    if (error == null) {
+      ok();
+    } else {
+      error(error);
+    }
   }
 }

@@ -112,7 +112,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private boolean isClosed;
 
-  private final Supplier<Overflow> newOverflow;
+  private final Supplier<BacklogSpill> newOverflow;
   private volatile long size;
   private volatile long limit = Long.MAX_VALUE;
   private volatile long diskLimit;
@@ -121,7 +121,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    * @param onBytes runs when there are more bytes to read; it must be quick
    * @param newOverflow creates storage for blocks that do not fit in memory
    */
-  Backlog(Runnable onBytes, Supplier<Overflow> newOverflow) {
+  Backlog(Runnable onBytes, Supplier<BacklogSpill> newOverflow) {
     this.onBytes = onBytes;
     this.newOverflow = newOverflow;
   }
@@ -370,7 +370,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   }
 
   private void run() {
-    try (Overflow overflow = newOverflow.get()) {
+    try (BacklogSpill overflow = newOverflow.get()) {
       while (serve(overflow)) {
         overflow.dropBefore(first() / BLOCK);
       }
@@ -401,7 +401,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    * @return false when nothing on disk is needed any more
    */
   @SuppressWarnings("WaitNotInLoop") // the caller loops
-  private boolean serve(Overflow overflow) throws IOException, InterruptedException {
+  private boolean serve(BacklogSpill overflow) throws IOException, InterruptedException {
     @Nullable Position reader;
     long number;
     byte @Nullable [] block;

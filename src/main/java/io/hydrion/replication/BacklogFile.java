@@ -2,7 +2,7 @@ package io.hydrion.replication;
 
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * in hexadecimal digits.
  */
 record BacklogFile(Disk disk, Path path) {
-  private static final int HEAD = head(History.NO_ID, 0).length;
+  private static final int HEAD = head(ReplicationHistory.NO_ID, 0).length;
   private static final int SUM = sum(new CRC32C()).length;
 
   private static byte[] head(String id, long first) {

@@ -1,18 +1,18 @@
 package io.hydrion.replication;
 
 import io.hydrion.config.Settings;
-import io.hydrion.durability.Loading;
-import io.hydrion.execution.Follower;
+import io.hydrion.execution.replay.ReplicationApplier;
+import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.log.AppendLog;
-import io.hydrion.persistence.rdb.RdbString;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespClient;
-import io.hydrion.session.NoOutlet;
+import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
-import io.hydrion.store.StoreFullException;
-import io.hydrion.util.Addresses;
-import io.hydrion.util.Clock;
-import io.hydrion.util.Disk;
-import io.hydrion.util.Network;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.Network;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -75,7 +75,7 @@ public final class PrimaryLink implements Runnable {
   private long unacknowledgedBytes;
   private long notedOffset;
   private long retryMillis = RETRY_MILLIS_MIN;
-  private volatile @Nullable Follower applying;
+  private volatile @Nullable ReplicationApplier applying;
 
   /** The latest offset known to be safely stored. */
   private long safeOffset;
@@ -156,7 +156,7 @@ public final class PrimaryLink implements Runnable {
   /** Ends the connection for good, and waits until no more of it will be applied. */
   void close() {
     isClosed = true;
-    Follower follower = applying;
+    ReplicationApplier follower = applying;
     if (follower != null) {
       follower.stop();
     }
@@ -229,9 +229,10 @@ public final class PrimaryLink implements Runnable {
     try (Network.Link opened = replication.network().connect(host, port, timeoutMillis())) {
       link = opened;
       enter(State.HANDSHAKE); // from here on, close waits for this thread
-      Handshake handshake = new Handshake(new RespClient(opened), replication);
+      ReplicationHandshake handshake =
+          new ReplicationHandshake(new RespClient(opened), replication);
       Session primary = begin(opened);
-      Follower follower = replication.newFollower(primary);
+      ReplicationApplier follower = replication.newFollower(primary);
       replication.sessions().add(primary);
       applying = follower;
       try {
@@ -254,13 +255,13 @@ public final class PrimaryLink implements Runnable {
     }
   }
 
-  private Handshake.Answer introduce(Handshake handshake) throws IOException {
+  private ReplicationHandshake.Answer introduce(ReplicationHandshake handshake) throws IOException {
     if (!handsOver) {
       return handshake.begin(false);
     }
     boolean worked = false;
     try {
-      Handshake.Answer answer = handshake.begin(true);
+      ReplicationHandshake.Answer answer = handshake.begin(true);
       worked = true; // also with a full copy, which follows when FORCE has left changes behind
       return answer;
     } finally {
@@ -273,7 +274,7 @@ public final class PrimaryLink implements Runnable {
     Session made =
         new Session(
             replication.sessions().nextId(),
-            new NoOutlet() {
+            new NoOutput() {
               @Override
               public void close(boolean gently) {
                 opened.close();
@@ -290,9 +291,9 @@ public final class PrimaryLink implements Runnable {
   }
 
   private void follow(
-      Handshake.Answer answer,
-      Handshake handshake,
-      Follower follower,
+      ReplicationHandshake.Answer answer,
+      ReplicationHandshake handshake,
+      ReplicationApplier follower,
       Session primary,
       Network.Link opened)
       throws IOException {
@@ -300,11 +301,11 @@ public final class PrimaryLink implements Runnable {
     if (answer.isFull()) {
       enter(State.SYNC);
       retryMillis = RETRY_MILLIS_MAX; // copies are expensive
-      Handshake.Transfer transfer = handshake.transfer();
+      ReplicationHandshake.Transfer transfer = handshake.transfer();
       copyBytes = transfer.size();
       LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
       try {
-        Loading.Copy copy =
+        DatasetLoader.Copy copy =
             replication.loading().loadBeside(transfer.input(), copyBytes, this::receiveNote);
         stream = transfer.end(copy.rest());
         replication.replaceKeys(follower, copy, answer);
@@ -331,7 +332,8 @@ public final class PrimaryLink implements Runnable {
   }
 
   /** Applies changes until the connection ends. */
-  private void receive(Disk.Input stream, Follower follower, Handshake to, Network.Link opened)
+  private void receive(
+      Disk.Input stream, ReplicationApplier follower, ReplicationHandshake to, Network.Link opened)
       throws IOException {
     heardMillis = clock.millis();
     enter(State.CONNECTED);
@@ -366,7 +368,7 @@ public final class PrimaryLink implements Runnable {
     }
   }
 
-  private void awaitUnpaused(Handshake to) throws IOException {
+  private void awaitUnpaused(ReplicationHandshake to) throws IOException {
     while (replication.isPaused()) {
       if (isClosed) {
         throw new IOException("replication has been stopped");
@@ -386,7 +388,7 @@ public final class PrimaryLink implements Runnable {
     }
   }
 
-  private void acknowledge(Handshake to) throws IOException {
+  private void acknowledge(ReplicationHandshake to) throws IOException {
     long now = clock.millis();
     if (mustAcknowledge
         || unacknowledgedBytes >= ACK_BYTES

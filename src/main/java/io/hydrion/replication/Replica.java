@@ -1,7 +1,7 @@
 package io.hydrion.replication;
 
 import io.hydrion.replication.Backlog.Position;
-import io.hydrion.session.Outlet;
+import io.hydrion.session.ClientOutput;
 import io.hydrion.session.Session;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongConsumer;
@@ -283,7 +283,7 @@ public final class Replica {
     if (!isOnline() || from == null || at == null) {
       return;
     }
-    Outlet outlet = session.outlet();
+    ClientOutput outlet = session.outlet();
     for (int sent = 0; sent < PENDING_MAX && outlet.pendingBytes() < PENDING_MAX; ) {
       int length = from.read(at, piece);
       if (length == 0 || isDisconnected) {

@@ -2,10 +2,10 @@ package io.hydrion.replication;
 
 import io.hydrion.config.OutputBufferLimits.Limit;
 import io.hydrion.config.Settings;
-import io.hydrion.durability.Snapshots;
-import io.hydrion.execution.Conditions;
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Execution;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.replication.Backlog.Position;
@@ -37,12 +37,12 @@ public final class Replicas {
   /** The maximum number of disconnected replicas to wait for. */
   private static final int AWAY_MAX = 100;
 
-  private final Environment environment;
+  private final ServerContext environment;
   private final Settings settings;
-  private final Execution execution;
+  private final CommandExecutor execution;
   private final Journal journal;
-  private final Snapshots snapshots;
-  private final History history;
+  private final SnapshotService snapshots;
+  private final ReplicationHistory history;
   private final Map<Session, Replica> bySession = new ConcurrentHashMap<>();
 
   /** The clients in WAIT and WAITAOF, and whether their conditions are met. */
@@ -65,7 +65,7 @@ public final class Replicas {
   /** The deadline for replicas during shutdown, in ms since the epoch. */
   private volatile long endMillis;
 
-  private volatile Companion companion = Companion.NONE;
+  private volatile ReplicatedState companion = ReplicatedState.NONE;
   private volatile long pingedMillis;
 
   /** How much of the stream replicas have been asked to confirm. */
@@ -76,7 +76,11 @@ public final class Replicas {
   /** The last time this server either had a replica or kept no backlog of its own. */
   private volatile long neededMillis;
 
-  Replicas(Environment environment, Execution execution, Snapshots snapshots, History history) {
+  Replicas(
+      ServerContext environment,
+      CommandExecutor execution,
+      SnapshotService snapshots,
+      ReplicationHistory history) {
     this.environment = environment;
     this.execution = execution;
     this.snapshots = snapshots;
@@ -85,10 +89,10 @@ public final class Replicas {
     journal = environment.journal();
     neededMillis = now();
     pingedMillis = neededMillis;
-    settings.follow(this::countGood, "min-replicas-to-write", "min-replicas-max-lag");
+    settings.addListener(this::countGood, "min-replicas-to-write", "min-replicas-max-lag");
   }
 
-  void setCompanion(Companion value) {
+  void setCompanion(ReplicatedState value) {
     companion = value;
   }
 
@@ -267,7 +271,7 @@ public final class Replicas {
   }
 
   /** A replica that gets a copy of all keys. */
-  private final class Copied implements Snapshots.Taker {
+  private final class Copied implements SnapshotService.Taker {
     private final Replica replica;
     private final boolean tellsPlace;
     private final boolean findsEnd;
@@ -591,6 +595,6 @@ public final class Replicas {
   void countGood() {
     long wanted = settings.number("min-replicas-to-write");
     boolean isWanted = wanted > 0 && settings.number("min-replicas-max-lag") > 0 && history.isOwn();
-    environment.conditions().restrict(Conditions.LACKS_REPLICAS, isWanted && good() < wanted);
+    environment.conditions().restrict(ServerFlags.LACKS_REPLICAS, isWanted && good() < wanted);
   }
 }

@@ -1,21 +1,21 @@
 package io.hydrion.replication;
 
 import io.hydrion.config.Settings;
-import io.hydrion.durability.Durability;
-import io.hydrion.durability.Loading;
-import io.hydrion.durability.Snapshots;
-import io.hydrion.execution.Conditions;
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Execution;
-import io.hydrion.execution.Follower;
+import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
-import io.hydrion.execution.Timers;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
+import io.hydrion.execution.replay.ReplicationApplier;
+import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
-import io.hydrion.util.Disk;
-import io.hydrion.util.Network;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.Network;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -30,16 +30,16 @@ public final class Replication implements AutoCloseable {
 
   private static final long CHECK_MILLIS = 1000;
 
-  private final Environment environment;
+  private final ServerContext environment;
   private final Settings settings;
-  private final Execution execution;
+  private final CommandExecutor execution;
   private final Transactions transactions;
-  private final Loading loading;
-  private final Durability durability;
+  private final DatasetLoader loading;
+  private final AppendLogService durability;
   private final Sessions sessions;
   private final Supplier<Network> network;
   private final Disk disk;
-  private final History history;
+  private final ReplicationHistory history;
   private final Replicas replicas;
   private final Failover failover;
   private final AtomicLong receivedBytes = new AtomicLong();
@@ -47,25 +47,25 @@ public final class Replication implements AutoCloseable {
   /** Keeps the thread of an old link from overwriting the conditions of a new role. */
   private final Object conditionsLock = new Object();
 
-  private volatile Companion companion = Companion.NONE;
-  private final Confirmations confirmations;
+  private volatile ReplicatedState companion = ReplicatedState.NONE;
+  private final ReplicaAckTracker confirmations;
   private volatile @Nullable PrimaryLink link;
   private volatile Consumer<Boolean> onRole = isReplica -> {};
   private volatile @Nullable String primaryNode;
   private boolean isClosed;
 
   /**
-   * @param newId generates random replication ids, see {@link History.Ids}
+   * @param newId generates random replication ids, see {@link ReplicationHistory.Ids}
    */
   public Replication(
-      Environment environment,
-      Execution execution,
+      ServerContext environment,
+      CommandExecutor execution,
       Transactions transactions,
-      Loading loading,
-      Durability durability,
-      Snapshots snapshots,
+      DatasetLoader loading,
+      AppendLogService durability,
+      SnapshotService snapshots,
       Sessions sessions,
-      Timers timers,
+      Scheduler timers,
       Pause pause,
       Supplier<Network> network,
       Disk disk,
@@ -80,39 +80,39 @@ public final class Replication implements AutoCloseable {
     this.disk = disk;
     settings = environment.settings();
     history =
-        new History(
+        new ReplicationHistory(
             environment.journal(),
             settings,
             newId,
             this::wakeReplicas,
-            () -> new Overflow(disk, () -> settings.resolve("temp-backlog-" + newId.get())));
+            () -> new BacklogSpill(disk, () -> settings.resolve("temp-backlog-" + newId.get())));
     replicas = new Replicas(environment, execution, snapshots, history);
-    confirmations = new Confirmations(settings, environment.clock(), timers, replicas);
+    confirmations = new ReplicaAckTracker(settings, environment.clock(), timers, replicas);
     replicas.onAcknowledged(confirmations::check);
     snapshots.setPlace(this::place);
     durability.onEnd(() -> history.save(backlogFile()));
     failover = new Failover(this, replicas, pause, environment.clock());
     timers.every(CHECK_MILLIS, this::check);
-    settings.follow(this::updateConditions, "replica-read-only", "replica-serve-stale-data");
+    settings.addListener(this::updateConditions, "replica-read-only", "replica-serve-stale-data");
   }
 
   // ---- the parts
 
   /** Sets what is replicated besides the keys. */
-  public void setCompanion(Companion value) {
+  public void setCompanion(ReplicatedState value) {
     companion = value;
     replicas.setCompanion(value);
   }
 
-  Companion companion() {
+  ReplicatedState companion() {
     return companion;
   }
 
-  Environment environment() {
+  ServerContext environment() {
     return environment;
   }
 
-  Loading loading() {
+  DatasetLoader loading() {
     return loading;
   }
 
@@ -124,16 +124,16 @@ public final class Replication implements AutoCloseable {
     return network.get();
   }
 
-  Durability durability() {
+  AppendLogService durability() {
     return durability;
   }
 
-  Follower newFollower(Session session) {
-    return new Follower(environment, execution, transactions, session, true);
+  ReplicationApplier newFollower(Session session) {
+    return new ReplicationApplier(environment, execution, transactions, session, true);
   }
 
   /** The replication stream that produced this server's dataset. */
-  public History history() {
+  public ReplicationHistory history() {
     return history;
   }
 
@@ -143,7 +143,7 @@ public final class Replication implements AutoCloseable {
   }
 
   /** The replies that wait for replicas. */
-  public Confirmations confirmations() {
+  public ReplicaAckTracker confirmations() {
     return confirmations;
   }
 
@@ -255,7 +255,7 @@ public final class Replication implements AutoCloseable {
     link = next;
     settings.update("replicaof", host + " " + port);
     updateConditions();
-    sessions.all().forEach(s -> execution.blocking().refuse(s, UNBLOCKED));
+    sessions.all().forEach(session -> execution.blocking().refuse(session, UNBLOCKED));
     confirmations.refuseAll();
     next.start();
     LOG.info("REPLICAOF {}:{} enabled", host, port);
@@ -295,14 +295,14 @@ public final class Replication implements AutoCloseable {
   void updateConditions() {
     synchronized (conditionsLock) {
       PrimaryLink current = link;
-      Conditions conditions = environment.conditions();
+      ServerFlags conditions = environment.conditions();
       // At startup the link comes last, but no key may expire or change before.
       boolean isReplica = current != null || !settings.text("replicaof").isEmpty();
       onRole.accept(isReplica);
-      conditions.restrict(Conditions.REPLICA, isReplica);
-      conditions.restrict(Conditions.READ_ONLY, isReplica && settings.flag("replica-read-only"));
+      conditions.restrict(ServerFlags.REPLICA, isReplica);
+      conditions.restrict(ServerFlags.READ_ONLY, isReplica && settings.flag("replica-read-only"));
       conditions.restrict(
-          Conditions.STALE,
+          ServerFlags.STALE,
           isReplica
               && (current == null || !current.isUp())
               && !settings.flag("replica-serve-stale-data"));
@@ -311,17 +311,17 @@ public final class Replication implements AutoCloseable {
 
   /** Whether writes are refused because of min-replicas-to-write. */
   public boolean lacksReplicas() {
-    return (environment.conditions().restrictions() & Conditions.LACKS_REPLICAS) != 0;
+    return (environment.conditions().restrictions() & ServerFlags.LACKS_REPLICAS) != 0;
   }
 
   /** Whether reads are refused because of replica-serve-stale-data. */
   public boolean isStale() {
-    return (environment.conditions().restrictions() & Conditions.STALE) != 0;
+    return (environment.conditions().restrictions() & ServerFlags.STALE) != 0;
   }
 
   /** Whether the keys must not change for now, as CLIENT PAUSE demands. */
   boolean isPaused() {
-    return (environment.conditions().restrictions() & Conditions.PAUSED) != 0;
+    return (environment.conditions().restrictions() & ServerFlags.PAUSED) != 0;
   }
 
   /** Schedules an acknowledgement, if the request came from the primary. */
@@ -350,7 +350,7 @@ public final class Replication implements AutoCloseable {
    * Called when the primary's keys did not fit beside this replica's. A cache that may evict any
    * key drops its outdated ones for the next attempt; other data is never given up unasked.
    */
-  void makeRoomForCopy(Follower follower) throws IOException {
+  void makeRoomForCopy(ReplicationApplier follower) throws IOException {
     if (environment.keyspace().isEmpty()) {
       return;
     }
@@ -368,7 +368,9 @@ public final class Replication implements AutoCloseable {
   }
 
   /** Replaces all keys by the primary's, and continues its stream from there. */
-  void replaceKeys(Follower follower, Loading.Copy copy, Handshake.Answer from) throws IOException {
+  void replaceKeys(
+      ReplicationApplier follower, DatasetLoader.Copy copy, ReplicationHandshake.Answer from)
+      throws IOException {
     replicas.disconnect(); // theirs have to be replaced, too
     companion.replace(); // first, so that the next attempt starts over if it fails
     durability.replaceKeys(

@@ -1,25 +1,25 @@
 package io.hydrion.script;
 
-import io.hydrion.access.AccessLog;
-import io.hydrion.access.Denial;
-import io.hydrion.access.User;
+import io.hydrion.acl.AclLog;
+import io.hydrion.acl.Denial;
+import io.hydrion.acl.User;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Authorization;
-import io.hydrion.execution.Conditions;
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Execution;
+import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
-import io.hydrion.model.Command;
-import io.hydrion.model.Flags;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.NoOutlet;
+import io.hydrion.session.NoOutput;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.DoubleText;
+import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -30,14 +30,14 @@ final class CommandCaller {
 
   private static final int KEPT_MAX = 64 * 1024;
 
-  private final Environment environment;
-  private final Execution execution;
+  private final ServerContext environment;
+  private final CommandExecutor execution;
   private final LuaState lua;
-  private final ReplyReader replies;
+  private final RespToLua replies;
   private final RespWriter out = new RespWriter();
 
   /** The session that runs the commands. It uses the script's database and protocol. */
-  private final Session session = new Session(0, new NoOutlet(), "", "", true, false, 0);
+  private final Session session = new Session(0, new NoOutput(), "", "", true, false, 0);
 
   private byte[] bytes = new byte[256];
   private int[] offsets = new int[16];
@@ -47,11 +47,11 @@ final class CommandCaller {
   private @Nullable Request request;
   private @Nullable ScriptRun run;
 
-  CommandCaller(Environment environment, Execution execution, LuaState lua) {
+  CommandCaller(ServerContext environment, CommandExecutor execution, LuaState lua) {
     this.environment = environment;
     this.execution = execution;
     this.lua = lua;
-    replies = new ReplyReader(lua);
+    replies = new RespToLua(lua);
     out.setErrorListener(environment.observation().errors()::count);
   }
 
@@ -120,7 +120,7 @@ final class CommandCaller {
     Request q = request;
     ScriptRun current = run;
     assert w != null && q != null && current != null;
-    Command command = resolve(q, args.length);
+    CommandSpec command = resolve(q, args.length);
     String refusal = refuse(current, q, command, args.length);
     if (refusal != null) {
       environment.observation().errors().count(refusal);
@@ -129,7 +129,7 @@ final class CommandCaller {
       }
       return ScriptErrors.counted(lua, refusal);
     }
-    current.hasWritten |= q.command().has(Flags.WRITE);
+    current.hasWritten |= q.command().has(CommandFlags.WRITE);
     out.clear();
     execution.runNested(w, q, out);
     return replies.read(out.bytes(), out.length());
@@ -140,50 +140,52 @@ final class CommandCaller {
     Request q = request;
     ScriptRun current = run;
     assert q != null && current != null;
-    Command command = resolve(q, args.length);
+    CommandSpec command = resolve(q, args.length);
     User user = current.session.account();
     return command == null ? null : user == null || user.check(command, q) == null;
   }
 
   /** Points the request at the arguments, and finds the command that they call. */
-  private @Nullable Command resolve(Request q, int argc) {
-    Command row = environment.commands().find(bytes, offsets[0], lengths[0]);
+  private @Nullable CommandSpec resolve(Request request, int argc) {
+    CommandSpec row = environment.commands().find(bytes, offsets[0], lengths[0]);
     if (row == null) {
       return null;
     }
-    q.point(session, row, bytes, offsets, lengths, 0, argc);
-    return q.resolve(row);
+    request.point(session, row, bytes, offsets, lengths, 0, argc);
+    return request.resolve(row);
   }
 
   /** Returns the error that rejects a command, or null if the command may run. */
   private @Nullable String refuse(
-      ScriptRun current, Request q, @Nullable Command command, int argc) {
+      ScriptRun current, Request request, @Nullable CommandSpec command, int argc) {
     if (command == null) {
       return "ERR Unknown Redis command called from script";
     } else if (!command.accepts(argc)) {
       return "ERR Wrong number of args calling Redis command from script";
-    } else if (command.has(Flags.NOSCRIPT) && !environment.conditions().letsScriptsCallAll()) {
+    } else if (command.has(CommandFlags.NOSCRIPT)
+        && !environment.conditions().letsScriptsCallAll()) {
       return "ERR This Redis command is not allowed from script";
     }
-    Conditions conditions = environment.conditions();
-    if ((conditions.restrictions() & Conditions.STALE) != 0 && !command.has(Flags.STALE)) {
+    ServerFlags conditions = environment.conditions();
+    if ((conditions.restrictions() & ServerFlags.STALE) != 0 && !command.has(CommandFlags.STALE)) {
       return "ERR Can not execute the command on a stale replica";
     }
-    Denial denial = Authorization.check(current.session, q, AccessLog.Context.LUA);
+    Denial denial = Authorization.check(current.session, request, AclLog.Context.LUA);
     if (denial != null) {
-      return "ERR ACL failure in script: " + Authorization.describe(denial, current.session, q);
-    } else if (current.isReadOnly && command.has(Flags.WRITE | Flags.MAY_REPLICATE)) {
+      return "ERR ACL failure in script: "
+          + Authorization.describe(denial, current.session, request);
+    } else if (current.isReadOnly && command.has(CommandFlags.WRITE | CommandFlags.MAY_REPLICATE)) {
       return "ERR Write commands are not allowed from read-only scripts.";
-    } else if (!command.has(Flags.WRITE) || current.hasWritten) {
+    } else if (!command.has(CommandFlags.WRITE) || current.hasWritten) {
       return null;
-    } else if (q.isReplaying() || current.session.isPrimary()) {
+    } else if (request.isReplaying() || current.session.isPrimary()) {
       return null; // the script has already run elsewhere
     }
-    if ((conditions.restrictions() & Conditions.LACKS_REPLICAS) != 0) {
+    if ((conditions.restrictions() & ServerFlags.LACKS_REPLICAS) != 0) {
       return Errors.NO_REPLICAS;
     }
     String error = conditions.writeError();
-    return error == null && current.lacksMemory && command.has(Flags.DENYOOM)
+    return error == null && current.lacksMemory && command.has(CommandFlags.DENYOOM)
         ? Errors.OUT_OF_MEMORY
         : error;
   }

@@ -1,11 +1,11 @@
 package io.hydrion.script;
 
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.commandspec.KeySpec;
 import io.hydrion.lua.LuaString;
-import io.hydrion.model.Command;
-import io.hydrion.model.CommandTable;
-import io.hydrion.model.Flags;
-import io.hydrion.model.KeySpec;
-import io.hydrion.script.Value.Kind;
+import io.hydrion.script.AbstractValue.Kind;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +14,10 @@ import org.jspecify.annotations.Nullable;
 final class DeclaredKeys {
   /** Flags of commands that have no fixed key positions or that scripts may not run. */
   private static final int UNFIT =
-      Flags.MOVABLEKEYS | Flags.REACHES | Flags.ALL_SHARDS | Flags.NOSCRIPT;
+      CommandFlags.MOVABLEKEYS
+          | CommandFlags.UNDECLARED_KEYS
+          | CommandFlags.ALL_SHARDS
+          | CommandFlags.NOSCRIPT;
 
   /** Longer names are not looked up. */
   static final int NAME_MAX = 64;
@@ -27,8 +30,8 @@ final class DeclaredKeys {
    * @param arguments the command's name first
    * @param isOpen whether the last argument may expand to any number of values
    */
-  static boolean areAllOf(CommandTable commands, List<Value> arguments, boolean isOpen) {
-    Command command = command(commands, arguments);
+  static boolean areAllOf(CommandTable commands, List<AbstractValue> arguments, boolean isOpen) {
+    CommandSpec command = command(commands, arguments);
     if (command == null || command.has(UNFIT)) {
       return false;
     } else if (command.keySpecs().isEmpty()) {
@@ -42,9 +45,10 @@ final class DeclaredKeys {
     return true;
   }
 
-  private static @Nullable Command command(CommandTable commands, List<Value> arguments) {
+  private static @Nullable CommandSpec command(
+      CommandTable commands, List<AbstractValue> arguments) {
     LuaString name = text(arguments, 0);
-    Command command = name == null ? null : commands.find(name.bytes(), 0, name.length());
+    CommandSpec command = name == null ? null : commands.find(name.bytes(), 0, name.length());
     if (command == null || command.subcommands().isEmpty()) {
       return command;
     }
@@ -54,15 +58,15 @@ final class DeclaredKeys {
         : command.subcommands().get(subcommand.toString().toLowerCase(Locale.ROOT));
   }
 
-  private static @Nullable LuaString text(List<Value> arguments, int i) {
+  private static @Nullable LuaString text(List<AbstractValue> arguments, int i) {
     return i < arguments.size()
-            && arguments.get(i) instanceof Value.Literal l
+            && arguments.get(i) instanceof AbstractValue.Literal l
             && l.value() instanceof LuaString s
         ? s
         : null;
   }
 
-  private static boolean fits(KeySpec spec, List<Value> arguments, boolean isOpen) {
+  private static boolean fits(KeySpec spec, List<AbstractValue> arguments, boolean isOpen) {
     int count = arguments.size();
     int end = spec.beginIndex() + spec.last();
     if (spec.last() < 0) {

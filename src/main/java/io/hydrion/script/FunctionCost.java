@@ -31,8 +31,8 @@ final class FunctionCost {
 
   /**
    * The tables that the enclosing loops iterate over. Each entry is the only {@link Variable} that
-   * the table was assigned to, {@link Value.Kind#NEW_TABLE} if no variable holds it, or {@link
-   * Value.Kind#ANY} if it could be any table.
+   * the table was assigned to, {@link AbstractValue.Kind#NEW_TABLE} if no variable holds it, or
+   * {@link AbstractValue.Kind#ANY} if it could be any table.
    */
   final List<Object> iterated = new ArrayList<>();
 

@@ -1,14 +1,14 @@
 package io.hydrion.script;
 
-import io.hydrion.execution.Timers;
-import io.hydrion.lua.Chunk;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.Values;
+import io.hydrion.lua.parser.Chunk;
 import io.hydrion.script.FunctionLibrary.Function;
+import io.hydrion.util.Scheduler;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -32,7 +32,7 @@ final class FunctionLoader {
 
   private final LuaState lua;
   private long loadedBytes;
-  private final Timers timers;
+  private final Scheduler timers;
   private final LuaTable lookup;
   private final LuaTable whileRunning;
   private final LuaTable whileLoading;
@@ -40,7 +40,7 @@ final class FunctionLoader {
   /** The functions registered by the library being loaded, or null if none is loading. */
   private @Nullable Map<String, Function> registered;
 
-  FunctionLoader(LuaHost host, Timers timers) {
+  FunctionLoader(LuaHost host, Scheduler timers) {
     this.timers = timers;
     lua = host.lua();
     LuaTable globals = lua.globals();
@@ -78,7 +78,7 @@ final class FunctionLoader {
     try {
       Chunk chunk = Chunk.parse(code, "@user_function");
       loadedBytes = chunk.bytes();
-      main = lua.load(chunk);
+      main = chunk.load(lua);
     } catch (LuaError e) {
       throw new InvalidScriptException("Error compiling function: " + e.getMessage());
     }

@@ -1,12 +1,12 @@
 package io.hydrion.script;
 
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.Timers;
-import io.hydrion.model.Arguments;
-import io.hydrion.model.Flags;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.FunctionLibrary.Function;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -44,7 +44,7 @@ public final class Functions {
   private static final int ENTRY_BYTES = 150;
 
   private final Scripts scripts;
-  private final Timers timers;
+  private final Scheduler timers;
   private volatile State state = new State();
 
   /** The state that FUNCTION FLUSH discards. */
@@ -103,7 +103,7 @@ public final class Functions {
     }
   }
 
-  Functions(Scripts scripts, Timers timers) {
+  Functions(Scripts scripts, Scheduler timers) {
     this.scripts = scripts;
     this.timers = timers;
   }
@@ -218,7 +218,7 @@ public final class Functions {
   public int flags(Arguments q, int base) {
     Function function = find(q);
     // A missing function may have been loaded by the time the call runs.
-    return Scripts.flags(base | Flags.LONG, function == null ? null : function.flags());
+    return Scripts.flags(base | CommandFlags.LONG, function == null ? null : function.flags());
   }
 
   private @Nullable Function find(Arguments q) {
@@ -230,17 +230,17 @@ public final class Functions {
    *
    * @param isReadOnly whether writes are forbidden
    */
-  public void call(Request q, RespWriter out, boolean isReadOnly) {
-    scripts.show(q);
-    Function function = find(q);
+  public void call(Request request, RespWriter out, boolean isReadOnly) {
+    scripts.show(request);
+    Function function = find(request);
     LuaHost host = state.host;
     if (function == null || host == null) {
       out.error("ERR Function not found");
       return;
     }
-    int keys = Scripts.keys(q, "ERR Bad number of keys provided", out);
-    if (keys >= 0 && scripts.mayRun(q, function.flags(), isReadOnly, out)) {
-      ScriptRun run = scripts.newRun(function.name(), true, q, function.flags(), isReadOnly);
+    int keys = Scripts.keys(request, "ERR Bad number of keys provided", out);
+    if (keys >= 0 && scripts.mayRun(request, function.flags(), isReadOnly, out)) {
+      ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
       scripts.running().begin(run);
       try {
         host.call(run, function.callback(), keys, out);

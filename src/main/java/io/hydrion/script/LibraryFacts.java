@@ -99,34 +99,36 @@ final class LibraryFacts {
   }
 
   /** The value of a global, or null if it is unknown. */
-  static @Nullable Value global(String name) {
+  static @Nullable AbstractValue global(String name) {
     if (name.equals("KEYS")) {
-      return Value.Kind.KEYS;
+      return AbstractValue.Kind.KEYS;
     } else if (name.equals("ARGV")) {
-      return Value.Kind.ARGV;
+      return AbstractValue.Kind.ARGV;
     } else if (name.equals("server")) { // Valkey's name for it
-      return new Value.Library("redis");
+      return new AbstractValue.Library("redis");
     } else if (LIBRARIES.contains(name)) {
-      return new Value.Library(name);
+      return new AbstractValue.Library(name);
     }
-    return GLOBAL_FUNCTIONS.contains(name) ? new Value.LibraryFunction(name) : null;
+    return GLOBAL_FUNCTIONS.contains(name) ? new AbstractValue.LibraryFunction(name) : null;
   }
 
   /** The value of a library's member, or null if it is unknown. */
-  static @Nullable Value member(String library, String member) {
+  static @Nullable AbstractValue member(String library, String member) {
     String name = library + "." + member;
     if (library.equals("redis")) {
       if (member.equals("call") || member.equals("pcall")) {
-        return Value.Kind.COMMAND_CALL;
+        return AbstractValue.Kind.COMMAND_CALL;
       } else if (member.startsWith("LOG_")
           || member.startsWith("REPL_")
           || member.startsWith("REDIS_VERSION")) {
-        return Value.Kind.ANY;
+        return AbstractValue.Kind.ANY;
       } else if (!REDIS_FUNCTIONS.contains(member)) {
         return null;
       }
     }
-    return CONSTANTS.contains(name) ? Value.Kind.ANY : new Value.LibraryFunction(name);
+    return CONSTANTS.contains(name)
+        ? AbstractValue.Kind.ANY
+        : new AbstractValue.LibraryFunction(name);
   }
 
   /** Whether a function neither changes nor returns a table that it is given. */
@@ -150,10 +152,10 @@ final class LibraryFacts {
   }
 
   /** Whether a function stays within its {@link #steps} for these arguments. */
-  static boolean isBrief(String function, List<Value> arguments) {
+  static boolean isBrief(String function, List<AbstractValue> arguments) {
     return switch (function) {
       case "pcall", "xpcall" ->
-          !arguments.isEmpty() && arguments.getFirst() instanceof Value.Defined;
+          !arguments.isEmpty() && arguments.getFirst() instanceof AbstractValue.Defined;
       case "string.rep" ->
           literal(arguments, 0) instanceof LuaString text
               && literal(arguments, 1) instanceof Double count
@@ -177,8 +179,10 @@ final class LibraryFacts {
     };
   }
 
-  private static @Nullable Object literal(List<Value> arguments, int i) {
-    return i < arguments.size() && arguments.get(i) instanceof Value.Literal l ? l.value() : null;
+  private static @Nullable Object literal(List<AbstractValue> arguments, int i) {
+    return i < arguments.size() && arguments.get(i) instanceof AbstractValue.Literal l
+        ? l.value()
+        : null;
   }
 
   /**

@@ -1,15 +1,15 @@
 package io.hydrion.script;
 
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Execution;
+import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
 import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
-import io.hydrion.lua.Rand48;
+import io.hydrion.lua.stdlib.Rand48;
 import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +26,7 @@ final class LuaHost {
   private final CommandCaller caller;
   private long preparedBytes;
 
-  LuaHost(Environment environment, Execution execution, Rand48 random, LuaMemory memory) {
+  LuaHost(ServerContext environment, CommandExecutor execution, Rand48 random, LuaMemory memory) {
     lua = Sandbox.open(environment.settings(), environment.clock(), random, memory);
     caller = new CommandCaller(environment, execution, lua);
     RedisLibrary.install(lua, caller);
@@ -59,7 +59,7 @@ final class LuaHost {
           out,
           (names, values) -> {
             setArguments(names, values);
-            return lua.run(lua.load(script.chunk), LuaFunction.NONE);
+            return lua.run(script.chunk.load(lua), LuaFunction.NONE);
           });
     } finally {
       setArguments(null, null);
@@ -85,22 +85,23 @@ final class LuaHost {
     @Nullable Object run(LuaTable keys, LuaTable values);
   }
 
-  private LuaTable arguments(Request q, int from, int to) {
+  private LuaTable arguments(Request request, int from, int to) {
     LuaTable table = lua.newTable(to - from, 0);
     for (int i = from; i < to; i++) {
-      table.put(i - from + 1, lua.newString(q.copy(i)));
+      table.put(i - from + 1, lua.newString(request.copy(i)));
     }
     return table;
   }
 
   private void run(ScriptRun run, int keys, RespWriter out, Program program) {
-    Request q = run.caller;
+    Request request = run.caller;
     caller.begin(run);
     run.setHost(this);
     try {
-      LuaTable names = arguments(q, HEAD, HEAD + keys);
-      Object result = LuaFunction.first(program.run(names, arguments(q, HEAD + keys, q.argc())));
-      new ReplyWriter(out, caller.isResp3(), lua.heldBytes()).write(result);
+      LuaTable names = arguments(request, HEAD, HEAD + keys);
+      Object result =
+          LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
+      new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result);
     } catch (LuaError e) {
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
       out.error(ScriptErrors.describe(e, run.name), isNew);

@@ -170,7 +170,7 @@ final class RedisLibrary {
       return ScriptErrors.of(lua, "wrong number or type of arguments");
     }
     LuaTable table = lua.newTable(0, 1);
-    table.put(ReplyReader.OK, text);
+    table.put(RespToLua.OK, text);
     return table;
   }
 

@@ -1,9 +1,9 @@
 package io.hydrion.script;
 
-import io.hydrion.execution.Conditions;
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Timers;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
 import io.hydrion.memory.Heap;
+import io.hydrion.util.Scheduler;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -35,14 +35,14 @@ final class RunningScripts {
   /** How long shutdown waits for scripts that have performed writes. */
   private static final long CLOSE_MS = 1000;
 
-  private final Environment environment;
-  private final Timers timers;
+  private final ServerContext environment;
+  private final Scheduler timers;
   private final Set<ScriptRun> running = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isWatched = new AtomicBoolean();
   private volatile @Nullable ScriptRun slow;
   private volatile boolean isClosed;
 
-  RunningScripts(Environment environment, Timers timers) {
+  RunningScripts(ServerContext environment, Scheduler timers) {
     this.environment = environment;
     this.timers = timers;
   }
@@ -110,7 +110,7 @@ final class RunningScripts {
           found.name);
     }
     slow = found;
-    Conditions conditions = environment.conditions();
+    ServerFlags conditions = environment.conditions();
     conditions.setBusy(busyError());
   }
 

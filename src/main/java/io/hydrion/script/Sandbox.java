@@ -1,23 +1,24 @@
 package io.hydrion.script;
 
 import io.hydrion.config.Settings;
-import io.hydrion.lua.BitLibrary;
-import io.hydrion.lua.CjsonLibrary;
-import io.hydrion.lua.CmsgpackLibrary;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
 import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
-import io.hydrion.lua.MathLibrary;
-import io.hydrion.lua.OsLibrary;
-import io.hydrion.lua.Rand48;
-import io.hydrion.lua.StringLibrary;
-import io.hydrion.lua.StructLibrary;
-import io.hydrion.lua.TableLibrary;
 import io.hydrion.lua.Values;
-import io.hydrion.util.Clock;
+import io.hydrion.lua.extension.BitLibrary;
+import io.hydrion.lua.extension.CjsonLibrary;
+import io.hydrion.lua.extension.CmsgpackLibrary;
+import io.hydrion.lua.extension.StructLibrary;
+import io.hydrion.lua.stdlib.BaseLibrary;
+import io.hydrion.lua.stdlib.MathLibrary;
+import io.hydrion.lua.stdlib.OsLibrary;
+import io.hydrion.lua.stdlib.Rand48;
+import io.hydrion.lua.stdlib.StringLibrary;
+import io.hydrion.lua.stdlib.TableLibrary;
+import io.hydrion.time.Clock;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -36,7 +37,7 @@ final class Sandbox {
 
   /** A state with all libraries that Redis has; {@link #protect} must follow. */
   static LuaState open(Settings settings, Clock clock, Rand48 random, LuaMemory memory) {
-    LuaState lua = new LuaState(memory);
+    LuaState lua = BaseLibrary.newState(memory);
     StringLibrary.install(lua);
     TableLibrary.install(lua);
     MathLibrary.install(lua, random);

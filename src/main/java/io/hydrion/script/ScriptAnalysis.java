@@ -1,5 +1,6 @@
 package io.hydrion.script;
 
+import io.hydrion.commandspec.CommandTable;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.Syntax;
 import io.hydrion.lua.Syntax.Block;
@@ -11,9 +12,8 @@ import io.hydrion.lua.Syntax.Operator;
 import io.hydrion.lua.Syntax.Outer;
 import io.hydrion.lua.Syntax.Statement;
 import io.hydrion.lua.Syntax.Variable;
-import io.hydrion.model.CommandTable;
-import io.hydrion.script.Value.Kind;
-import io.hydrion.script.Value.Literal;
+import io.hydrion.script.AbstractValue.Kind;
+import io.hydrion.script.AbstractValue.Literal;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -41,7 +41,7 @@ final class ScriptAnalysis {
   private static final double BOUND_MAX = 1e9;
 
   private final CommandTable commands;
-  private final Map<Variable, Value> values = new HashMap<>();
+  private final Map<Variable, AbstractValue> values = new HashMap<>();
   private boolean keepsToKeys = true;
   private boolean isBrief = true;
   private int depth;
@@ -82,7 +82,7 @@ final class ScriptAnalysis {
       case Syntax.LocalDeclaration s -> declare(s.variables(), s.values());
       case Syntax.LocalFunction s -> {
         FunctionCost cost = new FunctionCost(current, s.prototype().function);
-        bind(s.variable(), new Value.Defined(cost));
+        bind(s.variable(), new AbstractValue.Defined(cost));
         define(cost, s.prototype().function);
       }
       case Syntax.Assignment s -> {
@@ -109,9 +109,9 @@ final class ScriptAnalysis {
         }
       }
       case Syntax.NumericFor s -> {
-        Value start = value(s.start());
-        Value limit = value(s.limit());
-        Value step = s.step() == null ? new Literal(1.0) : value(s.step());
+        AbstractValue start = value(s.start());
+        AbstractValue limit = value(s.limit());
+        AbstractValue step = s.step() == null ? new Literal(1.0) : value(s.step());
         List.of(start, limit, step).forEach(this::release);
         bind(s.variable(), Kind.PLAIN);
         readLoop(turns(start, limit, step), s.body());
@@ -123,9 +123,9 @@ final class ScriptAnalysis {
   }
 
   private void declare(List<Variable> variables, List<Expression> expressions) {
-    List<Value> given = values(expressions);
+    List<AbstractValue> given = values(expressions);
     for (int i = 0; i < Math.max(variables.size(), given.size()); i++) {
-      Value value = Kind.ANY;
+      AbstractValue value = Kind.ANY;
       if (i < given.size()) {
         value = given.get(i);
       } else if (!given.isEmpty() && given.getLast() == Kind.SEVERAL_KEYS) {
@@ -139,7 +139,7 @@ final class ScriptAnalysis {
     }
   }
 
-  private void bind(Variable variable, Value value) {
+  private void bind(Variable variable, AbstractValue value) {
     if (variable.assigned) {
       release(value);
     } else {
@@ -182,7 +182,7 @@ final class ScriptAnalysis {
     current.endLoop(outer);
   }
 
-  private static long turns(Value start, Value limit, Value step) {
+  private static long turns(AbstractValue start, AbstractValue limit, AbstractValue step) {
     double by = bound(step);
     double from = bound(start);
     double to = bound(limit);
@@ -193,7 +193,7 @@ final class ScriptAnalysis {
   }
 
   /** A number, {@link FunctionCost#DATA_STEPS} for a length, or NaN. */
-  private static double bound(Value value) {
+  private static double bound(AbstractValue value) {
     if (value == Kind.LENGTH) {
       return FunctionCost.DATA_STEPS;
     }
@@ -204,7 +204,7 @@ final class ScriptAnalysis {
     Call call = tableLoop(s.values());
     if (call != null) {
       Expression table = call.arguments().getFirst();
-      Value value = value(table);
+      AbstractValue value = value(table);
       if (value != Kind.KEYS && value != Kind.ARGV) {
         release(value);
       } else {
@@ -215,7 +215,7 @@ final class ScriptAnalysis {
       }
       current.iterated.add(iterated(table, value));
     } else {
-      List<Value> given = values(s.values());
+      List<AbstractValue> given = values(s.values());
       given.forEach(this::release);
       isBrief &= given.equals(List.of(Kind.MATCHES));
     }
@@ -231,14 +231,14 @@ final class ScriptAnalysis {
             && over.getFirst() instanceof Call call
             && call.arguments().size() == 1
             && (call.function() instanceof Syntax.Global || variable(call.function()) != null)
-            && value(call.function()) instanceof Value.LibraryFunction f
+            && value(call.function()) instanceof AbstractValue.LibraryFunction f
             && (f.name().equals("pairs") || f.name().equals("ipairs"))
         ? call
         : null;
   }
 
   /** For {@link FunctionCost#iterated}. */
-  private Object iterated(Expression table, Value value) {
+  private Object iterated(Expression table, AbstractValue value) {
     Variable variable = ownTable(table);
     if (variable != null) {
       return variable;
@@ -258,7 +258,7 @@ final class ScriptAnalysis {
     release(value(e));
   }
 
-  private void release(Value value) {
+  private void release(AbstractValue value) {
     switch (value) {
       case Kind k -> {
         if (k == Kind.KEYS || k == Kind.COMMAND_CALL) {
@@ -266,27 +266,27 @@ final class ScriptAnalysis {
         }
         isBrief &= k != Kind.ARGV;
       }
-      case Value.Library l -> giveUp();
-      case Value.LibraryFunction f -> isBrief = false;
-      case Value.Defined d -> isBrief = false;
+      case AbstractValue.Library l -> giveUp();
+      case AbstractValue.LibraryFunction f -> isBrief = false;
+      case AbstractValue.Defined d -> isBrief = false;
       case Literal l -> {}
     }
   }
 
-  private List<Value> values(List<Expression> expressions) {
-    List<Value> list = new ArrayList<>(expressions.size());
+  private List<AbstractValue> values(List<Expression> expressions) {
+    List<AbstractValue> list = new ArrayList<>(expressions.size());
     for (Expression e : expressions) {
       list.add(value(e));
     }
     return list;
   }
 
-  private static Value first(Value value) {
+  private static AbstractValue first(AbstractValue value) {
     return value == Kind.SEVERAL_KEYS ? Kind.KEY : value;
   }
 
   /** Reads an expression. */
-  private Value value(Expression e) {
+  private AbstractValue value(Expression e) {
     if (depth >= DEPTH_MAX) {
       giveUp();
     }
@@ -295,7 +295,7 @@ final class ScriptAnalysis {
     }
     depth++;
     current.add(1);
-    Value value =
+    AbstractValue value =
         switch (e) {
           case Syntax.Constant c -> new Literal(c.value());
           case Syntax.Varargs v -> Kind.ANY;
@@ -308,7 +308,7 @@ final class ScriptAnalysis {
           case Syntax.Closure c -> {
             FunctionCost cost = new FunctionCost(current, c.prototype().function);
             define(cost, c.prototype().function);
-            yield new Value.Defined(cost);
+            yield new AbstractValue.Defined(cost);
           }
           case Syntax.Binary b -> binary(b);
           case Syntax.Logical l -> {
@@ -332,9 +332,9 @@ final class ScriptAnalysis {
     return value;
   }
 
-  private Value binary(Syntax.Binary b) {
+  private AbstractValue binary(Syntax.Binary b) {
     if (b.operator() == Operator.CONCAT) {
-      List<Value> operands = values(Syntax.operands(b));
+      List<AbstractValue> operands = values(Syntax.operands(b));
       operands.forEach(this::release);
       join(operands);
       return Kind.ANY;
@@ -345,9 +345,9 @@ final class ScriptAnalysis {
   }
 
   /** Counts the cost of a concatenation. A string that the script built may be long by now. */
-  private void join(List<Value> parts) {
+  private void join(List<AbstractValue> parts) {
     long made = 0;
-    for (Value part : parts) {
+    for (AbstractValue part : parts) {
       boolean isGiven = part == Kind.PLAIN || part == Kind.KEY || part == Kind.LENGTH;
       made += isGiven || part instanceof Literal ? 0 : 1;
     }
@@ -356,8 +356,8 @@ final class ScriptAnalysis {
     }
   }
 
-  private Value unary(Syntax.Unary u) {
-    Value operand = value(u.operand());
+  private AbstractValue unary(Syntax.Unary u) {
+    AbstractValue operand = value(u.operand());
     if (u.operator() != Operator.LENGTH) {
       release(operand);
       return Kind.PLAIN;
@@ -368,8 +368,8 @@ final class ScriptAnalysis {
   }
 
   /** Only the variable that a table was created for identifies it; any other is an alias. */
-  private Value known(Variable variable) {
-    Value value = values.getOrDefault(variable, Kind.ANY);
+  private AbstractValue known(Variable variable) {
+    AbstractValue value = values.getOrDefault(variable, Kind.ANY);
     return value == Kind.NEW_TABLE ? Kind.ANY : value;
   }
 
@@ -387,11 +387,11 @@ final class ScriptAnalysis {
     };
   }
 
-  private Value global(String name) {
+  private AbstractValue global(String name) {
     return orGiveUp(LibraryFacts.global(name));
   }
 
-  private Value orGiveUp(@Nullable Value value) {
+  private AbstractValue orGiveUp(@Nullable AbstractValue value) {
     if (value == null) {
       giveUp();
       return Kind.ANY;
@@ -399,8 +399,8 @@ final class ScriptAnalysis {
     return value;
   }
 
-  private Value member(Value object, Value key) {
-    if (object instanceof Value.Library library
+  private AbstractValue member(AbstractValue object, AbstractValue key) {
+    if (object instanceof AbstractValue.Library library
         && key instanceof Literal l
         && l.value() instanceof LuaString name
         && name.length() <= DeclaredKeys.NAME_MAX) {
@@ -426,13 +426,13 @@ final class ScriptAnalysis {
     cost.isComplete = true;
   }
 
-  private Value call(Value function, List<Expression> arguments) {
-    List<Value> given = values(arguments);
+  private AbstractValue call(AbstractValue function, List<Expression> arguments) {
+    List<AbstractValue> given = values(arguments);
     switch (function) {
-      case Value.LibraryFunction f -> {
+      case AbstractValue.LibraryFunction f -> {
         return callLibrary(f.name(), arguments, given);
       }
-      case Value.Defined d -> {
+      case AbstractValue.Defined d -> {
         given.forEach(this::release);
         run(d, 1);
         return Kind.ANY;
@@ -442,7 +442,7 @@ final class ScriptAnalysis {
         keepsToKeys = keepsToKeys && DeclaredKeys.areAllOf(commands, given, isOpen(arguments));
         return Kind.NEW_TABLE;
       }
-      case Value v -> {
+      case AbstractValue v -> {
         release(v);
         given.forEach(this::release);
         isBrief = false;
@@ -456,18 +456,19 @@ final class ScriptAnalysis {
   }
 
   /** Only strings have methods, unless a script puts functions of its own into a table. */
-  private Value methodCall(Syntax.MethodCall m) {
+  private AbstractValue methodCall(Syntax.MethodCall m) {
     List<Expression> arguments = new ArrayList<>(m.arguments().size() + 1);
     arguments.add(m.object());
     arguments.addAll(m.arguments());
     return callLibrary("string." + m.name(), arguments, values(arguments));
   }
 
-  private Value callLibrary(String name, List<Expression> arguments, List<Value> given) {
+  private AbstractValue callLibrary(
+      String name, List<Expression> arguments, List<AbstractValue> given) {
     boolean isHarmless = LibraryFacts.onlyReads(name);
     for (int i = 0; i < given.size(); i++) {
-      Value value = given.get(i);
-      if (value instanceof Value.Defined function && LibraryFacts.calls(name, i)) {
+      AbstractValue value = given.get(i);
+      if (value instanceof AbstractValue.Defined function && LibraryFacts.calls(name, i)) {
         run(function, LibraryFacts.steps(name));
       } else if (!isHarmless || (value != Kind.KEYS && value != Kind.ARGV)) {
         release(value);
@@ -492,7 +493,7 @@ final class ScriptAnalysis {
   }
 
   /** Counts calls of a function that the script defines. */
-  private void run(Value.Defined function, long times) {
+  private void run(AbstractValue.Defined function, long times) {
     FunctionCost cost = function.cost();
     current.add(times * (cost.steps() + 1));
     current.writes |= cost.writes;

@@ -1,8 +1,8 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.Chunk;
+import io.hydrion.commandspec.CommandTable;
 import io.hydrion.lua.LuaError;
-import io.hydrion.model.CommandTable;
+import io.hydrion.lua.parser.Chunk;
 import io.hydrion.util.ByteKey;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;

@@ -1,7 +1,7 @@
 package io.hydrion.script;
 
-import io.hydrion.lua.Chunk;
-import io.hydrion.model.CommandTable;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.lua.parser.Chunk;
 
 /**
  * Properties that a script's source guarantees for every run. False means not proven.

@@ -1,20 +1,20 @@
 package io.hydrion.script;
 
-import io.hydrion.execution.Conditions;
-import io.hydrion.execution.Environment;
-import io.hydrion.execution.Eviction;
-import io.hydrion.execution.Execution;
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
-import io.hydrion.execution.Timers;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.lua.LuaMemory;
-import io.hydrion.lua.Rand48;
+import io.hydrion.lua.stdlib.Rand48;
 import io.hydrion.memory.MemoryBudget.Part;
-import io.hydrion.model.Arguments;
-import io.hydrion.model.Flags;
-import io.hydrion.observation.Monitors;
+import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
 import java.util.Deque;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedDeque;
@@ -34,9 +34,9 @@ public final class Scripts {
   static final String NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";
   private static final int SHA_LENGTH = 40;
 
-  private final Environment environment;
+  private final ServerContext environment;
   private final LuaMemory memory;
-  private final Execution execution;
+  private final CommandExecutor execution;
   private final Eviction eviction;
   private final ScriptCache cache;
   private final RunningScripts running;
@@ -44,7 +44,8 @@ public final class Scripts {
   private final Functions functions;
   private volatile Deque<LuaHost> idle = new ConcurrentLinkedDeque<>();
 
-  public Scripts(Environment environment, Execution execution, Eviction eviction, Timers timers) {
+  public Scripts(
+      ServerContext environment, CommandExecutor execution, Eviction eviction, Scheduler timers) {
     this.environment = environment;
     memory = new LuaMemory(() -> environment.budget().allowance(Part.LUA));
     this.execution = execution;
@@ -83,13 +84,13 @@ public final class Scripts {
     try {
       script = find(q, isSha);
     } catch (InvalidScriptException e) {
-      return base & ~Flags.REACHES; // reported when the command runs
+      return base & ~CommandFlags.UNDECLARED_KEYS; // reported when the command runs
     }
     if (script == null) {
-      return base | Flags.LONG; // it may be loaded by then
+      return base | CommandFlags.LONG; // it may be loaded by then
     }
-    int flags = script.traits.keepsToKeys() ? base & ~Flags.REACHES : base;
-    flags |= script.traits.isBrief() ? 0 : Flags.LONG;
+    int flags = script.traits.keepsToKeys() ? base & ~CommandFlags.UNDECLARED_KEYS : base;
+    flags |= script.traits.isBrief() ? 0 : CommandFlags.LONG;
     return flags(flags, script.flags);
   }
 
@@ -100,10 +101,10 @@ public final class Scripts {
     }
     boolean writes = !flags.contains(ScriptFlag.NO_WRITES);
     boolean takesMemory = writes && !flags.contains(ScriptFlag.ALLOW_OOM);
-    return base & ~(Flags.STALE | Flags.MAY_REPLICATE)
-        | (writes ? Flags.WRITE : 0)
-        | (takesMemory ? Flags.DENYOOM : 0)
-        | (flags.contains(ScriptFlag.ALLOW_STALE) ? Flags.STALE : 0);
+    return base & ~(CommandFlags.STALE | CommandFlags.MAY_REPLICATE)
+        | (writes ? CommandFlags.WRITE : 0)
+        | (takesMemory ? CommandFlags.DENYOOM : 0)
+        | (flags.contains(ScriptFlag.ALLOW_STALE) ? CommandFlags.STALE : 0);
   }
 
   /** The script that a call names by its text or its SHA-1; null if the SHA-1 is unknown. */
@@ -122,11 +123,11 @@ public final class Scripts {
    * @param isSha whether it is named by its SHA-1, not its text
    * @param isReadOnly whether writes are forbidden
    */
-  public void eval(Request q, RespWriter out, boolean isSha, boolean isReadOnly) {
-    show(q);
+  public void eval(Request request, RespWriter out, boolean isSha, boolean isReadOnly) {
+    show(request);
     Script script;
     try {
-      script = find(q, isSha);
+      script = find(request, isSha);
     } catch (InvalidScriptException e) {
       out.error("ERR " + e.getMessage());
       return;
@@ -135,9 +136,9 @@ public final class Scripts {
       out.error(NO_SCRIPT);
       return;
     }
-    int keys = keys(q, Errors.NOT_INTEGER, out);
-    if (keys >= 0 && mayRun(q, script.flags, isReadOnly, out)) {
-      ScriptRun run = newRun(script.sha, false, q, script.flags, isReadOnly);
+    int keys = keys(request, Errors.NOT_INTEGER, out);
+    if (keys >= 0 && mayRun(request, script.flags, isReadOnly, out)) {
+      ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
       if (script.traits.isBrief()) {
         eval(run, script, keys, out); // too brief to need tracking
       } else {
@@ -163,10 +164,10 @@ public final class Scripts {
   }
 
   /** Sends a call to MONITOR clients, ahead of the script's commands. */
-  void show(Request q) {
+  void show(Request request) {
     Monitors monitors = environment.observation().monitors();
     if (!monitors.isEmpty()) {
-      monitors.feed(q.worker(), q, q.session(), q.db().index());
+      monitors.feed(request.worker(), request, request.session(), request.db().index());
     }
   }
 
@@ -182,13 +183,13 @@ public final class Scripts {
    * @param notNumber the error if the count is not a number
    * @return -1 if the count is invalid, after writing an error reply
    */
-  static int keys(Request q, String notNumber, RespWriter out) {
-    if (!q.isLong(2)) {
+  static int keys(Request request, String notNumber, RespWriter out) {
+    if (!request.isLong(2)) {
       out.error(notNumber);
       return -1;
     }
-    long keys = q.longAt(2);
-    if (keys > q.argc() - 3) {
+    long keys = request.longAt(2);
+    if (keys > request.argc() - 3) {
       out.error("ERR Number of keys can't be greater than number of args");
       return -1;
     } else if (keys < 0) {
@@ -199,7 +200,8 @@ public final class Scripts {
   }
 
   /** Whether a script with these flags may run; writes an error reply if not. */
-  boolean mayRun(Request q, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
+  boolean mayRun(
+      Request request, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
     if (flags != null
         && flags.contains(ScriptFlag.NO_CLUSTER)
         && environment.settings().clusterEnabled()) {
@@ -207,12 +209,12 @@ public final class Scripts {
       return false;
     }
     if (flags == null
-        && !q.isReplaying()
-        && (environment.conditions().restrictions() & Conditions.STALE) != 0) {
+        && !request.isReplaying()
+        && (environment.conditions().restrictions() & ServerFlags.STALE) != 0) {
       out.error(Errors.STALE);
       return false;
     }
-    if (flags == null || flags.contains(ScriptFlag.NO_WRITES) || q.isReplaying()) {
+    if (flags == null || flags.contains(ScriptFlag.NO_WRITES) || request.isReplaying()) {
       return true;
     }
     String error = environment.conditions().writeError();
@@ -230,10 +232,10 @@ public final class Scripts {
   ScriptRun newRun(
       String name,
       boolean isFunction,
-      Request q,
+      Request request,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
-    return new ScriptRun(name, isFunction, q, flags, isReadOnly, eviction.admitsWrites());
+    return new ScriptRun(name, isFunction, request, flags, isReadOnly, eviction.admitsWrites());
   }
 
   // ---- SCRIPT

@@ -1,7 +1,6 @@
 /**
- * The network server: listeners, connections, and the event loops that run commands. A connection
- * and its session belong to one event loop, and each loop has one {@link
- * io.hydrion.execution.Worker}.
+ * What all transports share: the {@code Backend} that admits clients and runs their commands, and
+ * {@code LocalConnection} for clients without a RESP socket.
  */
 @NullMarked
 package io.hydrion.server;

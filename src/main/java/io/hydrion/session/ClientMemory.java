@@ -89,10 +89,10 @@ public final class ClientMemory {
   }
 
   /** Updates what a client holds; closes clients if the sum is now too high. */
-  public void update(Session s) {
-    count(s);
+  public void update(Session session) {
+    count(session);
     long now = total.get();
-    boolean mayHelp = now > exhaustedUpTo || (!s.isNoEvict() && s.heldBytes.get() > 0);
+    boolean mayHelp = now > exhaustedUpTo || (!session.isNoEvict() && session.heldBytes.get() > 0);
     if ((now > 0 && now > bound()) || (mayHelp && now > wantedLimit())) {
       makeRoom();
     }
@@ -107,25 +107,29 @@ public final class ClientMemory {
   }
 
   /** Stops counting a client whose connection has ended. */
-  public void forget(Session s) {
-    add(s, -Math.max(0, s.heldBytes.getAndSet(GONE)));
+  public void forget(Session session) {
+    add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
   }
 
-  private void count(Session s) {
-    long bytes = s.queryCapacity + s.queuedBytes() + s.namesBytes() + s.outlet().pendingBytes();
-    long old = s.heldBytes.get();
+  private void count(Session session) {
+    long bytes =
+        session.queryCapacity
+            + session.queuedBytes()
+            + session.namesBytes()
+            + session.outlet().pendingBytes();
+    long old = session.heldBytes.get();
     while (old != bytes && old != GONE) {
-      if (s.heldBytes.compareAndSet(old, bytes)) {
-        add(s, bytes - old);
+      if (session.heldBytes.compareAndSet(old, bytes)) {
+        add(session, bytes - old);
         return;
       }
-      old = s.heldBytes.get();
+      old = session.heldBytes.get();
     }
   }
 
-  private void add(Session s, long bytes) {
+  private void add(Session session, long bytes) {
     total.addAndGet(bytes);
-    if (s.isHttp) {
+    if (session.isHttp) {
       http.addAndGet(bytes);
     }
   }
@@ -159,8 +163,10 @@ public final class ClientMemory {
     }
     List<Holder> largestFirst =
         sessions.all().stream()
-            .filter(s -> !sparing || (!s.isNoEvict() && s.peer() == Session.Peer.CLIENT))
-            .map(s -> new Holder(s, s.heldBytes.get()))
+            .filter(
+                session ->
+                    !sparing || (!session.isNoEvict() && session.peer() == Session.Peer.CLIENT))
+            .map(session -> new Holder(session, session.heldBytes.get()))
             .filter(holder -> holder.bytes > 0)
             .sorted(Comparator.comparingLong(Holder::bytes).reversed())
             .toList();
@@ -168,17 +174,17 @@ public final class ClientMemory {
       if (total.get() <= limit) {
         return;
       }
-      Session s = holder.session;
+      Session session = holder.session;
       LOG.warn(
           "Evicting client: id={} addr={} name={} tot-mem={}",
-          s.id(),
-          s.address(),
-          s.name(),
+          session.id(),
+          session.address(),
+          session.name(),
           holder.bytes);
-      s.cutOff();
-      forget(s);
+      session.cutOff();
+      forget(session);
       evicted.incrementAndGet();
-      s.outlet().close(false);
+      session.outlet().close(false);
     }
   }
 }

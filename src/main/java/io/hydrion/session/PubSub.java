@@ -2,7 +2,7 @@ package io.hydrion.session;
 
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.ByteKey;
-import io.hydrion.util.Glob;
+import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -62,38 +62,38 @@ public final class PubSub {
     };
   }
 
-  private static Map<ByteKey, Subscription> own(Session s, Kind kind) {
+  private static Map<ByteKey, Subscription> own(Session session, Kind kind) {
     return switch (kind) {
-      case CHANNEL -> s.channels;
-      case PATTERN -> s.patterns;
-      case SHARD_CHANNEL -> s.shardChannels;
+      case CHANNEL -> session.channels;
+      case PATTERN -> session.patterns;
+      case SHARD_CHANNEL -> session.shardChannels;
     };
   }
 
   /** Subscribes a client, and confirms it. */
-  public void subscribe(Session s, Kind kind, byte[] name, RespWriter out) {
-    add(s, kind, new ByteKey(name));
-    confirm(s, kind, kind.subscribed, name, out);
+  public void subscribe(Session session, Kind kind, byte[] name, RespWriter out) {
+    add(session, kind, new ByteKey(name));
+    confirm(session, kind, kind.subscribed, name, out);
   }
 
-  private void add(Session s, Kind kind, ByteKey key) {
-    synchronized (s) {
-      if (own(s, kind).containsKey(key)) {
+  private void add(Session session, Kind kind, ByteKey key) {
+    synchronized (session) {
+      if (own(session, kind).containsKey(key)) {
         return;
       }
-      boolean first = !s.isSubscribed();
+      boolean first = !session.isSubscribed();
       Subscription subscription = new Subscription();
-      own(s, kind).put(key, subscription);
-      s.countName(key, true);
+      own(session, kind).put(key, subscription);
+      session.countName(key, true);
       map(kind)
           .compute(
               key,
               (k, old) -> {
                 Map<Session, Subscription> sessions = old == null ? new ConcurrentHashMap<>() : old;
-                sessions.put(s, subscription);
+                sessions.put(session, subscription);
                 return sessions;
               });
-      s.updateSubscribed();
+      session.updateSubscribed();
       if (first) {
         subscribers.incrementAndGet();
       }
@@ -102,7 +102,7 @@ public final class PubSub {
 
   /** Confirmations are sent even to a client that has turned replies off. */
   private static void confirm(
-      Session s, Kind kind, String what, byte @Nullable [] name, RespWriter out) {
+      Session session, Kind kind, String what, byte @Nullable [] name, RespWriter out) {
     boolean muted = out.isMuted();
     out.setMuted(false);
     out.push(3);
@@ -112,39 +112,39 @@ public final class PubSub {
     } else {
       out.bulk(name);
     }
-    out.integer(count(s, kind));
+    out.integer(count(session, kind));
     out.setMuted(muted);
   }
 
   /** Unsubscribes a client, and confirms it. */
-  public void unsubscribe(Session s, Kind kind, byte[] name, RespWriter out) {
-    remove(s, kind, new ByteKey(name));
-    confirm(s, kind, kind.unsubscribed, name, out);
+  public void unsubscribe(Session session, Kind kind, byte[] name, RespWriter out) {
+    remove(session, kind, new ByteKey(name));
+    confirm(session, kind, kind.unsubscribed, name, out);
   }
 
   /**
    * Unsubscribes a client from everything of one kind, with one confirmation each, or a single one
    * if there was nothing.
    */
-  public void unsubscribeAll(Session s, Kind kind, RespWriter out) {
-    List<ByteKey> all = all(s, kind);
+  public void unsubscribeAll(Session session, Kind kind, RespWriter out) {
+    List<ByteKey> all = all(session, kind);
     for (ByteKey key : all) {
-      unsubscribe(s, kind, key.bytes(), out);
+      unsubscribe(session, kind, key.bytes(), out);
     }
     if (all.isEmpty()) {
-      confirm(s, kind, kind.unsubscribed, null, out);
+      confirm(session, kind, kind.unsubscribed, null, out);
     }
   }
 
-  private static List<ByteKey> all(Session s, Kind kind) {
-    synchronized (s) {
-      return List.copyOf(own(s, kind).keySet());
+  private static List<ByteKey> all(Session session, Kind kind) {
+    synchronized (session) {
+      return List.copyOf(own(session, kind).keySet());
     }
   }
 
   /** Whether a client is subscribed to something of a kind that fits. */
-  public static boolean isSubscribed(Session s, Kind kind, Predicate<byte[]> fits) {
-    return all(s, kind).stream().anyMatch(key -> fits.test(key.bytes()));
+  public static boolean isSubscribed(Session session, Kind kind, Predicate<byte[]> fits) {
+    return all(session, kind).stream().anyMatch(key -> fits.test(key.bytes()));
   }
 
   /** Ends all subscriptions to a shard channel that has moved to another server, and says so. */
@@ -153,47 +153,49 @@ public final class PubSub {
     if (sessions == null) {
       return;
     }
-    for (Session s : List.copyOf(sessions.keySet())) {
+    for (Session session : List.copyOf(sessions.keySet())) {
       RespWriter out = new RespWriter();
-      out.setResp3(s.isResp3());
-      unsubscribe(s, Kind.SHARD_CHANNEL, name, out);
-      s.outlet().send(out.toBytes());
+      out.setResp3(session.isResp3());
+      unsubscribe(session, Kind.SHARD_CHANNEL, name, out);
+      session.outlet().send(out.toBytes());
     }
   }
 
   /** Unsubscribes a client from everything, silently. */
-  public void forget(Session s) {
+  public void forget(Session session) {
     for (Kind kind : Kind.values()) {
-      for (ByteKey key : all(s, kind)) {
-        remove(s, kind, key);
+      for (ByteKey key : all(session, kind)) {
+        remove(session, kind, key);
       }
     }
   }
 
-  private void remove(Session s, Kind kind, ByteKey key) {
-    synchronized (s) {
-      Subscription subscription = own(s, kind).remove(key);
+  private void remove(Session session, Kind kind, ByteKey key) {
+    synchronized (session) {
+      Subscription subscription = own(session, kind).remove(key);
       if (subscription == null) {
         return;
       }
       subscription.end();
-      s.countName(key, false);
+      session.countName(key, false);
       map(kind)
           .computeIfPresent(
               key,
               (k, sessions) -> {
-                sessions.remove(s);
+                sessions.remove(session);
                 return sessions.isEmpty() ? null : sessions;
               });
-      s.updateSubscribed();
-      if (!s.isSubscribed()) {
+      session.updateSubscribed();
+      if (!session.isSubscribed()) {
         subscribers.decrementAndGet();
       }
     }
   }
 
-  private static int count(Session s, Kind kind) {
-    return kind == Kind.SHARD_CHANNEL ? s.shardChannelCount : s.channelCount + s.patternCount;
+  private static int count(Session session, Kind kind) {
+    return kind == Kind.SHARD_CHANNEL
+        ? session.shardChannelCount
+        : session.channelCount + session.patternCount;
   }
 
   /**
@@ -202,7 +204,7 @@ public final class PubSub {
    * @param messenger of the thread that runs the publisher's command
    * @return how many clients it was sent to
    */
-  public int publish(Messenger messenger, Kind kind, byte[] channel, byte[] message) {
+  public int publish(MessageSender messenger, Kind kind, byte[] channel, byte[] message) {
     ByteKey key = new ByteKey(channel);
     boolean matchesPatterns = kind == Kind.CHANNEL && !patterns.isEmpty();
     if (!matchesPatterns && !map(kind).containsKey(key)) {
@@ -226,14 +228,14 @@ public final class PubSub {
   }
 
   private static int deliver(
-      Messenger messenger, @Nullable Map<Session, Subscription> to, Encoded message) {
+      MessageSender messenger, @Nullable Map<Session, Subscription> to, Encoded message) {
     if (to == null) {
       return 0;
     }
     int receivers = 0;
     for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
-      Session s = entry.getKey();
-      messenger.deliver(s, message.bytes(s.isResp3()), entry.getValue());
+      Session session = entry.getKey();
+      messenger.deliver(session, message.bytes(session.isResp3()), entry.getValue());
       receivers++;
     }
     return receivers;

@@ -1,14 +1,14 @@
 package io.hydrion.session;
 
-import io.hydrion.model.Command;
+import io.hydrion.commandspec.CommandSpec;
 
 /**
  * A command with its own copy of the arguments, to be run later.
  *
- * @param flags the bits of {@link io.hydrion.model.Flags} that hold for this call
+ * @param flags the bits of {@link io.hydrion.commandspec.CommandFlags} that hold for this call
  */
 public record QueuedCommand(
-    Command command, int flags, byte[] bytes, int[] offsets, int[] lengths) {
+    CommandSpec command, int flags, byte[] bytes, int[] offsets, int[] lengths) {
   /** Its size in bytes. */
   public long memory() {
     int last = offsets.length - 1; // the array may be a longer one from the pool

@@ -1,7 +1,7 @@
 package io.hydrion.session;
 
-import io.hydrion.access.User;
-import io.hydrion.model.Command;
+import io.hydrion.acl.User;
+import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Slots;
@@ -101,7 +101,7 @@ public final class Session {
   }
 
   private final long id;
-  private final Outlet outlet;
+  private final ClientOutput outlet;
   private final RespDecoder decoder = new RespDecoder();
   private final String address;
   private final String localAddress;
@@ -127,7 +127,7 @@ public final class Session {
   private volatile boolean importSource;
   private volatile boolean monitor;
   private volatile Peer peer = Peer.CLIENT;
-  private volatile @Nullable Command lastCommand;
+  private volatile @Nullable CommandSpec lastCommand;
   private volatile boolean readsFromReplicas;
   private volatile boolean knowsCluster;
   private volatile Acks acks = Acks.DEFAULT;
@@ -172,7 +172,7 @@ public final class Session {
   volatile int patternCount;
   volatile int shardChannelCount;
   private volatile int eventSubscriptions;
-  private volatile @Nullable Waiter waiter;
+  private volatile @Nullable BlockedClient waiter;
 
   /**
    * Does background work that the client waits for, such as MIGRATE's exchange with another server.
@@ -184,7 +184,7 @@ public final class Session {
    */
   public Session(
       long id,
-      Outlet outlet,
+      ClientOutput outlet,
       String address,
       String localAddress,
       boolean local,
@@ -204,7 +204,7 @@ public final class Session {
     return id;
   }
 
-  public Outlet outlet() {
+  public ClientOutput outlet() {
     return outlet;
   }
 
@@ -507,11 +507,11 @@ public final class Session {
     return peer == Peer.PRIMARY;
   }
 
-  public @Nullable Command lastCommand() {
+  public @Nullable CommandSpec lastCommand() {
     return lastCommand;
   }
 
-  public void setLastCommand(@Nullable Command value) {
+  public void setLastCommand(@Nullable CommandSpec value) {
     lastCommand = value;
   }
 
@@ -582,11 +582,11 @@ public final class Session {
   }
 
   /** What a blocked client waits for; null when it is not blocked. */
-  public @Nullable Waiter waiter() {
+  public @Nullable BlockedClient waiter() {
     return waiter;
   }
 
-  public void setWaiter(@Nullable Waiter value) {
+  public void setWaiter(@Nullable BlockedClient value) {
     waiter = value;
   }
 

@@ -90,7 +90,9 @@ public final class Sessions {
   /** Whether a client has this remote and this local address, each as {@code ip:port}. */
   public boolean connects(String address, String localAddress) {
     return byId.values().stream()
-        .anyMatch(s -> s.address().equals(address) && s.localAddress().equals(localAddress));
+        .anyMatch(
+            session ->
+                session.address().equals(address) && session.localAddress().equals(localAddress));
   }
 
   /** All clients, oldest first. */

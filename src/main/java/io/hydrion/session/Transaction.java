@@ -1,6 +1,6 @@
 package io.hydrion.session;
 
-import io.hydrion.model.Flags;
+import io.hydrion.commandspec.CommandFlags;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -20,7 +20,7 @@ public final class Transaction {
   public void add(QueuedCommand command) {
     commands.add(command);
     flags |= command.flags();
-    lacking |= ~command.flags() & (Flags.STALE | Flags.LOADING);
+    lacking |= ~command.flags() & (CommandFlags.STALE | CommandFlags.LOADING);
     memory += command.memory();
     size = commands.size();
   }
@@ -51,8 +51,8 @@ public final class Transaction {
   }
 
   /**
-   * The {@link Flags} of the EXEC that runs this transaction: it does what any queued command does,
-   * and may run on stale or loading data only if all of them may.
+   * The {@link CommandFlags} of the EXEC that runs this transaction: it does what any queued
+   * command does, and may run on stale or loading data only if all of them may.
    */
   public int flagsOfExec(int own) {
     return (own | flags) & ~lacking;

@@ -62,15 +62,15 @@ public final class Watches {
   }
 
   /** Makes a client watch a key; the lock of its shard is held. */
-  public void watch(Session session, int database, Entry e, long nowMillis) {
-    DatabaseKey key = new DatabaseKey(database, new ByteKey(e.copyKey()));
-    List<Watch> watches = map(e).computeIfAbsent(key, k -> new ArrayList<>(1));
+  public void watch(Session session, int database, Entry entry, long nowMillis) {
+    DatabaseKey key = new DatabaseKey(database, new ByteKey(entry.copyKey()));
+    List<Watch> watches = map(entry).computeIfAbsent(key, k -> new ArrayList<>(1));
     for (Watch other : watches) {
       if (other.session == session) {
         return;
       }
     }
-    Watch watch = new Watch(session, key, isExpired(partition(e, database), e, nowMillis));
+    Watch watch = new Watch(session, key, isExpired(partition(entry, database), entry, nowMillis));
     watches.add(watch);
     session.watched.add(watch);
     session.countName(key.key(), true);
@@ -78,30 +78,33 @@ public final class Watches {
     count(1);
   }
 
-  private Map<DatabaseKey, List<Watch>> map(Entry e) {
-    return byShard.get(keyspace.shardIndexOfSlot(e.slot()));
+  private Map<DatabaseKey, List<Watch>> map(Entry entry) {
+    return byShard.get(keyspace.shardIndexOfSlot(entry.slot()));
   }
 
-  private @Nullable Partition partition(Entry e, int database) {
-    return keyspace.shardOfSlot(e.slot()).partition(database);
+  private @Nullable Partition partition(Entry entry, int database) {
+    return keyspace.shardOfSlot(entry.slot()).partition(database);
   }
 
-  private static boolean isExpired(@Nullable Partition partition, Entry e, long nowMillis) {
-    return partition != null && partition.find(e) && e.hasExpiry() && e.expireAt() <= nowMillis;
+  private static boolean isExpired(@Nullable Partition partition, Entry entry, long nowMillis) {
+    return partition != null
+        && partition.find(entry)
+        && entry.hasExpiry()
+        && entry.expireAt() <= nowMillis;
   }
 
-  private void point(Entry e, DatabaseKey watched) {
+  private void point(Entry entry, DatabaseKey watched) {
     byte[] key = watched.key().bytes();
-    e.key(key, 0, key.length, keyspace.seed());
+    entry.key(key, 0, key.length, keyspace.seed());
   }
 
   /** The shards of all keys that a client watches. */
   public long shards(Session session) {
     long set = 0;
-    Entry e = new Entry();
+    Entry entry = new Entry();
     for (Watch watch : session.watched) {
-      point(e, watch.key);
-      set |= 1L << keyspace.shardIndexOfSlot(e.slot());
+      point(entry, watch.key);
+      set |= 1L << keyspace.shardIndexOfSlot(entry.slot());
     }
     return set;
   }
@@ -111,11 +114,11 @@ public final class Watches {
    * them are held.
    */
   public boolean anyExpired(Session session, long nowMillis) {
-    Entry e = new Entry();
+    Entry entry = new Entry();
     for (Watch watch : session.watched) {
       if (!watch.expired) {
-        point(e, watch.key);
-        if (isExpired(partition(e, watch.key.database()), e, nowMillis)) {
+        point(entry, watch.key);
+        if (isExpired(partition(entry, watch.key.database()), entry, nowMillis)) {
           return true;
         }
       }
@@ -134,16 +137,16 @@ public final class Watches {
     }
     int count = session.watched.size();
     if (count > 0) {
-      Entry e = new Entry();
+      Entry entry = new Entry();
       for (Watch watch : session.watched) {
         session.countName(watch.key.key(), false);
-        point(e, watch.key);
-        Shard shard = keyspace.shardOfSlot(e.slot());
+        point(entry, watch.key);
+        Shard shard = keyspace.shardOfSlot(entry.slot());
         shard.lock();
         try {
-          List<Watch> watches = map(e).get(watch.key);
+          List<Watch> watches = map(entry).get(watch.key);
           if (watches != null && watches.remove(watch) && watches.isEmpty()) {
-            map(e).remove(watch.key);
+            map(entry).remove(watch.key);
           }
         } finally {
           shard.unlock();
@@ -157,16 +160,16 @@ public final class Watches {
   }
 
   /** Marks the watchers of a key because it has changed. */
-  public void changed(int database, Entry e) {
-    List<Watch> watches = watches(database, e);
+  public void changed(int database, Entry entry) {
+    List<Watch> watches = watches(database, entry);
     if (watches != null) {
       watches.forEach(watch -> watch.session.setDirty(true));
     }
   }
 
   /** Marks the watchers of a key because its expired record is being removed. */
-  public void expired(int database, Entry e) {
-    List<Watch> watches = watches(database, e);
+  public void expired(int database, Entry entry) {
+    List<Watch> watches = watches(database, entry);
     if (watches != null) {
       watches.forEach(Watches::removed);
     }
@@ -180,21 +183,21 @@ public final class Watches {
     }
   }
 
-  private @Nullable List<Watch> watches(int database, Entry e) {
-    Map<DatabaseKey, List<Watch>> map = map(e);
-    return map.isEmpty() ? null : map.get(new DatabaseKey(database, new ByteKey(e.copyKey())));
+  private @Nullable List<Watch> watches(int database, Entry entry) {
+    Map<DatabaseKey, List<Watch>> map = map(entry);
+    return map.isEmpty() ? null : map.get(new DatabaseKey(database, new ByteKey(entry.copyKey())));
   }
 
   /** Marks the watchers of the keys in a partition that is about to be emptied. */
   public void emptied(int shard, int database, Partition partition) {
-    Entry e = new Entry();
+    Entry entry = new Entry();
     byShard
         .get(shard)
         .forEach(
             (watched, watches) -> {
               if (watched.database() == database) {
-                point(e, watched);
-                if (partition.find(e)) {
+                point(entry, watched);
+                if (partition.find(entry)) {
                   watches.forEach(Watches::removed);
                 }
               }
@@ -211,16 +214,16 @@ public final class Watches {
       @Nullable Partition before,
       @Nullable Partition after,
       long nowMillis) {
-    Entry e = new Entry();
+    Entry entry = new Entry();
     byShard
         .get(shard)
         .forEach(
             (watched, watches) -> {
               if (watched.database() == database) {
-                point(e, watched);
-                boolean was = before != null && before.find(e);
-                boolean is = after != null && after.find(e);
-                boolean live = is && !isExpired(after, e, nowMillis);
+                point(entry, watched);
+                boolean was = before != null && before.find(entry);
+                boolean is = after != null && after.find(entry);
+                boolean live = is && !isExpired(after, entry, nowMillis);
                 for (Watch watch : watches) {
                   if (live || (was && !watch.expired)) {
                     watch.session.setDirty(true);

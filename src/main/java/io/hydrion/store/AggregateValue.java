@@ -1,6 +1,9 @@
 package io.hydrion.store;
 
 import io.hydrion.config.ConfigView;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +18,7 @@ public abstract class AggregateValue {
      * Stores a record for the entry's key whose value has {@code n} bytes, keeping the first bytes
      * of the value, and the expiry.
      */
-    void store(Entry e, ValueType type, Encoding encoding, int n);
+    void store(Entry entry, ValueType type, Encoding encoding, int n);
 
     /** The limits of packed values. */
     ConfigView limits();
@@ -25,21 +28,21 @@ public abstract class AggregateValue {
   protected final Owner owner;
   protected Partition partition;
   protected Entry e;
-  protected Parts parts;
+  protected OverflowBlocks parts;
 
-  AggregateValue(ValueType type, Owner owner, Partition partition, Entry e) {
+  public AggregateValue(ValueType type, Owner owner, Partition partition, Entry entry) {
     this.type = type;
     this.owner = owner;
     this.partition = partition;
-    this.e = e;
-    parts = new Parts(partition, e);
+    this.e = entry;
+    parts = new OverflowBlocks(partition, entry);
   }
 
   /** For values that are only read or freed. */
   private static final Owner NO_OWNER =
       new Owner() {
         @Override
-        public void store(Entry e, ValueType type, Encoding encoding, int n) {
+        public void store(Entry entry, ValueType type, Encoding encoding, int n) {
           throw new IllegalStateException();
         }
 
@@ -50,35 +53,23 @@ public abstract class AggregateValue {
       };
 
   /** The value of an entry, for reading, copying or freeing, not for changing. */
-  public static AggregateValue of(Partition partition, Entry e) {
-    AggregateValue value = create(partition, e);
-    value.open(partition, e);
+  public static AggregateValue of(Partition partition, Entry entry) {
+    AggregateValue value = partition.types().create(NO_OWNER, partition, entry);
+    value.open(partition, entry);
     return value;
   }
 
   /** As above; null for a string. */
-  public static @Nullable AggregateValue orNull(Partition partition, Entry e) {
-    return e.isString() ? null : of(partition, e);
+  public static @Nullable AggregateValue orNull(Partition partition, Entry entry) {
+    return entry.isString() ? null : of(partition, entry);
   }
 
   /** The value of a copied record, whose blocks are in an arena that does not change. */
   static AggregateValue of(Partition partition, Entry copy, Arena blocks) {
-    AggregateValue value = create(partition, copy);
+    AggregateValue value = partition.types().create(NO_OWNER, partition, copy);
     value.parts.build(partition, blocks, copy.valueLength);
     System.arraycopy(copy.chunk, copy.valueOffset, value.parts.root(), 0, copy.valueLength);
     return value;
-  }
-
-  private static AggregateValue create(Partition partition, Entry e) {
-    return switch (e.type()) {
-      case SET -> new SetValue(NO_OWNER, partition, e);
-      case HASH -> new HashValue(NO_OWNER, partition, e);
-      case LIST -> new ListValue(NO_OWNER, partition, e);
-      case SORTED_SET -> new SortedSetValue(NO_OWNER, partition, e);
-      case STREAM -> new StreamValue(NO_OWNER, partition, e);
-      case ARRAY -> new ArrayValue(NO_OWNER, partition, e);
-      case STRING -> throw new IllegalStateException("no such value");
-    };
   }
 
   /** Points at the value of an entry that has just been looked up. */
@@ -114,17 +105,17 @@ public abstract class AggregateValue {
   }
 
   /** Frees all blocks outside the record. */
-  abstract void freeParts();
+  public abstract void freeParts();
 
   /**
    * Moves the blocks outside the record out of chunks that are being evacuated.
    *
    * @return false when the cursor has paused, and this has to be called again
    */
-  abstract boolean relocateParts(DefragCursor cursor);
+  public abstract boolean relocateParts(DefragCursor cursor);
 
   /** The length of the record's value when it is a root, in bytes. */
-  abstract int rootBytes();
+  public abstract int rootBytes();
 
   /**
    * Copies all elements of this value, which is linked.
@@ -132,10 +123,10 @@ public abstract class AggregateValue {
    * @param to a value under construction
    * @throws StoreFullException when there is no room; everything copied has been freed then
    */
-  abstract void copyTo(Parts to);
+  public abstract void copyTo(OverflowBlocks to);
 
   /** Frees what {@link #copyTo} has built. */
-  abstract void freeBuilt(Parts built);
+  public abstract void freeBuilt(OverflowBlocks built);
 
   protected boolean isLinked() {
     return e.exists() && e.isLinked();
@@ -156,12 +147,12 @@ public abstract class AggregateValue {
    *
    * @throws StoreFullException when there is no room; the caller must then free the blocks
    */
-  protected void link(Parts built) {
+  protected void link(OverflowBlocks built) {
     resize(Encoding.LINKED, rootBytes());
     putRoot(built);
   }
 
-  private void putRoot(Parts built) {
+  private void putRoot(OverflowBlocks built) {
     byte[] root = built.root();
     System.arraycopy(root, 0, record(), e.valueOffset, root.length);
     parts.open(partition, e);
@@ -169,7 +160,9 @@ public abstract class AggregateValue {
 
   /** Moves a value that has grown to an arena of its own, or one that has shrunk out of it. */
   protected void settle() {
-    if (parts.isOwn() ? parts.bytes() < Parts.OWN_UNTIL : parts.bytes() > Parts.OWN_FROM) {
+    if (parts.isOwn()
+        ? parts.bytes() < OverflowBlocks.OWN_UNTIL
+        : parts.bytes() > OverflowBlocks.OWN_FROM) {
       try {
         moveParts();
       } catch (StoreFullException full) { // it stays where it is
@@ -178,9 +171,9 @@ public abstract class AggregateValue {
   }
 
   private void moveParts() {
-    Parts built = new Parts(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, e);
     if (parts.isOwn()) {
-      int own = Parts.ownArena(record(), e.valueOffset);
+      int own = OverflowBlocks.ownArena(record(), e.valueOffset);
       built.build(partition, partition.arena(), rootBytes());
       copyTo(built);
       putRoot(built);
@@ -189,7 +182,7 @@ public abstract class AggregateValue {
       built.build(partition, partition.newArena(), rootBytes());
       copyTo(built);
       freeParts();
-      Parts.setOwnArena(built.root(), 0, partition.addOwnArena(built.arena()));
+      OverflowBlocks.setOwnArena(built.root(), 0, partition.addOwnArena(built.arena()));
       putRoot(built);
     }
   }
@@ -197,9 +190,14 @@ public abstract class AggregateValue {
   /** Frees everything outside the record, which is about to be overwritten or deleted. */
   void release() {
     if (parts.isOwn()) {
-      partition.dropOwnArena(Parts.ownArena(record(), e.valueOffset));
+      partition.dropOwnArena(OverflowBlocks.ownArena(record(), e.valueOffset));
     } else {
       freeParts();
     }
+  }
+
+  /** Creates the flyweight for the type of an entry's value. */
+  public interface Factory {
+    AggregateValue create(Owner owner, Partition partition, Entry entry);
   }
 }

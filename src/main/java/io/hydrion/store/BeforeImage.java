@@ -2,6 +2,7 @@ package io.hydrion.store;
 
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.ArenaImage;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
@@ -31,21 +32,21 @@ public final class BeforeImage {
     this.bytes = bytes + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
-  private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry e) {
+  private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
 
-    int bytes = Entry.recordBytes(e.flags(), e.keyLength, e.valueLength);
+    int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
     byte[] record = BufferPool.tryTake(bytes);
-    return record == null ? null : new BeforeImage(database, partition, e, bytes, record);
+    return record == null ? null : new BeforeImage(database, partition, entry, bytes, record);
   }
 
   /**
    * An image that can be read at once, of a {@linkplain Partition#isLarge large} record, which must
    * not change before {@link #release}. Null when there is no memory for it.
    */
-  public static @Nullable BeforeImage ofUnchanged(int database, Partition partition, Entry e) {
-    BeforeImage image = ofRecord(database, partition, e);
-    if (image != null && e.isLinked()) {
-      image.blocks = partition.arenaOf(e).newImage(true);
+  public static @Nullable BeforeImage ofUnchanged(int database, Partition partition, Entry entry) {
+    BeforeImage image = ofRecord(database, partition, entry);
+    if (image != null && entry.isLinked()) {
+      image.blocks = partition.arenaOf(entry).newImage(true);
       image.value = AggregateValue.of(partition, image.e, image.blocks.blocks());
     }
     return image;
@@ -62,14 +63,14 @@ public final class BeforeImage {
    * An image that can be read after {@link #copy}, of a large record, which may change at once.
    * Null when there is no memory for it.
    */
-  public static @Nullable BeforeImage of(int database, Partition partition, Entry e) {
-    if (e.isLinked() && !Heap.hasRoomFor(partition.arenaOf(e).reservedBytes())) {
+  public static @Nullable BeforeImage of(int database, Partition partition, Entry entry) {
+    if (entry.isLinked() && !Heap.hasRoomFor(partition.arenaOf(entry).reservedBytes())) {
       return null;
     }
-    BeforeImage image = ofRecord(database, partition, e);
-    if (image != null && e.isLinked()) {
-      image.blocks = partition.arenaOf(e).newImage(false);
-      partition.arenaOf(e).protect();
+    BeforeImage image = ofRecord(database, partition, entry);
+    if (image != null && entry.isLinked()) {
+      image.blocks = partition.arenaOf(entry).newImage(false);
+      partition.arenaOf(entry).protect();
     }
     return image;
   }

@@ -2,6 +2,8 @@ package io.hydrion.store;
 
 import io.hydrion.memory.Fragmentation.Effort;
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragStep;
 import org.jspecify.annotations.Nullable;
 
 /**

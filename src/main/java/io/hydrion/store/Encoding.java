@@ -14,7 +14,7 @@ public enum Encoding {
   PACKED(3),
   /** The sorted elements of a set of integers, each in the same number of bytes. */
   INTEGERS(4),
-  /** A root that refers to blocks outside the record ({@link Parts}). */
+  /** A root that refers to blocks outside the record ({@link OverflowBlocks}). */
   LINKED(5);
 
   private static final Encoding[] BY_ID = new Encoding[16];

@@ -1,5 +1,6 @@
 package io.hydrion.store;
 
+import io.hydrion.store.arena.Arena;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
@@ -49,13 +50,13 @@ public final class Entry {
   int slot;
   int hash;
 
-  int address;
+  public int address;
   int position;
-  byte[] chunk = Bytes.EMPTY;
+  public byte[] chunk = Bytes.EMPTY;
   int base;
   long header;
-  int valueOffset;
-  int valueLength;
+  public int valueOffset;
+  public int valueLength;
 
   /** Points at a key; there is no data about its record before a lookup. */
   public Entry key(byte[] bytes, int offset, int length, long seed) {
@@ -112,7 +113,7 @@ public final class Entry {
   }
 
   /** Points at nothing, so that no unused array is kept alive. */
-  public void letGo() {
+  public void clear() {
     absent();
     if (chunk != Bytes.EMPTY) {
       chunk = Bytes.EMPTY;
@@ -192,7 +193,7 @@ public final class Entry {
   }
 
   /** Whether only Redis 8.8 and later can read the value. */
-  boolean isNewer() {
+  public boolean isNewer() {
     return exists() && (header & (long) NEWER << FLAGS_SHIFT) != 0;
   }
 

@@ -1,5 +1,8 @@
 package io.hydrion.store;
 
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragStep;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.HashCommon;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -97,26 +100,26 @@ final class KeyIndex {
   }
 
   /** Looks up the entry's key and points the entry at its record, or at none. */
-  boolean find(int slot, Entry e) {
+  boolean find(int slot, Entry entry) {
     long table = tables[slot];
     if (table != 0) {
       int tableAddress = (int) (table >>> 32);
       byte[] chunk = arena.chunk(tableAddress);
       int base = arena.offset(tableAddress);
       int mask = mask(table);
-      int hash = e.hash;
+      int hash = entry.hash;
       int at = home(hash, mask);
       for (long element; (element = get(chunk, base, at)) != 0; at = (at + 1) & mask) {
         if (hash(element) == hash) {
           int address = address(element);
-          if (e.matches(arena.chunk(address), arena.offset(address), address)) {
-            e.position = at;
+          if (entry.matches(arena.chunk(address), arena.offset(address), address)) {
+            entry.position = at;
             return true;
           }
         }
       }
     }
-    e.absent();
+    entry.absent();
     return false;
   }
 

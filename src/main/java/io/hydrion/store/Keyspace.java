@@ -1,6 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.store.arena.Arena;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -36,12 +37,13 @@ public final class Keyspace {
    * @param shardCount a power of two, at most {@value #SHARDS_MAX}
    * @param seed the secret of the key hash
    */
-  public Keyspace(int shardCount, int databases, long seed) {
-    this(shardCount, databases, seed, new SlabAllocator());
+  public Keyspace(int shardCount, int databases, long seed, AggregateValue.Factory types) {
+    this(shardCount, databases, seed, types, new SlabAllocator());
   }
 
   /** As above, with the memory of the caller's allocator. */
-  public Keyspace(int shardCount, int databases, long seed, SlabAllocator slabs) {
+  public Keyspace(
+      int shardCount, int databases, long seed, AggregateValue.Factory types, SlabAllocator slabs) {
     if (Integer.bitCount(shardCount) != 1 || shardCount > SHARDS_MAX) {
       throw new IllegalArgumentException("shards: " + shardCount);
     }
@@ -50,7 +52,7 @@ public final class Keyspace {
     slotShift = Integer.numberOfTrailingZeros(Slots.COUNT / shardCount);
     shards = new Shard[shardCount];
     for (int i = 0; i < shardCount; i++) {
-      shards[i] = new Shard(i, shardCount, databases, seed, slabs);
+      shards[i] = new Shard(i, shardCount, databases, seed, types, slabs);
     }
     locks = new ShardLocks(shards);
     touched = new long[1];
@@ -244,7 +246,7 @@ public final class Keyspace {
    * first number counts empty strings, the next ones sizes from 1, 2, 4, … on. For any thread.
    */
   public long[] sizes(int database, ValueType type) {
-    long[] sums = new long[SizeCounts.BINS - 1];
+    long[] sums = new long[SizeHistogram.BINS - 1];
     for (Shard shard : shards) {
       Partition partition = shard.partition(database);
       if (partition != null) {
@@ -277,7 +279,7 @@ public final class Keyspace {
    *
    * @param elements scratch space for one element per key
    */
-  public void touch(int database, int[] slots, int[] hashes, long[] elements, int count) {
+  public void prefetch(int database, int[] slots, int[] hashes, long[] elements, int count) {
     // Short loops without a branch on what was just read let the processor run ahead over many
     // keys.
     for (int i = 0; i < count; i++) {
@@ -304,14 +306,15 @@ public final class Keyspace {
   }
 
   /**
-   * Continues {@link #touch}: prefetches what lookups of elements in the keys' values will read.
+   * Continues {@link #prefetch}: prefetches what lookups of elements in the keys' values will read.
    *
    * @param elements as set by {@code touch}
    * @param keys the index of each element's key
    * @param elementHashes the hash of each element's name
    * @param places scratch space of the same length
    */
-  public void touchElements(
+  public void prefetchElements(
+      ElementPrefetcher prefetcher,
       int database,
       int[] slots,
       long[] elements,
@@ -329,11 +332,16 @@ public final class Keyspace {
         }
         Partition partition = shardOfSlot(slots[keys[from]]).partition(database);
         if (partition != null && element != 0) {
-          sum += partition.touchElements(element, elementHashes, from, to, places);
+          sum += partition.touchElements(prefetcher, element, elementHashes, from, to, places);
         }
       }
     } catch (IndexOutOfBoundsException changing) { // lookups then wait, as without prefetching
     }
     touched[0] = sum;
+  }
+
+  /** Reads, without a lock, what lookups of elements will read in the index of a linked value. */
+  public interface ElementPrefetcher {
+    int prefetch(Arena arena, int root, long[] hashes, int from, int to, long[] places);
   }
 }

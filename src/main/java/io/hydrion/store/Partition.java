@@ -2,6 +2,10 @@ package io.hydrion.store;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DedicatedArenas;
+import io.hydrion.store.arena.DefragStep;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -43,18 +47,18 @@ public final class Partition {
 
   private final Arena arena;
 
-  private final OwnArenas ownArenas = new OwnArenas();
+  private final DedicatedArenas ownArenas = new DedicatedArenas();
 
   private final KeyIndex keys;
 
   /** The keys with an expiry. */
-  private Deadlines expiries;
+  private ExpiryIndex expiries;
 
   /** The hashes that have fields with an expiry. */
-  private Deadlines fieldExpiries;
+  private ExpiryIndex fieldExpiries;
 
   private int size;
-  private final SizeCounts sizes = new SizeCounts();
+  private final SizeHistogram sizes = new SizeHistogram();
   private int newer;
   private boolean isDropped;
 
@@ -74,8 +78,8 @@ public final class Partition {
     slotMask = slots - 1;
     arena = new Arena(shard.slabs(), shard::addMemory);
     keys = new KeyIndex(arena, slots);
-    expiries = new Deadlines(slots);
-    fieldExpiries = new Deadlines(slots);
+    expiries = new ExpiryIndex(slots);
+    fieldExpiries = new ExpiryIndex(slots);
   }
 
   /** The number of keys, including expired ones that have not been removed yet. */
@@ -84,7 +88,7 @@ public final class Partition {
   }
 
   /** How many values there are of each size. */
-  SizeCounts sizes() {
+  SizeHistogram sizes() {
     return sizes;
   }
 
@@ -104,9 +108,9 @@ public final class Partition {
   }
 
   /** Notes whether only Redis 8.8 and later can read an entry's value. */
-  void setNewer(Entry e, boolean value) {
-    if (e.exists() && e.isNewer() != value) {
-      e.turn(Entry.NEWER);
+  public void setNewer(Entry entry, boolean value) {
+    if (entry.exists() && entry.isNewer() != value) {
+      entry.turn(Entry.NEWER);
       newer += value ? 1 : -1;
     }
   }
@@ -126,16 +130,20 @@ public final class Partition {
 
   // ---- blocks of values
 
-  long seed() {
+  public long seed() {
     return seed;
   }
 
-  Arena arena() {
+  AggregateValue.Factory types() {
+    return shard.types();
+  }
+
+  public Arena arena() {
     return arena;
   }
 
   /** Creates an arena for a single value. */
-  Arena newArena() {
+  public Arena newArena() {
     return new Arena(shard.slabs(), shard::addMemory);
   }
 
@@ -150,14 +158,14 @@ public final class Partition {
   }
 
   /** The arena that contains the blocks of an entry's value. */
-  Arena arenaOf(Entry e) {
-    int own = Parts.ownArena(e.chunk, e.valueOffset);
+  Arena arenaOf(Entry entry) {
+    int own = OverflowBlocks.ownArena(entry.chunk, entry.valueOffset);
     return own == 0 ? arena : requireNonNull(ownArenas.get(own));
   }
 
   /** Frees everything that an entry's value has outside its record. */
-  private void releaseParts(Entry e) {
-    AggregateValue.of(this, e).release();
+  private void releaseParts(Entry entry) {
+    AggregateValue.of(this, entry).release();
   }
 
   /** Bytes of the index tables. */
@@ -169,14 +177,14 @@ public final class Partition {
    * The memory for the entry's key in bytes: its record, its value's blocks outside it, and its
    * share of the index tables.
    */
-  public long bytesOf(Entry e) {
+  public long bytesOf(Entry entry) {
     assert shard.isHeld();
-    int local = e.slot & slotMask;
-    return e.blockBytes()
+    int local = entry.slot & slotMask;
+    return entry.blockBytes()
         + keys.shareBytes(local)
-        + (e.hasExpiry() ? expiries.shareBytes(local) : 0)
-        + (e.hasFieldExpiry() ? fieldExpiries.shareBytes(local) : 0)
-        + (e.isLinked() ? AggregateValue.of(this, e).parts.bytes() : 0);
+        + (entry.hasExpiry() ? expiries.shareBytes(local) : 0)
+        + (entry.hasFieldExpiry() ? fieldExpiries.shareBytes(local) : 0)
+        + (entry.isLinked() ? AggregateValue.of(this, entry).parts.bytes() : 0);
   }
 
   /*
@@ -216,23 +224,29 @@ public final class Partition {
    *
    * @throws IndexOutOfBoundsException when a concurrent change interferes
    */
-  int touchElements(long element, long[] hashes, int from, int to, long[] places) {
+  int touchElements(
+      Keyspace.ElementPrefetcher prefetcher,
+      long element,
+      long[] hashes,
+      int from,
+      int to,
+      long[] places) {
     int address = KeyIndex.address(element);
     byte[] chunk = arena.chunkOrNull(address);
     int value = chunk == null ? -1 : Entry.linkedValue(chunk, arena.offsetOrAny(address));
     if (chunk == null || value < 0) {
       return 0;
     }
-    int own = Parts.ownArena(chunk, value);
+    int own = OverflowBlocks.ownArena(chunk, value);
     Arena of = own == 0 ? arena : ownArenas.get(own);
-    int root = Bytes.getInt(chunk, value + Parts.ROOT);
-    return of == null ? 0 : HashTable.touch(of, root, hashes, from, to, places);
+    int root = Bytes.getInt(chunk, value + OverflowBlocks.ROOT);
+    return of == null ? 0 : prefetcher.prefetch(of, root, hashes, from, to, places);
   }
 
   /** Looks up the entry's key and points the entry at its record, or at none. */
-  public boolean find(Entry e) {
+  public boolean find(Entry entry) {
     assert shard.isHeld();
-    return keys.find(e.slot & slotMask, e);
+    return keys.find(entry.slot & slotMask, entry);
   }
 
   /**
@@ -244,12 +258,18 @@ public final class Partition {
    *     time of a hash's fields; all other bytes are undefined
    */
   public void store(
-      Entry e, ValueType type, Encoding encoding, int n, long expireAt, int access, boolean keep) {
-    store(e, type, encoding, n, expireAt, keep ? e.fieldsExpireAt() : NEVER, access, keep);
+      Entry entry,
+      ValueType type,
+      Encoding encoding,
+      int n,
+      long expireAt,
+      int access,
+      boolean keep) {
+    store(entry, type, encoding, n, expireAt, keep ? entry.fieldsExpireAt() : NEVER, access, keep);
   }
 
   private void store(
-      Entry e,
+      Entry entry,
       ValueType type,
       Encoding encoding,
       int n,
@@ -257,15 +277,17 @@ public final class Partition {
       long fieldsExpireAt,
       int access,
       boolean keep) {
-    ValueType old = e.exists() ? e.type() : type;
+    ValueType old = entry.exists() ? entry.type() : type;
     long from =
-        e.exists() && (e.isString() || !keep) ? SizeCounts.sizeOf(this, e) : SizeCounts.NONE;
-    storeMarked(e, type, encoding, n, expireAt, fieldsExpireAt, access, keep);
-    sizes.replace(old, from, type, type == ValueType.STRING ? n : SizeCounts.NONE);
+        entry.exists() && (entry.isString() || !keep)
+            ? SizeHistogram.sizeOf(this, entry)
+            : SizeHistogram.NONE;
+    storeMarked(entry, type, encoding, n, expireAt, fieldsExpireAt, access, keep);
+    sizes.replace(old, from, type, type == ValueType.STRING ? n : SizeHistogram.NONE);
   }
 
   private void storeMarked(
-      Entry e,
+      Entry entry,
       ValueType type,
       Encoding encoding,
       int n,
@@ -275,116 +297,122 @@ public final class Partition {
       boolean keep) {
     int layout = type.id() | encoding.id() << 4;
     if (encoding == Encoding.LINKED) {
-      linkedSlots.set(e.slot & slotMask);
+      linkedSlots.set(entry.slot & slotMask);
     }
-    boolean wasNewer = e.isNewer();
+    boolean wasNewer = entry.isNewer();
     if (!wasNewer && type != ValueType.ARRAY) {
-      storeRecord(e, layout, n, expireAt, fieldsExpireAt, access, keep);
+      storeRecord(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
       return;
     }
     boolean isNewer = wasNewer;
-    setNewer(e, false);
+    setNewer(entry, false);
     try {
-      storeRecord(e, layout, n, expireAt, fieldsExpireAt, access, keep);
+      storeRecord(entry, layout, n, expireAt, fieldsExpireAt, access, keep);
       isNewer = keep || type == ValueType.ARRAY;
     } finally {
-      setNewer(e, isNewer);
+      setNewer(entry, isNewer);
     }
   }
 
   private void storeRecord(
-      Entry e, int layout, int n, long expireAt, long fieldsExpireAt, int access, boolean keep) {
+      Entry entry,
+      int layout,
+      int n,
+      long expireAt,
+      long fieldsExpireAt,
+      int access,
+      boolean keep) {
     assert shard.isHeld();
-    beforeChange(e);
-    int flags = Entry.flagsFor(e.keyLength, n, expireAt, fieldsExpireAt) | epochs;
-    int bytes = Entry.recordBytes(flags, e.keyLength, n);
+    beforeChange(entry);
+    int flags = Entry.flagsFor(entry.keyLength, n, expireAt, fieldsExpireAt) | epochs;
+    int bytes = Entry.recordBytes(flags, entry.keyLength, n);
     if (bytes < 0 || bytes > Arena.BLOCK_MAX) {
       throw new StoreFullException("a record holds at most 2 GiB");
     }
-    if (e.address == 0) {
-      insert(e, layout, n, expireAt, fieldsExpireAt, access, bytes);
+    if (entry.address == 0) {
+      insert(entry, layout, n, expireAt, fieldsExpireAt, access, bytes);
       return;
     }
-    int oldBytes = Entry.recordBytes(e.flags(), e.keyLength, e.valueLength);
-    boolean releases = !keep && e.isLinked();
-    if (e.flags() == flags && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)) {
+    int oldBytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
+    boolean releases = !keep && entry.isLinked();
+    if (entry.flags() == flags && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)) {
       if (releases) {
-        releaseParts(e);
+        releaseParts(entry);
       }
 
-      e.reshape(layout, n);
+      entry.reshape(layout, n);
       if (expireAt != NEVER) {
-        e.storeExpireAt(expireAt);
-        expiries.note(e.slot & slotMask, expireAt);
+        entry.storeExpireAt(expireAt);
+        expiries.note(entry.slot & slotMask, expireAt);
       }
       if (fieldsExpireAt != NEVER) {
-        e.storeFieldsExpireAt(fieldsExpireAt);
-        fieldExpiries.note(e.slot & slotMask, fieldsExpireAt);
+        entry.storeFieldsExpireAt(fieldsExpireAt);
+        fieldExpiries.note(entry.slot & slotMask, fieldsExpireAt);
       }
       return;
     }
     int address;
     try {
-      address = allocateFor(e, expireAt, fieldsExpireAt, bytes);
+      address = allocateFor(entry, expireAt, fieldsExpireAt, bytes);
     } catch (StoreFullException full) {
-      if (!keep || !shrinkInPlace(e, layout, n, flags)) {
+      if (!keep || !shrinkInPlace(entry, layout, n, flags)) {
         throw full;
       }
       return;
     }
     if (releases) {
-      releaseParts(e);
+      releaseParts(entry);
     }
-    replace(e, layout, n, expireAt, fieldsExpireAt, address, oldBytes, keep);
+    replace(entry, layout, n, expireAt, fieldsExpireAt, address, oldBytes, keep);
   }
 
   /**
    * Shortens a value in place, so that elements can be removed however short memory is; false when
    * that is not what was requested.
    */
-  private boolean shrinkInPlace(Entry e, int typeAndEncoding, int n, int flags) {
-    if (n >= e.valueLength || (e.flags() | Entry.WIDE) != (flags | Entry.WIDE)) {
+  private boolean shrinkInPlace(Entry entry, int typeAndEncoding, int n, int flags) {
+    if (n >= entry.valueLength || (entry.flags() | Entry.WIDE) != (flags | Entry.WIDE)) {
       return false;
     }
     arena.shrink(
-        e.address,
-        Entry.recordBytes(e.flags(), e.keyLength, e.valueLength),
-        Entry.recordBytes(e.flags(), e.keyLength, n));
-    e.reshape(typeAndEncoding, n);
+        entry.address,
+        Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength),
+        Entry.recordBytes(entry.flags(), entry.keyLength, n));
+    entry.reshape(typeAndEncoding, n);
     return true;
   }
 
   private void insert(
-      Entry e,
+      Entry entry,
       int typeAndEncoding,
       int n,
       long expireAt,
       long fieldsExpireAt,
       int access,
       int bytes) {
-    int address = allocateFor(e, expireAt, fieldsExpireAt, bytes);
-    long element = KeyIndex.element(e.hash, address);
+    int address = allocateFor(entry, expireAt, fieldsExpireAt, bytes);
+    long element = KeyIndex.element(entry.hash, address);
     try {
-      e.position = keys.insert(e.slot & slotMask, element);
+      entry.position = keys.insert(entry.slot & slotMask, element);
     } catch (StoreFullException full) {
-      removeDeadlines(e.slot, element, expireAt != NEVER, fieldsExpireAt != NEVER);
+      removeDeadlines(entry.slot, element, expireAt != NEVER, fieldsExpireAt != NEVER);
       arena.free(address, bytes);
       throw full;
     }
     byte[] chunk = arena.chunk(address);
     int at = arena.offset(address);
-    e.create(chunk, at, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
+    entry.create(chunk, at, address, typeAndEncoding, access, n, expireAt, fieldsExpireAt, epochs);
     size++;
   }
 
   /** Allocates a block for a record of an entry's key, and notes its expiries. */
-  private int allocateFor(Entry e, long expireAt, long fieldsExpireAt, int bytes) {
+  private int allocateFor(Entry entry, long expireAt, long fieldsExpireAt, int bytes) {
     int address = arena.allocate(bytes);
     if (expireAt == NEVER && fieldsExpireAt == NEVER) {
       return address;
     }
-    int local = e.slot & slotMask;
-    long element = KeyIndex.element(e.hash, address);
+    int local = entry.slot & slotMask;
+    long element = KeyIndex.element(entry.hash, address);
     boolean noted = false;
     try {
       if (expireAt != NEVER) {
@@ -395,7 +423,7 @@ public final class Partition {
         fieldExpiries.add(arena, local, element, fieldsExpireAt);
       }
     } catch (StoreFullException full) {
-      removeDeadlines(e.slot, element, noted, false);
+      removeDeadlines(entry.slot, element, noted, false);
       arena.free(address, bytes);
       throw full;
     }
@@ -412,7 +440,7 @@ public final class Partition {
   }
 
   private void replace(
-      Entry e,
+      Entry entry,
       int typeAndEncoding,
       int n,
       long expireAt,
@@ -420,32 +448,41 @@ public final class Partition {
       int address,
       int oldBytes,
       boolean keep) {
-    boolean hadExpiry = e.hasExpiry();
-    boolean hadFieldExpiry = e.hasFieldExpiry();
-    long oldElement = e.element();
-    int oldAddress = e.address;
-    int oldValueOffset = e.valueOffset;
-    int kept = keep ? Math.min(n, e.valueLength) : 0;
+    boolean hadExpiry = entry.hasExpiry();
+    boolean hadFieldExpiry = entry.hasFieldExpiry();
+    long oldElement = entry.element();
+    int oldAddress = entry.address;
+    int oldValueOffset = entry.valueOffset;
+    int kept = keep ? Math.min(n, entry.valueLength) : 0;
     byte[] from = arena.chunk(oldAddress);
     byte[] into = arena.chunk(address);
     int at = arena.offset(address);
-    e.create(into, at, address, typeAndEncoding, e.access(), n, expireAt, fieldsExpireAt, epochs);
-    System.arraycopy(from, oldValueOffset, e.chunk, e.valueOffset, kept);
+    entry.create(
+        into, at, address, typeAndEncoding, entry.access(), n, expireAt, fieldsExpireAt, epochs);
+    System.arraycopy(from, oldValueOffset, entry.chunk, entry.valueOffset, kept);
     arena.free(oldAddress, oldBytes);
-    keys.replace(e.slot & slotMask, e.position, KeyIndex.element(e.hash, address));
+    keys.replace(entry.slot & slotMask, entry.position, KeyIndex.element(entry.hash, address));
     if (hadExpiry || hadFieldExpiry) {
-      removeDeadlines(e.slot, oldElement, hadExpiry, hadFieldExpiry);
+      removeDeadlines(entry.slot, oldElement, hadExpiry, hadFieldExpiry);
     }
   }
 
   /** Sets when the entry's key expires; {@link #NEVER} removes the expiry. */
-  public void setExpiry(Entry e, long expireAt) {
-    store(e, e.type(), e.encoding(), e.valueLength, expireAt, e.access(), true);
+  public void setExpiry(Entry entry, long expireAt) {
+    store(entry, entry.type(), entry.encoding(), entry.valueLength, expireAt, entry.access(), true);
   }
 
   /** Sets when to check an entry's hash for expired fields; {@link #NEVER}: none will expire. */
-  void setFieldsExpiry(Entry e, long at) {
-    store(e, e.type(), e.encoding(), e.valueLength, e.expireAt(), at, e.access(), true);
+  public void setFieldsExpiry(Entry entry, long at) {
+    store(
+        entry,
+        entry.type(),
+        entry.encoding(),
+        entry.valueLength,
+        entry.expireAt(),
+        at,
+        entry.access(),
+        true);
   }
 
   int epochs() {
@@ -467,46 +504,46 @@ public final class Partition {
    * snapshots. The partition's own methods do this themselves; callers that change a value's bytes
    * in place must call it.
    */
-  public void beforeChange(Entry e) {
-    if (shard.isListening() && e.exists()) {
-      shard.show(this, e);
+  public void beforeChange(Entry entry) {
+    if (shard.isListening() && entry.exists()) {
+      shard.show(this, entry);
     }
   }
 
   /** Passes the record of an entry's key to a snapshot, if it exists and has not been taken. */
-  public void showTo(int snapshot, Entry e) {
-    if (find(e)) {
-      shard.show(snapshot, this, e);
+  public void showTo(int snapshot, Entry entry) {
+    if (find(entry)) {
+      shard.show(snapshot, this, entry);
     }
   }
 
   /** Whether encoding an entry's record takes so long that it should be done without the lock. */
-  public boolean isLarge(Entry e) {
-    if (!e.isLinked()) {
-      return e.isString() && e.valueLength >= LARGE;
+  public boolean isLarge(Entry entry) {
+    if (!entry.isLinked()) {
+      return entry.isString() && entry.valueLength >= LARGE;
     }
-    Arena blocks = arenaOf(e);
+    Arena blocks = arenaOf(entry);
     return blocks != arena && blocks.usedBytes() >= LARGE;
   }
 
   /** Deletes the entry's key and record; the entry must be looked up again before it is stored. */
-  public void delete(Entry e) {
+  public void delete(Entry entry) {
     assert shard.isHeld();
-    beforeChange(e);
-    setNewer(e, false);
-    int local = e.slot & slotMask;
-    assert keys.at(local, e.position) == e.element();
-    sizes.change(e.type(), SizeCounts.sizeOf(this, e), SizeCounts.NONE);
-    if (e.isLinked()) {
-      releaseParts(e);
+    beforeChange(entry);
+    setNewer(entry, false);
+    int local = entry.slot & slotMask;
+    assert keys.at(local, entry.position) == entry.element();
+    sizes.change(entry.type(), SizeHistogram.sizeOf(this, entry), SizeHistogram.NONE);
+    if (entry.isLinked()) {
+      releaseParts(entry);
     }
-    removeDeadlines(e.slot, e.element(), e.hasExpiry(), e.hasFieldExpiry());
-    keys.remove(local, e.position);
+    removeDeadlines(entry.slot, entry.element(), entry.hasExpiry(), entry.hasFieldExpiry());
+    keys.remove(local, entry.position);
     if (keys.size(local) == 0) {
       linkedSlots.clear(local);
     }
-    arena.free(e.address, Entry.recordBytes(e.flags(), e.keyLength, e.valueLength));
-    e.absent();
+    arena.free(entry.address, Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength));
+    entry.absent();
     if (--size == 0) {
       reset();
     }
@@ -515,8 +552,8 @@ public final class Partition {
   /** Forgets what an empty partition knew about its former keys. */
   private void reset() {
     assert arena.reservedBytes() == 0;
-    expiries = new Deadlines(slotMask + 1);
-    fieldExpiries = new Deadlines(slotMask + 1);
+    expiries = new ExpiryIndex(slotMask + 1);
+    fieldExpiries = new ExpiryIndex(slotMask + 1);
   }
 
   /**
@@ -544,7 +581,7 @@ public final class Partition {
     return keys;
   }
 
-  OwnArenas ownArenas() {
+  DedicatedArenas ownArenas() {
     return ownArenas;
   }
 
@@ -561,36 +598,36 @@ public final class Partition {
   }
 
   /** Moves a record out of a chunk that is being evacuated. For snapshots that is no change. */
-  void relocateRecord(Entry e, DefragStep step) {
-    int bytes = Entry.recordBytes(e.flags(), e.keyLength, e.valueLength);
-    long old = e.element();
-    long moved = KeyIndex.element(e.hash, arena.relocate(e.address, bytes, step));
+  void relocateRecord(Entry entry, DefragStep step) {
+    int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
+    long old = entry.element();
+    long moved = KeyIndex.element(entry.hash, arena.relocate(entry.address, bytes, step));
     if (moved == old) {
       return;
     }
-    int local = e.slot & slotMask;
-    keys.replace(local, e.position, moved);
-    if (e.hasExpiry()) {
+    int local = entry.slot & slotMask;
+    keys.replace(local, entry.position, moved);
+    if (entry.hasExpiry()) {
       expiries.replace(local, old, moved);
     }
-    if (e.hasFieldExpiry()) {
+    if (entry.hasFieldExpiry()) {
       fieldExpiries.replace(local, old, moved);
     }
-    load(e, e.slot, moved);
+    load(entry, entry.slot, moved);
   }
 
   // ---- scans and samples
 
   /** Points the entry at the record of an index element of a slot. */
-  private void load(Entry e, int slot, long element) {
+  private void load(Entry entry, int slot, long element) {
     int address = KeyIndex.address(element);
-    e.load(arena.chunk(address), arena.offset(address), element);
-    e.slot = slot;
+    entry.load(arena.chunk(address), arena.offset(address), element);
+    entry.slot = slot;
   }
 
-  void loadWithPosition(Entry e, int slot, long element) {
-    load(e, slot, element);
-    e.position = keys.positionOf(slot & slotMask, element);
+  void loadWithPosition(Entry entry, int slot, long element) {
+    load(entry, slot, element);
+    entry.position = keys.positionOf(slot & slotMask, element);
   }
 
   /** Receives each key of a scan; must not change the partition. */
@@ -603,14 +640,14 @@ public final class Partition {
    * Passes all keys of a slot whose home is the bucket at the cursor to the visitor, and returns
    * the next cursor; 0 at the end.
    */
-  public long scan(int slot, long cursor, Entry e, Visitor visitor) {
+  public long scan(int slot, long cursor, Entry entry, Visitor visitor) {
     assert shard.isHeld();
     return keys.scan(
         slot & slotMask,
         cursor,
         element -> {
-          load(e, slot, element);
-          visitor.visit(e);
+          load(entry, slot, element);
+          visitor.visit(entry);
         });
   }
 
@@ -618,12 +655,13 @@ public final class Partition {
    * Passes records of a slot that a snapshot has not taken yet to it: those of the bucket at the
    * cursor, and of further ones as long as more are wanted. Returns the next cursor; 0 at the end.
    */
-  public long showSome(int snapshot, int slot, long cursor, Entry e, BooleanSupplier wantsMore) {
+  public long showSome(
+      int snapshot, int slot, long cursor, Entry entry, BooleanSupplier wantsMore) {
     assert shard.isHeld();
     LongConsumer showing =
         element -> {
-          load(e, slot, element);
-          shard.show(snapshot, this, e);
+          load(entry, slot, element);
+          shard.show(snapshot, this, entry);
         };
     long next = cursor;
     do {
@@ -633,13 +671,13 @@ public final class Partition {
   }
 
   /** Passes all keys of a slot to the visitor. */
-  public void forEach(int slot, Entry e, Visitor visitor) {
+  public void forEach(int slot, Entry entry, Visitor visitor) {
     assert shard.isHeld();
     keys.forEach(
         slot & slotMask,
         element -> {
-          load(e, slot, element);
-          visitor.visit(e);
+          load(entry, slot, element);
+          visitor.visit(entry);
         });
   }
 
@@ -654,7 +692,7 @@ public final class Partition {
    * @param volatileOnly whether only keys with an expiry are wanted
    * @return false when there is none
    */
-  public boolean random(Entry e, RandomGenerator random, boolean volatileOnly) {
+  public boolean random(Entry entry, RandomGenerator random, boolean volatileOnly) {
     assert shard.isHeld();
     if ((volatileOnly ? expiries.size() : size) == 0) {
       return false;
@@ -672,7 +710,7 @@ public final class Partition {
       rank -= index.size(local);
       local = local + 1 & slotMask;
     }
-    loadWithPosition(e, shard.firstSlot() + local, index.random(local, random));
+    loadWithPosition(entry, shard.firstSlot() + local, index.random(local, random));
     return true;
   }
 
@@ -682,7 +720,7 @@ public final class Partition {
    *
    * @param volatileOnly whether only keys with an expiry are wanted
    */
-  public void sample(int count, boolean volatileOnly, Entry e, Visitor visitor) {
+  public void sample(int count, boolean volatileOnly, Entry entry, Visitor visitor) {
     assert shard.isHeld();
     int available = volatileOnly ? expiries.size() : size;
     if (available == 0) {
@@ -694,23 +732,23 @@ public final class Partition {
         .sample(Math.min(count, available), sampledSlots, sampled);
     for (int i = 0; i < sampled.size(); i++) {
       int address = KeyIndex.address(sampled.getLong(i));
-      e.position +=
+      entry.position +=
           arena.chunk(address)[arena.offset(address)]; // only so that the waits for memory overlap
     }
     for (int i = 0; i < sampled.size(); i++) {
-      load(e, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
-      visitor.visit(e);
+      load(entry, shard.firstSlot() + sampledSlots.getInt(i), sampled.getLong(i));
+      visitor.visit(entry);
     }
   }
 
   /** Points the entry at a record that was seen earlier; false when it is gone or has moved. */
-  public boolean findAgain(Entry e, int slot, long element) {
+  public boolean findAgain(Entry entry, int slot, long element) {
     assert shard.isHeld();
-    e.position = keys.positionOf(slot & slotMask, element);
-    if (e.position >= 0) {
-      load(e, slot, element);
+    entry.position = keys.positionOf(slot & slotMask, element);
+    if (entry.position >= 0) {
+      load(entry, slot, element);
     }
-    return e.position >= 0;
+    return entry.position >= 0;
   }
 
   /** Receives each expired key before the partition removes it. */
@@ -725,19 +763,19 @@ public final class Partition {
    *
    * @return how many keys were scanned; fewer than {@code keysMax} when all slots have been
    */
-  public int expireDue(long now, int keysMax, Entry e, ExpiryVisitor visitor) {
+  public int expireDue(long now, int keysMax, Entry entry, ExpiryVisitor visitor) {
     assert shard.isHeld();
     return expiries.walk(
         now,
         keysMax,
         element -> {
-          load(e, shard.firstSlot(), element);
-          return e.expireAt();
+          load(entry, shard.firstSlot(), element);
+          return entry.expireAt();
         },
         (local, element) -> {
-          loadWithPosition(e, shard.firstSlot() + local, element);
-          visitor.expired(e);
-          delete(e);
+          loadWithPosition(entry, shard.firstSlot() + local, element);
+          visitor.expired(entry);
+          delete(entry);
           return 1;
         });
   }
@@ -755,24 +793,24 @@ public final class Partition {
    *
    * @return how many were scanned; fewer than {@code most} when all slots have been
    */
-  public int expireFieldsDue(long now, int most, Entry e, FieldExpiryVisitor visitor) {
+  public int expireFieldsDue(long now, int most, Entry entry, FieldExpiryVisitor visitor) {
     assert shard.isHeld();
     return fieldExpiries.walk(
         now,
         most,
         element -> {
-          load(e, shard.firstSlot(), element);
-          return e.fieldsExpireAt();
+          load(entry, shard.firstSlot(), element);
+          return entry.fieldsExpireAt();
         },
         (local, element) -> {
           int slot = shard.firstSlot() + local;
-          load(e, slot, element);
-          byte[] key = e.copyKey();
-          boolean found = find(e.key(key, 0, key.length, slot, e.hash()));
+          load(entry, slot, element);
+          byte[] key = entry.copyKey();
+          boolean found = find(entry.key(key, 0, key.length, slot, entry.hash()));
           assert found;
-          int looked = visitor.fieldsExpired(e);
-          if (find(e) && e.hasFieldExpiry()) { // it may not have reached the end
-            fieldExpiries.note(local, e.fieldsExpireAt());
+          int looked = visitor.fieldsExpired(entry);
+          if (find(entry) && entry.hasFieldExpiry()) { // it may not have reached the end
+            fieldExpiries.note(local, entry.fieldsExpireAt());
           }
           return looked;
         });
@@ -801,12 +839,12 @@ public final class Partition {
       System.arraycopy(value, offset, to.chunk, to.valueOffset, n);
       to.setAccess(access);
       if (!to.isString()) {
-        sizes.change(to.type(), SizeCounts.NONE, SizeCounts.sizeOf(this, to));
+        sizes.change(to.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, to));
       }
       return;
     }
     AggregateValue value = AggregateValue.of(fromPartition, from);
-    Parts built = new Parts(this, to);
+    OverflowBlocks built = new OverflowBlocks(this, to);
     built.build(this, value.parts.isOwn() ? newArena() : arena, value.rootBytes());
     value.copyTo(built);
     try {
@@ -834,7 +872,7 @@ public final class Partition {
       return;
     }
     byte[] root = Bytes.copy(from.chunk, from.valueOffset, from.valueLength);
-    int own = Parts.ownArena(root, 0);
+    int own = OverflowBlocks.ownArena(root, 0);
     store(
         to,
         from.type(),
@@ -845,7 +883,7 @@ public final class Partition {
         from.access(),
         false);
     fromPartition.sizes.change(
-        from.type(), SizeCounts.sizeOf(fromPartition, from), SizeCounts.NONE);
+        from.type(), SizeHistogram.sizeOf(fromPartition, from), SizeHistogram.NONE);
     Bytes.putShort(from.chunk, from.valueOffset, 0); // an empty packed value
     from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
     Arena handedOver = own == 0 ? null : fromPartition.ownArenas.remove(own);
@@ -857,10 +895,10 @@ public final class Partition {
     setNewer(to, from.isNewer());
   }
 
-  private void putRoot(Entry e, byte[] root, @Nullable Arena own) {
-    byte[] chunk = e.chunk;
-    System.arraycopy(root, 0, chunk, e.valueOffset, root.length);
-    Parts.setOwnArena(chunk, e.valueOffset, own == null ? 0 : addOwnArena(own));
-    sizes.change(e.type(), SizeCounts.NONE, SizeCounts.sizeOf(this, e));
+  private void putRoot(Entry entry, byte[] root, @Nullable Arena own) {
+    byte[] chunk = entry.chunk;
+    System.arraycopy(root, 0, chunk, entry.valueOffset, root.length);
+    OverflowBlocks.setOwnArena(chunk, entry.valueOffset, own == null ? 0 : addOwnArena(own));
+    sizes.change(entry.type(), SizeHistogram.NONE, SizeHistogram.sizeOf(this, entry));
   }
 }

@@ -1,6 +1,9 @@
 package io.hydrion.store;
 
 import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.DefragStep;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.ArrayDeque;
 import java.util.Queue;

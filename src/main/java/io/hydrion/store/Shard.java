@@ -35,13 +35,21 @@ public final class Shard extends ShardLock {
       new SnapshotListener[Keyspace.SNAPSHOTS_MAX];
 
   private final transient SlabAllocator slabs;
+  private final transient AggregateValue.Factory types;
 
   /** A dropped partition, and the bits of the snapshots that may still read it. */
   private record Dropped(Partition partition, int readers) {}
 
   private final transient List<Dropped> dropped = new ArrayList<>();
 
-  Shard(int index, int shards, int databases, long seed, SlabAllocator slabs) {
+  public Shard(
+      int index,
+      int shards,
+      int databases,
+      long seed,
+      AggregateValue.Factory types,
+      SlabAllocator slabs) {
+    this.types = types;
     this.slabs = slabs;
     this.seed = seed;
     this.index = index;
@@ -101,6 +109,10 @@ public final class Shard extends ShardLock {
     }
   }
 
+  AggregateValue.Factory types() {
+    return types;
+  }
+
   SlabAllocator slabs() {
     return slabs;
   }
@@ -149,21 +161,21 @@ public final class Shard extends ShardLock {
   }
 
   /** Passes a record that is about to change to the snapshots that have not taken it. */
-  void show(Partition partition, Entry e) {
-    int missing = e.epochsBehind(partition.epochs()) & listening;
+  void show(Partition partition, Entry entry) {
+    int missing = entry.epochsBehind(partition.epochs()) & listening;
     for (int rest = missing; rest != 0; rest &= rest - 1) {
-      show(Integer.numberOfTrailingZeros(rest / Entry.FIRST_EPOCH), partition, e);
+      show(Integer.numberOfTrailingZeros(rest / Entry.FIRST_EPOCH), partition, entry);
     }
   }
 
   /** Passes a record to a snapshot, unless that has taken it. */
-  void show(int snapshot, Partition partition, Entry e) {
+  void show(int snapshot, Partition partition, Entry entry) {
     int epoch = Entry.FIRST_EPOCH << snapshot;
     SnapshotListener listener = listeners[snapshot];
     if (listener != null
-        && (e.epochsBehind(partition.epochs()) & epoch) != 0
-        && listener.take(partition, e)) {
-      e.turn(epoch);
+        && (entry.epochsBehind(partition.epochs()) & epoch) != 0
+        && listener.take(partition, entry)) {
+      entry.turn(epoch);
     }
   }
 

@@ -3,7 +3,7 @@ package io.hydrion.store;
 import java.util.concurrent.locks.AbstractQueuedSynchronizer;
 
 /** A reentrant lock that stores its owner's thread ID. */
-class ShardLock extends AbstractQueuedSynchronizer {
+public class ShardLock extends AbstractQueuedSynchronizer {
   /*
    * ReentrantLock of java.util.concurrent stores a reference to its owner at each lock and clears
    * it at each unlock, and with G1, storing a reference into an old object costs a memory fence. A

@@ -11,5 +11,5 @@ public interface SnapshotListener {
    *
    * @return false when it must receive the record again before that changes
    */
-  boolean take(Partition partition, Entry e);
+  boolean take(Partition partition, Entry entry);
 }

@@ -3,10 +3,10 @@ package io.hydrion.table;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Segment;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.Segment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -48,7 +48,7 @@ public record RowGroup(
   }
 
   private static Vector initial(Column column, int n, Scratch scratch) {
-    ColumnBuilder one = new ColumnBuilder(column.typeIn(column.added()), Memory.unlimited());
+    ColumnBuilder one = new ColumnBuilder(column.typeIn(column.added()), MemoryTracker.unlimited());
     one.appendValue(column.initial());
     int[] first = scratch.ints();
     Arrays.fill(first, 0, n, 0);
@@ -140,7 +140,7 @@ public record RowGroup(
   }
 
   /** The same rows, with any unencoded columns encoded. */
-  RowGroup encoded(Schema schema) {
+  public RowGroup encoded(Schema schema) {
     List<Integer> dictionaries =
         schema.columns().stream().filter(Column::hasDictionary).map(Column::id).toList();
     List<Segment> encoded = new ArrayList<>();

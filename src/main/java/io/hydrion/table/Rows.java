@@ -1,8 +1,8 @@
 package io.hydrion.table;
 
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.Pool;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Utf8;
@@ -18,10 +18,10 @@ public final class Rows {
   private final List<ColumnBuilder> columns = new ArrayList<>();
 
   public Rows(Schema schema) {
-    this(schema, Memory.unlimited());
+    this(schema, MemoryTracker.unlimited());
   }
 
-  public Rows(Schema schema, Memory memory) {
+  public Rows(Schema schema, MemoryTracker memory) {
     this.schema = schema;
     for (Column column : schema.columns()) {
       columns.add(new ColumnBuilder(column.type(), memory));
@@ -108,7 +108,7 @@ public final class Rows {
             "%d in column '%s' is out of range for %s", longs[i], column.name(), type);
       }
     }
-    Pool pool = values.pool();
+    StringPool pool = values.pool();
     if (type.kind() != Type.Kind.TEXT || Utf8.isAscii(pool.bytes(), 0, pool.start(pool.size()))) {
       return;
     }

@@ -4,14 +4,14 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.Casts.OnError;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Segment;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.ValueText;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
+import io.hydrion.table.encoding.Segment;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -64,7 +64,7 @@ public final class Table {
   private final Map<Integer, HashIndex> indexes = new HashMap<>();
 
   /** The cached snapshot, or null if the table has changed since it was taken. */
-  private volatile @Nullable Snapshot current;
+  private volatile @Nullable TableSnapshot current;
 
   private final @Nullable TableVersion origin;
 
@@ -86,7 +86,7 @@ public final class Table {
   }
 
   /** A table that holds the rows of a snapshot. */
-  public static Table of(Snapshot snapshot) {
+  public static Table of(TableSnapshot snapshot) {
     Table table = new Table(snapshot.schema());
     table.adopt(snapshot.groups());
     return table;
@@ -114,7 +114,7 @@ public final class Table {
   private static List<ColumnBuilder> builders(Schema schema) {
     List<ColumnBuilder> builders = new ArrayList<>();
     for (Column column : schema.columns()) {
-      builders.add(new ColumnBuilder(column.type(), Memory.unlimited()));
+      builders.add(new ColumnBuilder(column.type(), MemoryTracker.unlimited()));
     }
     return builders;
   }
@@ -129,8 +129,8 @@ public final class Table {
   }
 
   /** The table's current contents. Waits for a writer only when the table has just changed. */
-  public Snapshot snapshot() {
-    Snapshot known = current;
+  public TableSnapshot snapshot() {
+    TableSnapshot known = current;
     if (known != null) {
       return known;
     }
@@ -143,14 +143,14 @@ public final class Table {
   }
 
   @GuardedBy("lock")
-  private Snapshot locked() {
-    Snapshot known = current;
+  private TableSnapshot locked() {
+    TableSnapshot known = current;
     if (known == null) {
       List<RowGroup> groups = new ArrayList<>(closed);
       if (openLive > 0) {
         groups.add(openGroup());
       }
-      known = new Snapshot(schema, List.copyOf(groups));
+      known = new TableSnapshot(schema, List.copyOf(groups));
       current = known;
     }
     return known;
@@ -196,7 +196,7 @@ public final class Table {
   /** Computes changes from the table's contents. */
   @FunctionalInterface
   public interface Change {
-    void decide(Snapshot now, Changes changes);
+    void decide(TableSnapshot now, Changes changes);
   }
 
   /**
@@ -418,7 +418,7 @@ public final class Table {
    * @param initial the value for existing rows, as text, or null for NULL
    */
   public void addColumn(String name, Type type, boolean nullable, byte @Nullable [] initial) {
-    ColumnBuilder value = new ColumnBuilder(type, Memory.unlimited());
+    ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
     if (initial == null) {
       value.appendNull();
     } else {
@@ -555,7 +555,7 @@ public final class Table {
    *
    * @param values of the column's type
    */
-  public @Nullable Snapshot find(Column column, Vector values) {
+  public @Nullable TableSnapshot find(Column column, Vector values) {
     lock.lock();
     try {
       if (origin != null && current == origin.snapshot()) {

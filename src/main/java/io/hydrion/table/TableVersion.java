@@ -2,12 +2,12 @@ package io.hydrion.table;
 
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Segment;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
+import io.hydrion.table.encoding.Segment;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -44,7 +44,7 @@ public final class TableVersion {
   private final boolean isPinned;
   private final long rows;
   private final long loose;
-  private final Snapshot snapshot;
+  private final TableSnapshot snapshot;
   private final AtomicBoolean continued = new AtomicBoolean();
 
   private TableVersion(Successor from) {
@@ -61,7 +61,7 @@ public final class TableVersion {
     if (last.live() > 0) {
       groups.add(last);
     }
-    snapshot = new Snapshot(schema, List.copyOf(groups));
+    snapshot = new TableSnapshot(schema, List.copyOf(groups));
   }
 
   /** The last rows, which are not encoded yet, and how many of them are deleted. */
@@ -74,7 +74,7 @@ public final class TableVersion {
     Tail(Schema schema, long first) {
       this.first = first;
       for (Column column : schema.columns()) {
-        columns.add(new ColumnBuilder(column.type(), Memory.unlimited()));
+        columns.add(new ColumnBuilder(column.type(), MemoryTracker.unlimited()));
       }
     }
 
@@ -121,7 +121,7 @@ public final class TableVersion {
     return snapshot.schema();
   }
 
-  public Snapshot snapshot() {
+  public TableSnapshot snapshot() {
     return snapshot;
   }
 
@@ -157,7 +157,7 @@ public final class TableVersion {
   }
 
   /** As {@link Table#find}. */
-  @Nullable Snapshot find(Column column, Vector values) {
+  @Nullable TableSnapshot find(Column column, Vector values) {
     HashIndex index = indexes.get(column.id());
     if (index == null) {
       return null;

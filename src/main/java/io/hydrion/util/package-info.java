@@ -1,7 +1,4 @@
-/**
- * The basis of all other packages: bytes, hashing, time, and access to disk and network. Nothing
- * here knows about Redis except the function that maps a key to its hash slot.
- */
+/** Bytes, hashing and hash slots: the basis of all other packages. */
 @NullMarked
 package io.hydrion.util;
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -3,7 +3,11 @@ package io.hydrion.command;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.fail;
 
-import io.hydrion.util.Effort;
+import io.hydrion.testing.RandomCommands;
+import io.hydrion.testing.RawReply;
+import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.SideBySide;
+import io.hydrion.testing.TestEffort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -26,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * property {@code hydrion.test.seed} repeats a run, {@code hydrion.test.commands} makes it longer.
  */
 class RandomDifferentialTest {
-  private static final int COMMANDS = Effort.times(10_000);
+  private static final int COMMANDS = TestEffort.times(10_000);
   private static final int BATCH_MAX = 40;
   private static final int DATABASES = 16;
   private static final int WAIT_MILLIS = 20_000;

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.testing.RecordedReplies;
+import io.hydrion.testing.Transcript;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -3,9 +3,13 @@ package io.hydrion.command;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.fail;
 
-import io.hydrion.command.Transcript.Line;
-import io.hydrion.command.Transcript.Mode;
-import io.hydrion.command.Transcript.Section;
+import io.hydrion.testing.RawReply;
+import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.SideBySide;
+import io.hydrion.testing.Transcript;
+import io.hydrion.testing.Transcript.Line;
+import io.hydrion.testing.Transcript.Mode;
+import io.hydrion.testing.Transcript.Section;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Each {@link Transcript} in the resources, answered by Hydrion and by a real Redis: same bytes.
  */
-class TranscriptTest {
+public class TranscriptTest {
   private static final int REPLY_MILLIS_MAX = 10_000;
 
   /** How long to wait for what may not come, in milliseconds. */
@@ -121,7 +125,7 @@ class TranscriptTest {
   }
 
   /** What a server at a port answers to each line, nothing where no answer is meant to come. */
-  static List<String> run(int port, Section section) throws Exception {
+  public static List<String> run(int port, Section section) throws Exception {
     return run(port, section, LONG);
   }
 

@@ -3,7 +3,7 @@ package io.hydrion.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.hydrion.util.ProcessFigures;
+import io.hydrion.util.io.ProcessStats;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -205,7 +205,7 @@ class SettingsTest {
       throws Exception {
     Path file = Files.writeString(directory.resolve("a.conf"), "maxmemory 75%\n");
     Settings live = new Settings(Config.builder().file(file).build());
-    assertThat(live.maxmemory()).isEqualTo(ProcessFigures.availableBytes() / 100 * 75);
+    assertThat(live.maxmemory()).isEqualTo(ProcessStats.availableBytes() / 100 * 75);
     assertThat(live.set("maxmemory", "101%")).contains("less or equal to 100");
     assertThat(live.set("maxmemory", "-1%")).contains("must be a memory value");
     assertThat(live.set("maxmemory", "50%")).isNull();

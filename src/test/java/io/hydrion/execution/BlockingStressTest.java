@@ -6,7 +6,8 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
 import io.hydrion.session.Session;
-import io.hydrion.util.Clock;
+import io.hydrion.testing.TestClient;
+import io.hydrion.time.Clock;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -147,8 +148,8 @@ class BlockingStressTest {
   private Void disturb(RandomGenerator random) {
     TestClient client = new TestClient(engine);
     while (pushing.get() > 0) {
-      for (Session s : engine.sessions().all()) {
-        client.call("CLIENT", "UNBLOCK", Long.toString(s.id()), "TIMEOUT");
+      for (Session session : engine.environment().sessions().all()) {
+        client.call("CLIENT", "UNBLOCK", Long.toString(session.id()), "TIMEOUT");
       }
       if (random.nextInt(10) == 0) {
         List<String[]> swaps =

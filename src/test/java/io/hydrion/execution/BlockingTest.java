@@ -2,11 +2,12 @@ package io.hydrion.execution;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.command.Commands;
-import io.hydrion.command.ManualClock;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestClient;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -32,8 +33,8 @@ class BlockingTest {
     engine.close();
   }
 
-  static List<Row> commands(Engine engine) {
-    List<Row> all = new ArrayList<>(Commands.all(engine));
+  static List<CommandDefinition> commands(Engine engine) {
+    List<CommandDefinition> all = new ArrayList<>(Commands.all(engine));
     all.addAll(QueueCommands.TABLE);
     return all;
   }

@@ -1,19 +1,22 @@
 package io.hydrion.execution;
 
-import io.hydrion.command.ManualClock;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
-import io.hydrion.model.Command;
-import io.hydrion.model.Flags;
+import io.hydrion.engine.EngineParts;
+import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.Outlet;
+import io.hydrion.session.ClientOutput;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.session.Watches;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.ManualClock;
 import io.hydrion.util.Bytes;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -48,7 +51,7 @@ class EngineLincheckTest {
           new SplittableRandom(1));
 
   static {
-    ENGINE.expiry().setActive(false);
+    EngineParts.expiry(ENGINE).setActive(false);
   }
 
   @AfterAll
@@ -69,7 +72,7 @@ class EngineLincheckTest {
   }
 
   /** A client that counts what it is told. */
-  private static final class Client implements Outlet {
+  private static final class Client implements ClientOutput {
     final Session session = new Session(1, this, "a:1", "b:2", true, false, 0);
     final AtomicInteger resumed = new AtomicInteger();
 
@@ -188,7 +191,7 @@ class EngineLincheckTest {
   @Param(name = "channel", gen = IntGen.class, conf = "0:1")
   public static class PubSubModel {
     private final PubSub pubSub = new PubSub();
-    private final Worker publisher = ENGINE.newWorker();
+    private final Worker publisher = ENGINE.backend().newWorker();
     private final Session[] sessions = {new Client().session, new Client().session};
 
     private long count(int session, boolean on, int channel) {
@@ -277,7 +280,7 @@ class EngineLincheckTest {
   @Param(name = "key", gen = IntGen.class, conf = "0:2")
   public static class WatchModel {
     private static final byte[][] NAMES = {Bytes.of("a"), Bytes.of("b"), Bytes.of("c")};
-    private final Keyspace keyspace = new Keyspace(4, 1, 1);
+    private final Keyspace keyspace = new Keyspace(4, 1, 1, ValueTypes.BUILT_IN);
     private final Watches watches = new Watches(keyspace, any -> {});
     private final Session[] sessions = {new Client().session, new Client().session};
 
@@ -287,12 +290,12 @@ class EngineLincheckTest {
     }
 
     private void watch(int session, int key) {
-      Entry e = entry(key);
-      keyspace.shardOfSlot(e.slot()).lock();
+      Entry entry = entry(key);
+      keyspace.shardOfSlot(entry.slot()).lock();
       try {
-        watches.watch(sessions[session], 0, e, 0);
+        watches.watch(sessions[session], 0, entry, 0);
       } finally {
-        keyspace.shardOfSlot(e.slot()).unlock();
+        keyspace.shardOfSlot(entry.slot()).unlock();
       }
     }
 
@@ -331,12 +334,12 @@ class EngineLincheckTest {
 
     @Operation
     public void change(int key) {
-      Entry e = entry(key);
-      keyspace.shardOfSlot(e.slot()).lock();
+      Entry entry = entry(key);
+      keyspace.shardOfSlot(entry.slot()).lock();
       try {
-        watches.changed(0, e);
+        watches.changed(0, entry);
       } finally {
-        keyspace.shardOfSlot(e.slot()).unlock();
+        keyspace.shardOfSlot(entry.slot()).unlock();
       }
     }
   }
@@ -391,13 +394,13 @@ class EngineLincheckTest {
   /** Pauses that begin and end while two clients send commands. */
   @Param(name = "client", gen = IntGen.class, conf = "0:1")
   public static class PauseModel {
-    private static final Command GET =
-        Row.row("get", 2, "string", "1.0.0", Flags.READONLY, "key")
+    private static final CommandSpec GET =
+        CommandDefinition.row("get", 2, "string", "1.0.0", CommandFlags.READONLY, "key")
             .summary("Reads.")
-            .run((q, out) -> {})
+            .run((request, out) -> {})
             .command();
     private final Pause pause =
-        new Pause(CLOCK, ENGINE.timers(), ENGINE.environment().conditions());
+        new Pause(CLOCK, ENGINE.backend().timers(), ENGINE.environment().conditions());
     private final Client[] clients = {new Client(), new Client()};
 
     public PauseModel() {

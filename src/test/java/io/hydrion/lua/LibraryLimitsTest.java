@@ -13,10 +13,10 @@ class LibraryLimitsTest {
     private static final long serialVersionUID = 1;
   }
 
-  private final LuaState state = Expressions.newState();
+  private final LuaState state = ExpressionGenerator.newState();
 
   private Object run(String source) {
-    return state.run(state.load(Scripts.parse(source, "=p")));
+    return state.run(LuaFiles.parse(source, "=p").load(state));
   }
 
   /** Ends the program when it has asked for the hundredth time whether it must. */

@@ -3,7 +3,7 @@ package io.hydrion.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.config.RealRedis;
+import io.hydrion.testing.RealRedis;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class LuaLibrariesTest {
   private static List<String> every(int remainder, String file) {
-    List<String> lines = Scripts.resource(file).lines().toList();
+    List<String> lines = LuaFiles.resource(file).lines().toList();
     List<String> chosen = new ArrayList<>();
     for (int i = remainder; i < lines.size(); i += 2) {
       chosen.add(lines.get(i));
@@ -50,14 +50,14 @@ class LuaLibrariesTest {
       })
   void function_doesWhatItsTranscriptSays(String file) {
     List<String> expressions = every(0, file);
-    compare(expressions, Expressions.ours(expressions), every(1, file));
+    compare(expressions, ExpressionGenerator.ours(expressions), every(1, file));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"string.txt", "table.txt", "math.txt"})
   void transcript_isWhatRealLuaSays(String file) throws Exception {
     List<String> expressions = every(0, file);
-    compare(expressions, every(1, file), Expressions.realLua(expressions));
+    compare(expressions, every(1, file), ExpressionGenerator.realLua(expressions));
   }
 
   @ParameterizedTest
@@ -65,6 +65,6 @@ class LuaLibrariesTest {
   void transcript_isWhatRealRedisSays(String file, @TempDir Path directory) throws Exception {
     assumeTrue(RealRedis.isInstalled());
     List<String> expressions = every(0, file);
-    compare(expressions, every(1, file), Expressions.realRedis(directory, expressions));
+    compare(expressions, every(1, file), ExpressionGenerator.realRedis(directory, expressions));
   }
 }

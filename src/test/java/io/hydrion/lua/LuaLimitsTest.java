@@ -3,6 +3,7 @@ package io.hydrion.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.lua.stdlib.BaseLibrary;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -18,7 +19,7 @@ class LuaLimitsTest {
   }
 
   private final LuaState state =
-      new LuaState(
+      BaseLibrary.newState(
           new LuaMemory(() -> 32 << 20) {
             @Override
             boolean canCollect() {
@@ -47,7 +48,7 @@ class LuaLimitsTest {
   }
 
   private Object run(String source) {
-    return state.run(state.load(Scripts.parse(source, "=p")));
+    return state.run(LuaFiles.parse(source, "=p").load(state));
   }
 
   @ParameterizedTest
@@ -125,7 +126,7 @@ class LuaLimitsTest {
   @ValueSource(
       strings = {"(", "{", "- ", "not ", "a..", "a^", "function() return ", "a[", "a(", "{[", "#"})
   void parse_deepExpression_isRefused(String opening) {
-    assertThatThrownBy(() -> Scripts.parse("return " + opening.repeat(1_000_000), "=p"))
+    assertThatThrownBy(() -> LuaFiles.parse("return " + opening.repeat(1_000_000), "=p"))
         .isInstanceOf(LuaError.class)
         .hasMessageContaining("chunk has too many syntax levels");
   }
@@ -133,7 +134,7 @@ class LuaLimitsTest {
   @ParameterizedTest
   @ValueSource(strings = {"do ", "while a do ", "if a then ", "repeat ", "local function f() "})
   void parse_deepBlocks_areRefused(String opening) {
-    assertThatThrownBy(() -> Scripts.parse(opening.repeat(1_000_000), "=p"))
+    assertThatThrownBy(() -> LuaFiles.parse(opening.repeat(1_000_000), "=p"))
         .isInstanceOf(LuaError.class)
         .hasMessageContaining("chunk has too many syntax levels");
   }
@@ -179,7 +180,7 @@ class LuaLimitsTest {
   @Test
   @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   void table_withKeysThatCollideInLuasHash_staysUsable() {
-    LuaTable table = new LuaState(1L << 30).newTable();
+    LuaTable table = BaseLibrary.newState(new LuaMemory(() -> 1L << 30)).newTable();
     for (long i = 0; i < 500_000; i++) {
       table.put(Double.longBitsToDouble(0x40000000 + i << 32 | 0x7000001 - i), Boolean.TRUE);
     }

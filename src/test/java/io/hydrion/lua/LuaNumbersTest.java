@@ -2,6 +2,7 @@ package io.hydrion.lua;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.lua.stdlib.FormatConversion;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,7 +49,7 @@ class LuaNumbersTest {
 
   private static String format(String format, double value) {
     byte[] bytes = Bytes.of(format);
-    Conversion conversion = new Conversion();
+    FormatConversion conversion = new FormatConversion();
     int rest = conversion.read(bytes, 1);
     byte[] a = new byte[conversion.room(value)];
     int end = conversion.put(a, 0, value);

@@ -17,21 +17,21 @@ class LuaProgramsTest {
     "tables, false", "tables, true"
   })
   void run_program_printsWhatIsRecorded(String name, boolean isCompiled) {
-    String source = Scripts.resource(name + ".lua");
-    assertThat(Scripts.run(source, "@" + name + ".lua", isCompiled)).isEqualTo(recorded(name));
+    String source = LuaFiles.resource(name + ".lua");
+    assertThat(LuaFiles.run(source, "@" + name + ".lua", isCompiled)).isEqualTo(recorded(name));
   }
 
   /** {@code lua5.1} in this folder writes the texts anew. */
   @ParameterizedTest
   @ValueSource(strings = {"errors", "language", "coroutines", "tables"})
   void run_programOnLua51_printsWhatIsRecorded(String name) throws Exception {
-    String program = Scripts.resource(name + ".lua");
+    String program = LuaFiles.resource(name + ".lua");
     String source =
         "assert(loadstring([======[\n%s]======], \"@%s.lua\"))()".formatted(program, name);
     assertThat(RealLua.run(source, List.of())).isEqualTo(recorded(name));
   }
 
   private static List<String> recorded(String name) {
-    return Scripts.resource(name + ".txt").lines().toList();
+    return LuaFiles.resource(name + ".txt").lines().toList();
   }
 }

@@ -3,7 +3,7 @@ package io.hydrion.lua;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.config.RealRedis;
+import io.hydrion.testing.RealRedis;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,7 +95,7 @@ class RandomExpressionsTest {
   }
 
   private static void compare(List<String> expressions, List<String> expected) {
-    List<String> ours = Expressions.ours(expressions);
+    List<String> ours = ExpressionGenerator.ours(expressions);
     List<String> differences = new ArrayList<>();
     for (int i = 0; i < ours.size(); i++) {
       boolean hasOrder = !expected.get(i).contains("[{"); // not with tables as keys
@@ -109,20 +109,20 @@ class RandomExpressionsTest {
   @Test
   void searches_areThoseOfRealLua() throws Exception {
     List<String> expressions = generate(this::search);
-    compare(expressions, Expressions.realLua(expressions));
+    compare(expressions, ExpressionGenerator.realLua(expressions));
   }
 
   @Test
   void sorts_areThoseOfRealLua() throws Exception {
     List<String> expressions = generate(this::sort);
-    compare(expressions, Expressions.realLua(expressions));
+    compare(expressions, ExpressionGenerator.realLua(expressions));
   }
 
   @Test
   void conversions_areThoseOfRealRedis(@TempDir Path directory) throws Exception {
     assumeTrue(RealRedis.isInstalled());
     List<String> expressions = generate(this::conversion);
-    compare(expressions, Expressions.realRedis(directory, expressions));
+    compare(expressions, ExpressionGenerator.realRedis(directory, expressions));
   }
 
   private String search() {

@@ -24,12 +24,12 @@ class RandomProgramsTest {
   void run_randomProgram_printsWhatLuaPrints(boolean isCompiled) throws Exception {
     int programs = isCompiled ? PROGRAMS / COMPILED_SHARE : PROGRAMS;
     for (int first = 0; first < programs; first += BATCH) {
-      StringBuilder batch = new StringBuilder(Scripts.resource("random.lua"));
+      StringBuilder batch = new StringBuilder(LuaFiles.resource("random.lua"));
       for (int i = first; i < Math.min(programs, first + BATCH); i++) {
         batch.append("run(\"%d\", [==[%n%s]==])%n".formatted(i, program(i)));
       }
       List<String> expected = RealLua.run(batch.toString(), List.of());
-      List<String> actual = Scripts.run(batch.toString(), "=batch", isCompiled);
+      List<String> actual = LuaFiles.run(batch.toString(), "=batch", isCompiled);
       compare(withoutSigns(expected), withoutSigns(actual));
     }
   }

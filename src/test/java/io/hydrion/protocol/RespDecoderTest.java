@@ -226,7 +226,7 @@ class RespDecoderTest {
     long seed = System.nanoTime();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < 10; round++) {
-      Streams.Stream stream = Streams.valid(random, 6, true);
+      RespSamples.Stream stream = RespSamples.valid(random, 6, true);
       byte[] bytes = stream.bytes();
       assertThat(Feeder.of(bytes).commands).as("seed %d", seed).isEqualTo(stream.commands());
       for (int cut = 0; cut <= bytes.length; cut++) {
@@ -243,7 +243,7 @@ class RespDecoderTest {
     long seed = System.nanoTime();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < ROUNDS; round++) {
-      Streams.Stream stream = Streams.valid(random, 50, true);
+      RespSamples.Stream stream = RespSamples.valid(random, 50, true);
       int most = 1 << random.nextInt(10);
       Feeder feeder = new Feeder();
       for (int at = 0; at < stream.bytes().length; ) {
@@ -255,7 +255,7 @@ class RespDecoderTest {
     }
   }
 
-  private static void assertSame(Feeder feeder, Streams.Stream stream, String what) {
+  private static void assertSame(Feeder feeder, RespSamples.Stream stream, String what) {
     assertThat(feeder.decoder.error()).as(what).isNull();
     assertThat(feeder.commands).as(what).isEqualTo(stream.commands());
     assertThat(feeder.kept()).as(what).isZero();
@@ -270,7 +270,7 @@ class RespDecoderTest {
         Duration.ofSeconds(60),
         () -> {
           for (int round = 0; round < ROUNDS * 20; round++) {
-            byte[] bytes = Streams.hostile(random, 1 + random.nextInt(200));
+            byte[] bytes = RespSamples.hostile(random, 1 + random.nextInt(200));
             Feeder whole = Feeder.of(bytes.clone());
             Feeder split = new Feeder();
             for (int at = 0; at < bytes.length; at++) {
@@ -337,7 +337,7 @@ class RespDecoderTest {
     long seed = System.nanoTime();
     SplittableRandom random = new SplittableRandom(seed);
     for (int round = 0; round < ROUNDS; round++) {
-      byte[] bytes = Streams.valid(random, 30, false).bytes();
+      byte[] bytes = RespSamples.valid(random, 30, false).bytes();
       assertThat(Feeder.of(bytes.clone()).commands)
           .as("seed %d round %d", seed, round)
           .isEqualTo(decodedByNetty(bytes));

@@ -3,7 +3,7 @@ package io.hydrion.replication;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
-import io.hydrion.util.FileDisk;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +35,8 @@ class BacklogFileTest {
   }
 
   private static Backlog empty() {
-    Backlog made = new Backlog(() -> {}, () -> new Overflow(new FileDisk(), () -> Path.of("none")));
+    Backlog made =
+        new Backlog(() -> {}, () -> new BacklogSpill(new FileDisk(), () -> Path.of("none")));
     made.resize(10 * LENGTH);
     return made;
   }
@@ -64,7 +65,7 @@ class BacklogFileTest {
 
   @Test
   void read_ignoresAnotherStream() throws IOException {
-    assertThat(read(History.NO_ID, BEGIN)).isNull();
+    assertThat(read(ReplicationHistory.NO_ID, BEGIN)).isNull();
     assertThat(file.path()).doesNotExist();
     assertThat(read(ID, BEGIN)).isNull();
   }

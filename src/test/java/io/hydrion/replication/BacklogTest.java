@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.management.ThreadMXBean;
-import io.hydrion.util.FileDisk;
+import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
@@ -32,8 +32,8 @@ class BacklogTest {
   private final Backlog backlog = new Backlog(told::release, this::newOverflow);
   private long written;
 
-  private Overflow newOverflow() {
-    return new Overflow(new FileDisk(), () -> directory.resolve("" + files.incrementAndGet()));
+  private BacklogSpill newOverflow() {
+    return new BacklogSpill(new FileDisk(), () -> directory.resolve("" + files.incrementAndGet()));
   }
 
   @AfterEach

@@ -2,13 +2,13 @@ package io.hydrion.replication;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.command.Commands;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
-import io.hydrion.execution.TestClient;
-import io.hydrion.persistence.log.SimulatedDisk;
-import io.hydrion.util.Effort;
+import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestClient;
+import io.hydrion.testing.TestEffort;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
  * and once the network works all have the same keys.
  */
 class ReplicationSimulationTest {
-  private static final int SEEDS = Effort.times(1_000);
+  private static final int SEEDS = TestEffort.times(1_000);
   private static final int STEPS = 5;
 
   /** How many keys tell of the latest changes. */
@@ -74,7 +74,7 @@ class ReplicationSimulationTest {
     }
 
     Replication replication() {
-      return engine.replication();
+      return engine.backend().replication();
     }
 
     boolean isUp() {

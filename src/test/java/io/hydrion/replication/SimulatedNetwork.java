@@ -1,11 +1,12 @@
 package io.hydrion.replication;
 
 import io.hydrion.engine.Engine;
-import io.hydrion.engine.LocalConnection;
+import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.Worker;
+import io.hydrion.server.LocalConnection;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Clock;
-import io.hydrion.util.Network;
+import io.hydrion.util.io.Network;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
@@ -55,8 +56,8 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
     boolean isIdle() {
       return loop.getActiveCount() == 0
           && loop.getQueue().isEmpty()
-          && !engine.snapshots().isCopying()
-          && engine.execution().background().size() == 0;
+          && !EngineParts.snapshots(engine).isCopying()
+          && EngineParts.executor(engine).background().size() == 0;
     }
   }
 
@@ -80,7 +81,7 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
             Thread.ofPlatform().daemon().name("loop-", 0).factory());
-    nodes.put(port, new Node(engine, engine.newWorker(), loop));
+    nodes.put(port, new Node(engine, engine.backend().newWorker(), loop));
   }
 
   /** New connections get faults again. */
@@ -188,7 +189,13 @@ final class SimulatedNetwork implements Network, Clock, AutoCloseable {
       bytesLeft = faultAfter;
       primary =
           new LocalConnection(
-              node.engine, node.worker, node.loop, "127.0.0.1:1", "127.0.0.1:2", true, this);
+              node.engine.backend(),
+              node.worker,
+              node.loop,
+              "127.0.0.1:1",
+              "127.0.0.1:2",
+              true,
+              this);
     }
 
     /** Whether the fault is there by now; it does not go away. */

@@ -3,15 +3,17 @@ package io.hydrion.script;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.engine.Engine;
-import io.hydrion.execution.TestClient;
-import io.hydrion.lua.Chunk;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
+import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
+import io.hydrion.lua.parser.Chunk;
+import io.hydrion.lua.stdlib.BaseLibrary;
+import io.hydrion.testing.TestClient;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Clock;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -279,7 +281,8 @@ class ScriptTraitsTest {
   }
 
   private ScriptTraits traits(String script) {
-    return ScriptTraits.of(Chunk.parse(Bytes.of(script), "@user_script"), engine.commands());
+    return ScriptTraits.of(
+        Chunk.parse(Bytes.of(script), "@user_script"), engine.environment().commands());
   }
 
   @ParameterizedTest
@@ -331,7 +334,7 @@ class ScriptTraitsTest {
     TestClient client = new TestClient(engine);
     List<String> touched = new ArrayList<>();
     for (String script : Stream.of(BOTH, KEEPS).flatMap(List::stream).toList()) {
-      LuaState state = new LuaState(16 << 20);
+      LuaState state = BaseLibrary.newState(new LuaMemory(() -> 16 << 20));
       LuaTable redis = state.newTable();
       LuaFunction call =
           LuaFunction.of(
@@ -351,7 +354,7 @@ class ScriptTraitsTest {
       put(state.globals(), "KEYS", toLua(state, keys));
       put(state.globals(), "ARGV", toLua(state, List.of("1", "2", "3", "4")));
       try {
-        state.run(state.load(Chunk.parse(Bytes.of(script), "@user_script")));
+        state.run(Chunk.parse(Bytes.of(script), "@user_script").load(state));
       } catch (LuaError e) {
         // A script may fail, as with a value of another type: what it did before counts.
       }

@@ -2,10 +2,10 @@ package io.hydrion.session;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.command.ManualClock;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Engine;
+import io.hydrion.testing.ManualClock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -22,7 +22,7 @@ class ClientMemoryTest {
   private final Engine engine =
       new Engine(
           settings, parts -> List.of(), Map.of(), new ManualClock(), new SplittableRandom(1));
-  private final ClientMemory memory = engine.clientMemory();
+  private final ClientMemory memory = engine.environment().clientMemory();
 
   @AfterEach
   void stop() {
@@ -30,15 +30,15 @@ class ClientMemoryTest {
   }
 
   /** A client whose replies are as large as it is told. */
-  private final class Client implements Outlet {
+  private final class Client implements ClientOutput {
     final Session session =
-        new Session(engine.sessions().nextId(), this, "a:1", "b:2", true, false, 0);
+        new Session(engine.environment().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
     volatile long pending;
     boolean closed;
 
     Client(long pending) {
       this.pending = pending;
-      engine.sessions().add(session);
+      engine.environment().sessions().add(session);
       memory.update(session);
     }
 
@@ -76,7 +76,7 @@ class ClientMemoryTest {
     a.session.queryCapacity = 7;
     memory.update(a.session);
     assertThat(memory.total()).isEqualTo(67);
-    engine.disconnected(b.session);
+    engine.backend().clients().disconnected(b.session);
     assertThat(memory.total()).isEqualTo(17);
     memory.update(b.session);
     assertThat(memory.total()).as("what has ended counts no more").isEqualTo(17);
@@ -96,7 +96,7 @@ class ClientMemoryTest {
     assertThat(small.closed && middle.closed).isTrue();
     assertThat(memory.total()).isZero();
     assertThat(memory.evictedClients()).isEqualTo(3);
-    engine.disconnected(large.session);
+    engine.backend().clients().disconnected(large.session);
     assertThat(memory.total()).isZero();
   }
 
@@ -157,7 +157,11 @@ class ClientMemoryTest {
                     Client client = clients.get(random.nextInt(clients.size()));
                     switch (random.nextInt(50)) {
                       case 0 -> memory.updateAll();
-                      case 1 -> engine.disconnected(clients.get(random.nextInt(5)).session);
+                      case 1 ->
+                          engine
+                              .backend()
+                              .clients()
+                              .disconnected(clients.get(random.nextInt(5)).session);
                       default -> {
                         client.pending = random.nextInt(1000);
                         memory.update(client.session);
@@ -175,7 +179,7 @@ class ClientMemoryTest {
     long gone =
         clients.stream()
             .limit(5)
-            .filter(c -> engine.sessions().find(c.session.id()) == null)
+            .filter(c -> engine.environment().sessions().find(c.session.id()) == null)
             .count();
     assertThat(gone).as("seed %d", seed).isEqualTo(5);
     assertThat(memory.total()).as("seed %d", seed).isEqualTo(expected);

@@ -2,8 +2,10 @@ package io.hydrion.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Effort;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -40,7 +42,7 @@ class CollectionModelTest extends ModelTest {
   /** Phases of growing and shrinking, through all encodings. */
   @Test
   void set_isLikeOneOfJava() {
-    for (int round = 0; round < Effort.times(8); round++) {
+    for (int round = 0; round < TestEffort.times(8); round++) {
       int range = 1 << random.nextInt(17);
       int kind = random.nextInt(4);
       Set<String> model = new HashSet<>();
@@ -99,7 +101,7 @@ class CollectionModelTest extends ModelTest {
 
   @Test
   void scan_showsWhatStays() {
-    for (int round = 0; round < Effort.times(3); round++) {
+    for (int round = 0; round < TestEffort.times(3); round++) {
       Set<String> stay = new HashSet<>();
       for (int i = 0; i < 3000; i++) {
         stay.add("stay:" + random.nextInt(1 << 20));
@@ -159,7 +161,7 @@ class CollectionModelTest extends ModelTest {
 
   @Test
   void hash_isLikeOneOfJava() {
-    for (int round = 0; round < Effort.times(8); round++) {
+    for (int round = 0; round < TestEffort.times(8); round++) {
       int range = 1 << random.nextInt(15);
       Map<String, String> model = new HashMap<>();
       for (int phase = 0; phase < 4; phase++) {

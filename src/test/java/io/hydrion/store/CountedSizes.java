@@ -3,13 +3,13 @@ package io.hydrion.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 /** Compares the histogram of sizes with the values that a keyspace really has. */
-final class CountedSizes {
+public final class CountedSizes {
   private CountedSizes() {}
 
   /** The locks of all shards that have keys are held. */
-  static void check(Keyspace keyspace) {
+  public static void check(Keyspace keyspace) {
     for (int db = 0; db < keyspace.databases(); db++) {
-      long[][] expected = new long[ValueType.values().length][SizeCounts.BINS - 1];
+      long[][] expected = new long[ValueType.values().length][SizeHistogram.BINS - 1];
       for (int i = 0; i < keyspace.shardCount(); i++) {
         count(keyspace.shard(i), db, expected);
       }

@@ -3,7 +3,8 @@ package io.hydrion.store;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.SlabAllocator;
-import io.hydrion.util.Effort;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.testing.TestEffort;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -82,7 +83,7 @@ class KeyIndexTest {
 
   @Test
   void scan_whileTheTableGrowsAndShrinks_missesNothingThatStays() {
-    for (int round = 0; round < Effort.times(60); round++) {
+    for (int round = 0; round < TestEffort.times(60); round++) {
       elements.clear();
       model.clear();
       index = new KeyIndex(arena, 2);

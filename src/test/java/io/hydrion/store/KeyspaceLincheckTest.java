@@ -1,5 +1,6 @@
 package io.hydrion.store;
 
+import io.hydrion.store.type.ValueTypes;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
@@ -26,7 +27,7 @@ public class KeyspaceLincheckTest {
   private static final byte[][] NAMES = namesInDifferentShards();
 
   private static byte[][] namesInDifferentShards() {
-    Keyspace keyspace = new Keyspace(SHARDS, 1, 1);
+    Keyspace keyspace = new Keyspace(SHARDS, 1, 1, ValueTypes.BUILT_IN);
     byte[][] names = new byte[KEYS][];
     long taken = 0;
     for (int i = 0, n = 0; n < KEYS; i++) {
@@ -40,7 +41,7 @@ public class KeyspaceLincheckTest {
     return names;
   }
 
-  final Keyspace keyspace = new Keyspace(SHARDS, 1, 1);
+  final Keyspace keyspace = new Keyspace(SHARDS, 1, 1, ValueTypes.BUILT_IN);
 
   long shardSet(int... keys) {
     long set = 0;
@@ -55,27 +56,27 @@ public class KeyspaceLincheckTest {
   }
 
   long read(int key) {
-    Entry e = entry(key);
-    Partition partition = keyspace.shardOfSlot(e.slot()).partition(0);
-    if (partition == null || !partition.find(e)) {
+    Entry entry = entry(key);
+    Partition partition = keyspace.shardOfSlot(entry.slot()).partition(0);
+    if (partition == null || !partition.find(entry)) {
       return 0;
     }
-    return Bytes.parseLong(e.bytes(), e.valueOffset(), e.valueLength());
+    return Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
   }
 
   void write(int key, long value) {
-    Entry e = entry(key);
-    Partition partition = keyspace.shardOfSlot(e.slot()).partitionForWrite(0);
-    boolean found = partition.find(e);
+    Entry entry = entry(key);
+    Partition partition = keyspace.shardOfSlot(entry.slot()).partitionForWrite(0);
+    boolean found = partition.find(entry);
     if (value == 0) {
       if (found) {
-        partition.delete(e);
+        partition.delete(entry);
       }
       return;
     }
     int n = Bytes.decimalLength(value);
-    partition.store(e, ValueType.STRING, Encoding.INT, n, Partition.NEVER, 0, false);
-    Bytes.putDecimal(e.bytes(), e.valueOffset(), value);
+    partition.store(entry, ValueType.STRING, Encoding.INT, n, Partition.NEVER, 0, false);
+    Bytes.putDecimal(entry.bytes(), entry.valueOffset(), value);
   }
 
   @Operation

@@ -3,20 +3,21 @@ package io.hydrion.store;
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigView;
 import io.hydrion.memory.Fragmentation;
+import io.hydrion.store.type.ValueTypes;
 import io.hydrion.util.Bytes;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
 /** What random tests of values stand on: a partition, whose lock is held, a key, and a seed. */
-abstract class ModelTest implements AggregateValue.Owner {
-  final Keyspace keyspace = new Keyspace(1, 2, 42);
-  final Shard shard = keyspace.shard(0);
-  Partition partition;
-  final Entry entry = new Entry();
-  byte[] key = Bytes.of("k");
-  ConfigView limits = Config.defaults();
-  Random random = new Random();
+public abstract class ModelTest implements AggregateValue.Owner {
+  public final Keyspace keyspace = new Keyspace(1, 2, 42, ValueTypes.BUILT_IN);
+  public final Shard shard = keyspace.shard(0);
+  public Partition partition;
+  public final Entry entry = new Entry();
+  public byte[] key = Bytes.of("k");
+  public ConfigView limits = Config.defaults();
+  public Random random = new Random();
 
   @BeforeEach
   void lock() {
@@ -33,8 +34,9 @@ abstract class ModelTest implements AggregateValue.Owner {
   }
 
   @Override
-  public void store(Entry e, ValueType type, Encoding encoding, int n) {
-    partition.store(e, type, encoding, n, e.exists() ? e.expireAt() : Partition.NEVER, 0, true);
+  public void store(Entry entry, ValueType type, Encoding encoding, int n) {
+    partition.store(
+        entry, type, encoding, n, entry.exists() ? entry.expireAt() : Partition.NEVER, 0, true);
   }
 
   @Override
@@ -43,11 +45,11 @@ abstract class ModelTest implements AggregateValue.Owner {
   }
 
   /** Looks up a key; often some of the data moves first, as it may whenever the lock is free. */
-  void findAfterDefragmenting(Entry e, byte[] name) {
+  public void findAfterDefragmenting(Entry entry, byte[] name) {
     if (random.nextInt(8) == 0) {
       keyspace.defragmenter().request(Fragmentation.Effort.EVERYTHING);
       keyspace.defragmenter().step(1 + random.nextInt(200));
     }
-    partition.find(e.key(name, 0, name.length, keyspace.seed()));
+    partition.find(entry.key(name, 0, name.length, keyspace.seed()));
   }
 }

@@ -2,7 +2,8 @@ package io.hydrion.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.util.Effort;
+import io.hydrion.store.type.ValueTypes;
+import io.hydrion.testing.TestEffort;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -24,7 +25,7 @@ class PartitionTest {
   /** A hash tag of a slot in the shard. */
   private static final String TAG = "{key:60}";
 
-  private final Keyspace keyspace = new Keyspace(SHARDS, 2, 42);
+  private final Keyspace keyspace = new Keyspace(SHARDS, 2, 42, ValueTypes.BUILT_IN);
   private final Shard shard = keyspace.shard(3);
   private final Map<String, Value> model = new HashMap<>();
   private final Entry entry = new Entry();
@@ -86,36 +87,36 @@ class PartitionTest {
   }
 
   private void store(String key, int length, long expireAt, boolean keep) {
-    Entry e = find(key);
+    Entry entry = find(key);
     byte[] value = new byte[length];
     random.nextBytes(value);
-    int kept = keep && e.exists() ? Math.min(length, e.valueLength()) : 0;
+    int kept = keep && entry.exists() ? Math.min(length, entry.valueLength()) : 0;
     if (kept > 0) {
       System.arraycopy(model.get(key).bytes, 0, value, 0, kept);
     }
-    partition().store(e, ValueType.STRING, Encoding.RAW, length, expireAt, 7, keep);
-    System.arraycopy(value, kept, e.bytes(), e.valueOffset() + kept, length - kept);
+    partition().store(entry, ValueType.STRING, Encoding.RAW, length, expireAt, 7, keep);
+    System.arraycopy(value, kept, entry.bytes(), entry.valueOffset() + kept, length - kept);
     model.put(key, new Value(value, expireAt));
   }
 
   private void delete(String key) {
-    Entry e = find(key);
-    assertThat(e.exists()).isEqualTo(model.containsKey(key));
-    if (e.exists()) {
-      partition().delete(e);
+    Entry entry = find(key);
+    assertThat(entry.exists()).isEqualTo(model.containsKey(key));
+    if (entry.exists()) {
+      partition().delete(entry);
       model.remove(key);
     }
   }
 
   private void check(String key) {
-    Entry e = find(key);
+    Entry entry = find(key);
     Value value = model.get(key);
-    assertThat(e.exists()).isEqualTo(value != null);
+    assertThat(entry.exists()).isEqualTo(value != null);
     if (value != null) {
-      assertThat(e.copyKey()).isEqualTo(key.getBytes());
-      assertThat(e.copyValue()).isEqualTo(value.bytes);
-      assertThat(e.expireAt()).isEqualTo(value.expireAt);
-      assertThat(e.type()).isEqualTo(ValueType.STRING);
+      assertThat(entry.copyKey()).isEqualTo(key.getBytes());
+      assertThat(entry.copyValue()).isEqualTo(value.bytes);
+      assertThat(entry.expireAt()).isEqualTo(value.expireAt);
+      assertThat(entry.type()).isEqualTo(ValueType.STRING);
     }
   }
 
@@ -129,7 +130,7 @@ class PartitionTest {
     assertThat(partition().memory()).isEqualTo(blocks + partition().indexBytes());
     Set<String> walked = new HashSet<>();
     for (int slot = shard.firstSlot(); slot < shard.firstSlot() + shard.slots(); slot++) {
-      partition().forEach(slot, new Entry(), e -> walked.add(new String(e.copyKey())));
+      partition().forEach(slot, new Entry(), entry -> walked.add(new String(entry.copyKey())));
     }
     assertThat(walked).isEqualTo(model.keySet());
     CountedSizes.check(keyspace);
@@ -173,10 +174,10 @@ class PartitionTest {
   }
 
   private void changeExpiry(String key) {
-    Entry e = find(key);
-    if (e.exists()) {
+    Entry entry = find(key);
+    if (entry.exists()) {
       long expireAt = randomExpiry();
-      partition().setExpiry(e, expireAt);
+      partition().setExpiry(entry, expireAt);
       model.put(key, new Value(model.get(key).bytes, expireAt));
       check(key);
     }
@@ -195,7 +196,8 @@ class PartitionTest {
   private int expire(int most) {
     Set<String> gone = new HashSet<>();
     int looked =
-        partition().expireDue(now, most, new Entry(), e -> gone.add(new String(e.copyKey())));
+        partition()
+            .expireDue(now, most, new Entry(), entry -> gone.add(new String(entry.copyKey())));
     for (String key : gone) {
       assertThat(model.remove(key).expireAt).isLessThanOrEqualTo(now);
       check(key);
@@ -209,7 +211,7 @@ class PartitionTest {
       store(randomKey(), 10, randomExpiry(), false);
     }
     now += 2_500;
-    for (int calls = 0; partition().expireDue(now, 16, new Entry(), e -> {}) >= 16; calls++) {
+    for (int calls = 0; partition().expireDue(now, 16, new Entry(), entry -> {}) >= 16; calls++) {
       assertThat(calls).isLessThan(10_000);
     }
     model.values().removeIf(value -> value.expireAt <= now);
@@ -220,7 +222,7 @@ class PartitionTest {
 
   @Test
   void scan_whileKeysComeAndGo_missesNothingThatStays() {
-    for (int round = 0; round < Effort.times(5); round++) {
+    for (int round = 0; round < TestEffort.times(5); round++) {
       List<String> staying = new ArrayList<>();
       for (int i = 0; i < 100; i++) {
         String key = randomKey();
@@ -232,7 +234,8 @@ class PartitionTest {
         long cursor = 0;
         do {
           cursor =
-              partition().scan(slot, cursor, new Entry(), e -> seen.add(new String(e.copyKey())));
+              partition()
+                  .scan(slot, cursor, new Entry(), entry -> seen.add(new String(entry.copyKey())));
           for (int i = 0; i < 3; i++) {
             String key = randomKey();
             if (!staying.contains(key)) {
@@ -258,10 +261,10 @@ class PartitionTest {
       }
       int draws = keys * 200;
       Map<String, Integer> counts = new HashMap<>();
-      Entry e = new Entry();
+      Entry entry = new Entry();
       for (int i = 0; i < draws; i++) {
-        assertThat(partition().random(e, random, false)).isTrue();
-        counts.merge(new String(e.copyKey()), 1, Integer::sum);
+        assertThat(partition().random(entry, random, false)).isTrue();
+        counts.merge(new String(entry.copyKey()), 1, Integer::sum);
       }
       assertThat(counts.keySet()).isEqualTo(model.keySet());
       assertThat(counts.values()).allMatch(n -> n > 40 && n < 600);

@@ -49,7 +49,7 @@ import java.util.regex.Pattern;
  * The meaning of plans, a row at a time, as plainly as it can be said. A value is a Long, a Double,
  * a String with a character for each byte, or null.
  */
-final class Interpreter {
+public final class Interpreter {
   /** More rows are too many for a test. */
   static final int ROWS_MAX = 130_000;
 
@@ -57,7 +57,7 @@ final class Interpreter {
   private static final int PARTITION_MAX = 500;
 
   /** A value that its type can't hold, or too many rows. */
-  static final class Refused extends RuntimeException {
+  public static final class Refused extends RuntimeException {
     private static final long serialVersionUID = 1;
 
     Refused(String why) {
@@ -67,17 +67,17 @@ final class Interpreter {
 
   private final Map<Table, List<List<Object>>> tables;
 
-  Interpreter(Map<Table, List<List<Object>>> tables) {
+  public Interpreter(Map<Table, List<List<Object>>> tables) {
     this.tables = tables;
   }
 
-  static Object value(Object stored) {
+  public static Object value(Object stored) {
     return stored instanceof byte[] bytes
         ? new String(bytes, StandardCharsets.ISO_8859_1)
         : stored instanceof Double d && d == 0 ? (Object) 0.0 : stored;
   }
 
-  List<List<Object>> run(Plan plan) {
+  public List<List<Object>> run(Plan plan) {
     List<List<Object>> rows =
         switch (plan) {
           case Scan scan -> filter(tables.get(scan.table()), scan.filter());

@@ -29,18 +29,18 @@ import java.util.List;
 import java.util.Random;
 
 /** Random plans over some tables, whose outcome does not depend on the order of rows. */
-final class RandomPlans {
+public final class RandomPlans {
   private static final Comparison[] COMPARISONS = Comparison.values();
 
   private final Random random;
   private final List<Table> tables;
 
-  RandomPlans(Random random, List<Table> tables) {
+  public RandomPlans(Random random, List<Table> tables) {
     this.random = random;
     this.tables = tables;
   }
 
-  Plan plan(int depth) {
+  public Plan plan(int depth) {
     if (depth == 0) {
       int table = random.nextInt(tables.size());
       return new Scan("t" + table, tables.get(table));
@@ -86,7 +86,7 @@ final class RandomPlans {
     return new Join(left, right, kind, leftKeys, rightKeys, condition);
   }
 
-  Plan aggregate(Plan input) {
+  public Plan aggregate(Plan input) {
     List<Expression> keys = new ArrayList<>();
     List<AggregateCall> calls = new ArrayList<>();
     List<String> names = new ArrayList<>();
@@ -151,7 +151,7 @@ final class RandomPlans {
     return new Limit(new Sort(input, order(input)), random.nextInt(50), count);
   }
 
-  Expression condition(Plan input, int depth) {
+  public Expression condition(Plan input, int depth) {
     int kind = depth == 0 ? 0 : random.nextInt(9);
     return switch (kind) {
       case 1 -> Expressions.and(condition(input, depth - 1), condition(input, depth - 1));

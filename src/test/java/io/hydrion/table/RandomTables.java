@@ -8,7 +8,7 @@ import java.util.Random;
 
 /** Tables of random rows, and the same rows as the interpreter takes them. */
 public final class RandomTables {
-  static final List<Type> TYPES =
+  public static final List<Type> TYPES =
       List.of(
           Type.BOOL,
           Type.I32,
@@ -45,7 +45,7 @@ public final class RandomTables {
   }
 
   /** Appends rows to a table and to what the interpreter sees. */
-  void fill(Table table, List<List<Object>> model, int n) {
+  public void fill(Table table, List<List<Object>> model, int n) {
     Schema schema = table.schema();
     Rows rows = new Rows(schema);
     int[] shapes = random.ints(schema.columns().size(), 0, 5).toArray();

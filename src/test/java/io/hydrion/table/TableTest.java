@@ -17,6 +17,7 @@ import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Aggregate;
 import io.hydrion.table.plan.Plan.Filter;
 import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.table.plan.PlanTest;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,11 +25,11 @@ import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-class TableTest {
+public class TableTest {
   private static final Schema SCHEMA =
       Schema.builder().column("id", Type.I64).nullable("name", Type.TEXT).build();
 
-  static List<List<Object>> all(Table table) {
+  public static List<List<Object>> all(Table table) {
     return PlanTest.rows(CpuEngine.execute(new Scan("t", table), Query.unlimited()));
   }
 

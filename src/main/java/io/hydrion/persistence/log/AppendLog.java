@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -92,7 +92,7 @@ public final class AppendLog implements Closeable {
     this(directory, clock, policy, BUFFER);
   }
 
-  AppendLog(LogDirectory directory, Clock clock, FsyncPolicy policy, int capacity) {
+  public AppendLog(LogDirectory directory, Clock clock, FsyncPolicy policy, int capacity) {
     this.directory = directory;
     threads = new LogThreads(this, clock);
     buffer = new LogBuffer(directory, clock, capacity);
@@ -161,7 +161,7 @@ public final class AppendLog implements Closeable {
   }
 
   /** Appends a record that concerns no database, or names its own. */
-  long append(byte[] a, int off, int len) {
+  public long append(byte[] a, int off, int len) {
     return append(a, off, len, -1, -1);
   }
 
@@ -262,12 +262,12 @@ public final class AppendLog implements Closeable {
    * at a time.
    */
   public LogRewrite cut() {
-    LogCut cut = health.cut();
+    LogRotation cut = health.cut();
     threads.wantWrite();
     return new LogRewrite(this, cut, directory.temporarySnapshot());
   }
 
-  void install(LogCut cut, Path snapshot, boolean isRdb) throws IOException {
+  void install(LogRotation cut, Path snapshot, boolean isRdb) throws IOException {
     writer.write(false);
     if (cut.isRestart) {
       sync();
@@ -292,7 +292,7 @@ public final class AppendLog implements Closeable {
     threads.wantWrite();
   }
 
-  void abandon(LogCut cut, Path snapshot) {
+  void abandon(LogRotation cut, Path snapshot) {
     writer.write(false); // changes the file, which may still be due
     if (cut.isRestart && health.isRestarting(cut)) {
       health.fail(

@@ -1,7 +1,7 @@
 package io.hydrion.persistence.log;
 
 /** Reports from time to time how much of some files has been read. */
-final class LoadProgress {
+public final class LoadProgress {
   private static final int STEP = 2 << 20;
 
   private final LogSink sink;
@@ -12,13 +12,13 @@ final class LoadProgress {
   /**
    * @param total bytes of all files
    */
-  LoadProgress(LogSink sink, long total) {
+  public LoadProgress(LogSink sink, long total) {
     this.sink = sink;
     this.total = total;
   }
 
   /** Reports how many bytes of the current file have been read. */
-  void read(long bytes) {
+  public void read(long bytes) {
     long all = before + bytes;
     if (all - reported >= STEP || (all == total && all > reported)) {
       reported = all;
@@ -27,7 +27,7 @@ final class LoadProgress {
   }
 
   /** Reports that the current file, of this many bytes, has been read. */
-  void fileRead(long bytes) {
+  public void fileRead(long bytes) {
     read(bytes);
     before += bytes;
   }

@@ -16,7 +16,7 @@ final class LogBatch {
   /** The timestamp to write before the records, in s since the epoch; 0: none. */
   long second;
 
-  @Nullable LogCut cut;
+  @Nullable LogRotation cut;
 
   /**
    * @param from bytes left free before the records

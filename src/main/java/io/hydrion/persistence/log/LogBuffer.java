@@ -2,7 +2,7 @@ package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -253,7 +253,7 @@ final class LogBuffer {
 
   /** Closes the active batch, so that further records go to another one. */
   @GuardedBy("lock")
-  private void seal(@Nullable LogCut cut) {
+  private void seal(@Nullable LogRotation cut) {
     LogBatch b = active;
     if (b.isEmpty() && cut == null) {
       return;
@@ -306,8 +306,8 @@ final class LogBuffer {
 
   /** Directs further records to another file, which starts without a selected database. */
   @GuardedBy("lock")
-  LogCut cut(boolean isRestart) {
-    LogCut cut = new LogCut(appended, isRestart);
+  LogRotation cut(boolean isRestart) {
+    LogRotation cut = new LogRotation(appended, isRestart);
     lastSecond = 0;
     database = -1;
     openCuts.incrementAndGet();
@@ -320,14 +320,14 @@ final class LogBuffer {
   }
 
   /** Called when the file has been changed, or could not be. */
-  void done(LogCut cut) {
+  void done(LogRotation cut) {
     cut.done();
     openCuts.decrementAndGet();
   }
 
   /** Drops a batch that will not be written, and its cut. */
   void forget(LogBatch b) {
-    LogCut cut = b.cut;
+    LogRotation cut = b.cut;
     if (cut != null) {
       cut.failure = new IOException("the append log has failed");
       done(cut);

@@ -19,7 +19,7 @@ public final class LogDamageException extends IOException {
     this(file, offset, false, text);
   }
 
-  LogDamageException(String file, long offset, boolean canBeCut, String text) {
+  public LogDamageException(String file, long offset, boolean canBeCut, String text) {
     super(text);
     this.file = file;
     this.offset = offset;

@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.locks.ReentrantLock;
@@ -12,11 +12,11 @@ import java.util.concurrent.locks.ReentrantLock;
  * <p>Any thread may use the methods for the format of records. Only one thread at a time changes
  * the files, under the directory's own lock.
  */
-public abstract sealed class LogDirectory permits AofDirectory, WalDirectory {
-  final Disk disk;
-  final ReentrantLock lock = new ReentrantLock();
+public abstract class LogDirectory {
+  public final Disk disk;
+  public final ReentrantLock lock = new ReentrantLock();
 
-  LogDirectory(Disk disk) {
+  public LogDirectory(Disk disk) {
     this.disk = disk;
   }
 
@@ -69,15 +69,15 @@ public abstract sealed class LogDirectory permits AofDirectory, WalDirectory {
   // ---- the format of records
 
   /** The length of the header of each record. */
-  abstract int recordHead();
+  public abstract int recordHead();
 
   /** The checksum of a record for its header; computed before any lock is taken. */
-  abstract int recordSum(byte[] a, int off, int len);
+  public abstract int recordSum(byte[] a, int off, int len);
 
-  abstract void putRecordHead(byte[] to, int at, int len, int sum);
+  public abstract void putRecordHead(byte[] to, int at, int len, int sum);
 
   /** The maximum length of a batch's header. */
-  abstract int batchHead();
+  public abstract int batchHead();
 
   /**
    * Writes the header of a batch before its records.
@@ -86,19 +86,19 @@ public abstract sealed class LogDirectory permits AofDirectory, WalDirectory {
    * @param second the timestamp, in s since the epoch; 0: none
    * @return where the bytes to be written begin
    */
-  abstract int putBatchHead(byte[] a, int from, int to, long syncedSize, long second);
+  public abstract int putBatchHead(byte[] a, int from, int to, long syncedSize, long second);
 
   /** Whether a record is atomic without MULTI and EXEC in it. */
-  abstract boolean keepsRecordsWhole();
+  public abstract boolean keepsRecordsWhole();
 
   /**
    * Padding for the end of the file, so that later writes do not change the file's length. Empty if
    * the format has none.
    */
-  abstract byte[] padding(int bytes);
+  public abstract byte[] padding(int bytes);
 
   /** How many bytes after a batch {@link #putPaddingHead} may need. */
-  abstract int paddingHead();
+  public abstract int paddingHead();
 
   /**
    * Writes a new header for the remaining padding after a batch.
@@ -106,33 +106,33 @@ public abstract sealed class LogDirectory permits AofDirectory, WalDirectory {
    * @param bytes how much padding is left
    * @return the length of the header; -1 when too little padding is left
    */
-  abstract int putPaddingHead(byte[] a, int at, long bytes);
+  public abstract int putPaddingHead(byte[] a, int at, long bytes);
 
   /** Whether a batch may start with a timestamp. */
-  abstract boolean hasTimestamps();
+  public abstract boolean hasTimestamps();
 
   /**
    * A mark to append after a sync, which tells the next start that earlier bytes were synced: if
    * damaged, they were not torn by a crash. Empty if batch headers contain this.
    */
-  abstract byte[] syncMark(long synced, long at);
+  public abstract byte[] syncMark(long synced, long at);
 
   // ---- files
 
   /** Finds the existing files without loading them; creates the directory. */
-  abstract void open() throws IOException;
+  public abstract void open() throws IOException;
 
   /** The end position after loading; after {@link #open}, one beyond it. */
-  abstract long position();
+  public abstract long position();
 
   /** Opens the last file of the log, or creates the first one. */
-  abstract Disk.Output resume(SnapshotWriter empty) throws IOException;
+  public abstract Disk.Output resume(SnapshotWriter empty) throws IOException;
 
   /** The path of the file opened last. */
-  abstract Path current();
+  public abstract Path current();
 
   /** Whether a file is so long that another should follow. */
-  abstract boolean isFull(long fileSize);
+  public abstract boolean isFull(long fileSize);
 
   /**
    * Opens the next file; the previous one is complete and synced, and the caller closes it.
@@ -141,7 +141,7 @@ public abstract sealed class LogDirectory permits AofDirectory, WalDirectory {
    *     incomplete
    * @throws CannotBeginException when nothing has changed
    */
-  abstract Disk.Output begin(long position, boolean isApart) throws IOException;
+  public abstract Disk.Output begin(long position, boolean isApart) throws IOException;
 
   /**
    * Replaces the log by a snapshot and the files that start at its position or later.
@@ -149,20 +149,20 @@ public abstract sealed class LogDirectory permits AofDirectory, WalDirectory {
    * @param isRdb whether it is an RDB file, and not a file of commands
    * @throws CannotBeginException when nothing has changed
    */
-  abstract void install(Path temporary, boolean isRdb, long position, boolean isApart)
+  public abstract void install(Path temporary, boolean isRdb, long position, boolean isApart)
       throws IOException;
 
   /** Deletes files made obsolete by a rewrite; failures do no harm. */
-  abstract void clean();
+  public abstract void clean();
 
   /** Updates the size of the current file. */
-  abstract void currentSize(long bytes);
+  public abstract void currentSize(long bytes);
 
   /** The step failed before it changed anything that a later start would see. */
-  static final class CannotBeginException extends IOException {
+  public static final class CannotBeginException extends IOException {
     private static final long serialVersionUID = 1;
 
-    CannotBeginException(IOException cause) {
+    public CannotBeginException(IOException cause) {
       super(cause.getMessage(), cause);
     }
   }

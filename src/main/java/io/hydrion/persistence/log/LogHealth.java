@@ -1,7 +1,7 @@
 package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +21,7 @@ final class LogHealth {
   private volatile boolean isStopped = true;
 
   /** The cut that follows a failure, until its snapshot is installed. */
-  private volatile @Nullable LogCut restart;
+  private volatile @Nullable LogRotation restart;
 
   private volatile long healAtNs;
   private volatile Consumer<@Nullable LogFailure> listener = why -> {};
@@ -52,13 +52,13 @@ final class LogHealth {
     return restart != null;
   }
 
-  boolean isRestarting(LogCut cut) {
+  boolean isRestarting(LogRotation cut) {
     return restart == cut;
   }
 
   /** Whether the cut that follows a failure is still to be done. */
   boolean hasRestart() {
-    LogCut cut = restart;
+    LogRotation cut = restart;
     return cut != null && !cut.isDone();
   }
 
@@ -160,7 +160,7 @@ final class LogHealth {
    * Directs further records to another file. After a failure they are kept again, but only a
    * snapshot of this moment completes that file.
    */
-  LogCut cut() {
+  LogRotation cut() {
     buffer.lock.lock();
     try {
       if (failure == null) {
@@ -168,7 +168,7 @@ final class LogHealth {
       }
       buffer.clear();
       buffer.keep();
-      LogCut cut = buffer.cut(true);
+      LogRotation cut = buffer.cut(true);
       restart = cut;
       return cut;
     } finally {
@@ -187,7 +187,7 @@ final class LogHealth {
   }
 
   /** Called when the file and the snapshot before it have become the log. */
-  void installed(LogCut cut) {
+  void installed(LogRotation cut) {
     buffer.lock.lock();
     try {
       if (restart == cut) {

@@ -12,10 +12,10 @@ import java.nio.file.Path;
  */
 public final class LogRewrite {
   private final AppendLog log;
-  private final LogCut cut;
+  private final LogRotation cut;
   private final Path snapshot;
 
-  LogRewrite(AppendLog log, LogCut cut, Path snapshot) {
+  LogRewrite(AppendLog log, LogRotation cut, Path snapshot) {
     this.log = log;
     this.cut = cut;
     this.snapshot = snapshot;

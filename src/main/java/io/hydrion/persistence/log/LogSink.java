@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 
 /** Receives the content of a log in order when it is loaded. */

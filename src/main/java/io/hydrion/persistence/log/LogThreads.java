@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;

@@ -1,8 +1,8 @@
 package io.hydrion.persistence.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.util.Clock;
-import io.hydrion.util.Disk;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
@@ -56,7 +56,7 @@ final class LogWriter {
 
   /** A change of file to make before the next batch. */
   @GuardedBy("fileLock")
-  private @Nullable LogCut due;
+  private @Nullable LogRotation due;
 
   /** The last synced position that needs no mark of its own; guarded by syncLock. */
   private long markEnd;
@@ -273,7 +273,7 @@ final class LogWriter {
     assert fileLock.isHeldByCurrentThread();
     long target = buffer.end();
     while (true) {
-      LogCut cut = due;
+      LogRotation cut = due;
       if (cut != null) {
         if (!mayChange) {
           return;
@@ -297,7 +297,7 @@ final class LogWriter {
         }
         queue.add(b);
       }
-      LogCut then = b.cut;
+      LogRotation then = b.cut;
       if (then != null && then.isRestart) {
         due = then;
         queue.remove(b);
@@ -511,7 +511,7 @@ final class LogWriter {
 
   /** Closes the file and opens the next one; a cut that fails early leaves the file as it is. */
   @GuardedBy("fileLock")
-  private void change(LogCut cut) {
+  private void change(LogRotation cut) {
     assert syncLock.isHeldByCurrentThread();
     try {
       if (health.isStopped() && !cut.isRestart) {

@@ -1,6 +1,6 @@
 package io.hydrion.persistence.log;
 
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 
 /** Writes the snapshot of an empty server, the base of a new log. */

@@ -1,7 +1,8 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 

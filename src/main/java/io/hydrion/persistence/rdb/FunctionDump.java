@@ -1,5 +1,10 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.Crc64;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;

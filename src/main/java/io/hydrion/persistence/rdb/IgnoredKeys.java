@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbString;
+
 /** Ignores the content of an RDB file. */
 public class IgnoredKeys implements RdbFileSink {
   @Override

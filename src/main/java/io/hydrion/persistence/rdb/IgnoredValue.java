@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
 
 /** Ignores a value. */

@@ -2,6 +2,8 @@ package io.hydrion.persistence.rdb;
 
 import io.hydrion.config.ConfigView;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -219,16 +221,16 @@ public final class KeyspaceLoader
    *
    * @throws RdbFormatException when the key exists and must not be replaced
    */
-  static void findPlace(Partition in, Entry e, boolean replaces) {
-    if (!in.find(e)) {
+  static void findPlace(Partition in, Entry entry, boolean replaces) {
+    if (!in.find(entry)) {
       return;
     }
     if (!replaces) {
-      String key = Bytes.string(e.keyBytes(), e.keyOffset(), e.keyLength());
+      String key = Bytes.string(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
       throw new RdbFormatException("the key '" + key + "' occurs twice");
     }
-    in.delete(e);
-    boolean unused = in.find(e);
+    in.delete(entry);
+    boolean unused = in.find(entry);
   }
 
   @Override

@@ -1,9 +1,12 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.BitSet;

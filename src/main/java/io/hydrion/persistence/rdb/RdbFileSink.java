@@ -1,5 +1,8 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+
 /**
  * Receives the content of an RDB file in order. Strings are valid only during the call. Any method
  * may throw {@link RdbFormatException} to reject the file.

@@ -1,7 +1,9 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.Crc64;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Locale;

@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -35,22 +36,27 @@ public final class RdbKeyWriter {
    * @param frequency its LFU counter, 0 to 255; -1: not written (Redis writes it with an LFU
    *     policy)
    */
-  public void write(int ofDatabase, Partition partition, Entry e, long idleSeconds, int frequency) {
-    AggregateValue value = AggregateValue.orNull(partition, e);
-    write(ofDatabase, e, value, idleSeconds, frequency);
+  public void write(
+      int ofDatabase, Partition partition, Entry entry, long idleSeconds, int frequency) {
+    AggregateValue value = AggregateValue.orNull(partition, entry);
+    write(ofDatabase, entry, value, idleSeconds, frequency);
   }
 
   /** As above, for a record that does not change, with its elements; null for a string. */
   public void write(
-      int ofDatabase, Entry e, @Nullable AggregateValue value, long idleSeconds, int frequency) {
+      int ofDatabase,
+      Entry entry,
+      @Nullable AggregateValue value,
+      long idleSeconds,
+      int frequency) {
     if (database != ofDatabase) {
       database = ofDatabase;
       out.u8(RdbOpcode.DATABASE);
       out.length(ofDatabase);
     }
-    if (e.hasExpiry()) {
+    if (entry.hasExpiry()) {
       out.u8(RdbOpcode.EXPIRY_MS);
-      out.int64(e.expireAt());
+      out.int64(entry.expireAt());
     }
     if (idleSeconds >= 0) {
       out.u8(RdbOpcode.IDLE);
@@ -60,7 +66,7 @@ public final class RdbKeyWriter {
       out.u8(RdbOpcode.FREQUENCY);
       out.u8(frequency);
     }
-    values.writeKeyAndValue(e, value);
+    values.writeKeyAndValue(entry, value);
     keys++;
   }
 

@@ -1,5 +1,9 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+
 /** Skips the data of modules in RDB files, which only the modules can interpret. */
 final class RdbModules {
   /** The marker of an unsigned number. */

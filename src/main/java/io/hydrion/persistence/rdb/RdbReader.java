@@ -1,8 +1,15 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.Listpack;
+import io.hydrion.persistence.rdb.encoding.PackedInput;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.persistence.rdb.encoding.Ziplist;
+import io.hydrion.persistence.rdb.encoding.Zipmap;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.DoubleText;
+import io.hydrion.util.text.DoubleText;
 import java.util.Locale;
 
 /** Reads values in all encodings of every {@link RdbVersion}, and trusts none of them. */

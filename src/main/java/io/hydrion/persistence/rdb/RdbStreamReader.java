@@ -1,7 +1,11 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.memory.Heap;
-import io.hydrion.store.StoreFullException;
+import io.hydrion.persistence.rdb.encoding.Listpack;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
@@ -202,7 +206,7 @@ final class RdbStreamReader {
     in.hold(name);
     long ms = in.length();
     long seq = in.length();
-    long entriesRead = type == RdbType.STREAM_LISTPACKS ? ValueSink.NOT_SAID : in.length();
+    long entriesRead = type == RdbType.STREAM_LISTPACKS ? ValueSink.UNSPECIFIED : in.length();
     in.release();
     sink.streamGroup(name, ms, seq, entriesRead);
     readPending();

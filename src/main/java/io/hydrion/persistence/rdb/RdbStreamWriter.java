@@ -1,9 +1,11 @@
 package io.hydrion.persistence.rdb;
 
-import io.hydrion.store.ConsumerGroup;
-import io.hydrion.store.StreamCursor;
-import io.hydrion.store.StreamProducers;
-import io.hydrion.store.StreamValue;
+import io.hydrion.persistence.rdb.encoding.ListpackWriter;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamCursor;
+import io.hydrion.store.stream.StreamProducers;
+import io.hydrion.store.stream.StreamValue;
 import io.hydrion.util.Bytes;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 

@@ -1,10 +1,12 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
-import io.hydrion.util.DoubleText;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.text.DoubleText;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
@@ -276,7 +278,7 @@ public final class RdbToCommands {
       group = name.copy();
       begin("XGROUP", 7);
       out.word("CREATE").bytes(key).bytes(group).id(lastMs, lastSeq);
-      out.word("ENTRIESREAD").number(entriesRead == NOT_SAID ? -1 : entriesRead);
+      out.word("ENTRIESREAD").number(entriesRead == UNSPECIFIED ? -1 : entriesRead);
     }
 
     @Override

@@ -1,14 +1,15 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.AggregateValue;
-import io.hydrion.store.ArrayValue;
 import io.hydrion.store.Entry;
-import io.hydrion.store.HashValue;
-import io.hydrion.store.ListValue;
 import io.hydrion.store.Partition;
-import io.hydrion.store.SetValue;
-import io.hydrion.store.SortedSetValue;
-import io.hydrion.store.StreamValue;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.store.zset.SortedSetValue;
 import org.jspecify.annotations.Nullable;
 
 /** Writes values in the encodings of RDB version 10, which all its readers know. */
@@ -55,32 +56,32 @@ public final class RdbWriter {
    *
    * @param value its elements; null for a string
    */
-  void writeKeyAndValue(Entry e, @Nullable AggregateValue value) {
-    named = e;
-    write(e, value);
+  void writeKeyAndValue(Entry entry, @Nullable AggregateValue value) {
+    named = entry;
+    write(entry, value);
     named = null;
   }
 
   private void begin(int type) {
     out.u8(type);
-    Entry e = named;
-    if (e != null) {
-      out.string(e.keyBytes(), e.keyOffset(), e.keyLength());
+    Entry entry = named;
+    if (entry != null) {
+      out.string(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
   }
 
   /** Writes the type and value of an entry; the shard's lock is held. */
-  public void writeValue(Partition partition, Entry e) {
-    write(e, AggregateValue.orNull(partition, e));
+  public void writeValue(Partition partition, Entry entry) {
+    write(entry, AggregateValue.orNull(partition, entry));
   }
 
-  private void write(Entry e, @Nullable AggregateValue value) {
+  private void write(Entry entry, @Nullable AggregateValue value) {
     if (value == null) {
       begin(RdbType.STRING);
-      out.string(e.bytes(), e.valueOffset(), e.valueLength());
+      out.string(entry.bytes(), entry.valueOffset(), entry.valueLength());
       return;
     }
-    switch (e.type()) {
+    switch (entry.type()) {
       case SET -> set((SetValue) value);
       case HASH -> hash((HashValue) value);
       case LIST -> list((ListValue) value);

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -85,7 +87,7 @@ final class StringBatch {
       long hash = SeededHash.of(bytes, offsets[i], keyLengths[i], keyspace.seed());
       hashes[i] = (int) (hash >>> 32);
     }
-    keyspace.touch(database, slots, hashes, elements, count);
+    keyspace.prefetch(database, slots, hashes, elements, count);
     Arrays.fill(firstOfShard, -1);
     for (int i = count - 1; i >= 0; i--) {
       int shard = keyspace.shardIndexOfSlot(slots[i]);

@@ -1,7 +1,9 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Keyspace;
-import io.hydrion.util.Uninterrupted;
+import io.hydrion.util.Uninterruptibles;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +55,7 @@ final class StringStorer implements AutoCloseable {
     }
     rethrow();
     put(batch);
-    batch = Uninterrupted.get(free::take);
+    batch = Uninterruptibles.get(free::take);
   }
 
   /** Waits until all keys are stored; no more may follow. */
@@ -83,11 +85,11 @@ final class StringStorer implements AutoCloseable {
       return;
     }
     put(end);
-    Uninterrupted.run(running::join);
+    Uninterruptibles.run(running::join);
   }
 
   private void storeAll() {
-    for (StringBatch next; (next = Uninterrupted.get(full::take)) != end; ) {
+    for (StringBatch next; (next = Uninterruptibles.get(full::take)) != end; ) {
       if (failure == null) {
         try {
           next.store();

@@ -2,18 +2,20 @@ package io.hydrion.persistence.rdb;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.AggregateValue;
-import io.hydrion.store.ArrayValue;
-import io.hydrion.store.ConsumerGroup;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
-import io.hydrion.store.HashValue;
-import io.hydrion.store.ListValue;
 import io.hydrion.store.Partition;
-import io.hydrion.store.SetValue;
-import io.hydrion.store.SortedSetValue;
-import io.hydrion.store.StreamValue;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -132,7 +134,7 @@ public final class ValueBuilder implements ValueSink {
   public void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead) {
     group = stream.group(name.bytes(), name.offset(), name.length());
     mustBe(group == null);
-    long read = entriesRead == NOT_SAID ? stream.entriesReadAt(lastMs, lastSeq) : entriesRead;
+    long read = entriesRead == UNSPECIFIED ? stream.entriesReadAt(lastMs, lastSeq) : entriesRead;
     group = stream.createGroup(name.bytes(), name.offset(), name.length(), lastMs, lastSeq, read);
   }
 

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
 
 /**
@@ -8,7 +10,7 @@ import io.hydrion.util.ByteRanges;
  */
 public interface ValueSink {
   /** The number of entries that a group has read, in formats that do not contain it. */
-  long NOT_SAID = -2;
+  long UNSPECIFIED = -2;
 
   void string(RdbString value);
 
@@ -43,7 +45,7 @@ public interface ValueSink {
   /**
    * A consumer group.
    *
-   * @param entriesRead -1: unknown; {@link #NOT_SAID}: to be derived from the rest
+   * @param entriesRead -1: unknown; {@link #UNSPECIFIED}: to be derived from the rest
    */
   void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead);
 

@@ -1,14 +1,14 @@
 package io.hydrion.persistence.snapshot;
 
 import io.hydrion.persistence.rdb.RdbKeyWriter;
-import io.hydrion.persistence.rdb.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.BeforeImage;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
-import io.hydrion.store.StoreFullException;
+import io.hydrion.store.arena.StoreFullException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;

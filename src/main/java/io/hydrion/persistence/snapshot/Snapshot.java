@@ -3,14 +3,14 @@ package io.hydrion.persistence.snapshot;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
-import io.hydrion.persistence.rdb.RdbOutput;
 import io.hydrion.persistence.rdb.RdbWriter;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.SnapshotListener;
-import io.hydrion.util.Uninterrupted;
+import io.hydrion.util.Uninterruptibles;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -73,10 +73,10 @@ public final class Snapshot {
   /** Access statistics of keys, if they are to be saved. */
   public interface Usage {
     /** A key's idle time in seconds; -1: not saved. */
-    long idleSeconds(Entry e);
+    long idleSeconds(Entry entry);
 
     /** A key's LFU counter, 0 to 255; -1: not saved. */
-    int frequency(Entry e);
+    int frequency(Entry entry);
   }
 
   private final Keyspace keyspace;
@@ -125,8 +125,8 @@ public final class Snapshot {
     return slots == null || (next >= 0 && next < shard.firstSlot() + shard.slots());
   }
 
-  private boolean isWanted(Entry e) {
-    return slots == null || slots.get(e.slot());
+  private boolean isWanted(Entry entry) {
+    return slots == null || slots.get(entry.slot());
   }
 
   private long wantedKeys(Shard shard, Partition partition) {
@@ -302,7 +302,7 @@ public final class Snapshot {
     writer.start();
     walk();
     queue.end();
-    Uninterrupted.run(writer::join);
+    Uninterruptibles.run(writer::join);
     queue.release();
     Throwable failed = failure;
     if (failed != null) {
@@ -520,7 +520,7 @@ public final class Snapshot {
             enqueueBuffer();
           }
           shard.endSnapshot(number);
-          e.letGo();
+          e.clear();
         }
       } finally {
         shard.unlock();

@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.ConfigView;
 import io.hydrion.persistence.rdb.RdbFileWriter;
-import io.hydrion.persistence.rdb.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.Shard;
-import io.hydrion.util.Disk;
-import io.hydrion.util.Uninterrupted;
+import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.util.concurrent.locks.LockSupport;
 
@@ -78,7 +78,7 @@ public final class SnapshotWarmUp {
   private void contend() {
     Thread other = Thread.ofPlatform().daemon().start(this::lockOften);
     lockOften();
-    Uninterrupted.run(other::join);
+    Uninterruptibles.run(other::join);
   }
 
   private void lockOften() {

@@ -1,8 +1,8 @@
 package io.hydrion.persistence.snapshot;
 
 import io.hydrion.config.ConfigView;
-import io.hydrion.persistence.rdb.RdbString;
 import io.hydrion.persistence.rdb.ValueBuilder;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -10,6 +10,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.type.ValueTypes;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.SplittableRandom;
@@ -24,7 +25,7 @@ final class WarmUpKeys implements AggregateValue.Owner {
   private static final int VALUE_BYTES = 64;
   private static final int LONG_VALUE_BYTES = 500;
 
-  private final Keyspace keyspace = new Keyspace(1, 1, 0);
+  private final Keyspace keyspace = new Keyspace(1, 1, 0, ValueTypes.BUILT_IN);
   private final Shard shard = keyspace.shard(0);
   private final Partition partition;
   private final ConfigView limits;

@@ -1,10 +1,11 @@
 package io.hydrion.table.cpu;
 
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
+import io.hydrion.table.aggregate.KeyTable;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
 import java.util.Arrays;
 import java.util.List;
 
@@ -13,8 +14,8 @@ final class BuildSide {
   /** Fewer rows than this fit in the cache regardless of their order. */
   private static final int LARGE = 1 << 16;
 
-  private final Memory memory;
-  private final Chunk rows;
+  private final MemoryTracker memory;
+  private final DataChunk rows;
 
   /** Its columns, followed by the keys. */
   final Vector[] columns;
@@ -35,7 +36,7 @@ final class BuildSide {
   private final long taken;
 
   /** Takes rows whose last columns are the keys; none of these may be NULL. */
-  BuildSide(Chunk rows, List<Type> keyTypes, Query query) {
+  BuildSide(DataChunk rows, List<Type> keyTypes, Query query) {
     memory = query.memory();
     this.rows = rows;
     columns = rows.vectors();

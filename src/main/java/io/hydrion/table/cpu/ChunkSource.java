@@ -1,12 +1,12 @@
 package io.hydrion.table.cpu;
 
-import io.hydrion.table.data.OpenSegment;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
 import io.hydrion.table.expression.Batch;
 
 /** Scans in-memory rows in their stored order. */
-final class ChunkSource implements Source {
+final class ChunkSource implements PipelineSource {
   private static final int MORSEL = 32 * Scratch.ROWS;
 
   private final Vector[] columns;
@@ -23,7 +23,7 @@ final class ChunkSource implements Source {
   }
 
   @Override
-  public void run(int morsel, Worker worker, Stage to) {
+  public void run(int morsel, QueryWorker worker, Stage to) {
     int end = Math.min(size, (morsel + 1) * MORSEL);
     for (int from = morsel * MORSEL; from < end; from += Scratch.ROWS) {
       worker.query.check();

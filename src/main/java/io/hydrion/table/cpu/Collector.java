@@ -1,7 +1,7 @@
 package io.hydrion.table.cpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.plan.Field;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,17 +14,17 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 final class Collector implements Stage.Factory {
   private final List<Field> fields;
-  private final Memory memory;
+  private final MemoryTracker memory;
   private final long wanted;
   private final AtomicLong collected = new AtomicLong();
 
   @GuardedBy("this")
-  private final TreeMap<Integer, Chunk> chunks = new TreeMap<>();
+  private final TreeMap<Integer, DataChunk> chunks = new TreeMap<>();
 
   /**
    * @param wanted how many rows are enough; more may come
    */
-  Collector(List<Field> fields, Memory memory, long wanted) {
+  Collector(List<Field> fields, MemoryTracker memory, long wanted) {
     this.fields = fields;
     this.memory = memory;
     this.wanted = wanted;
@@ -35,11 +35,11 @@ final class Collector implements Stage.Factory {
   }
 
   @Override
-  public Stage create(Worker worker) {
+  public Stage create(QueryWorker worker) {
     return batch -> {
-      Chunk chunk;
+      DataChunk chunk;
       synchronized (this) {
-        chunk = chunks.computeIfAbsent(worker.morsel, morsel -> new Chunk(fields, memory));
+        chunk = chunks.computeIfAbsent(worker.morsel, morsel -> new DataChunk(fields, memory));
       }
       if (chunk.size() < wanted) {
         chunk.append(batch);
@@ -48,13 +48,13 @@ final class Collector implements Stage.Factory {
     };
   }
 
-  synchronized List<Chunk> chunks() {
+  synchronized List<DataChunk> chunks() {
     return new ArrayList<>(chunks.values());
   }
 
   Result result() {
     List<Result.Page> pages = new ArrayList<>();
-    for (Chunk chunk : chunks()) {
+    for (DataChunk chunk : chunks()) {
       pages.add(new Result.Page(chunk.size(), List.of(chunk.vectors())));
     }
     return new Result(fields, pages);

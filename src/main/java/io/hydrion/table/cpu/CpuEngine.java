@@ -43,7 +43,7 @@ public final class CpuEngine {
   private final Estimates estimates = new Estimates();
 
   /** The rows of the plans that are read more than once. */
-  private final IdentityHashMap<Plan, Chunk> shared = new IdentityHashMap<>();
+  private final IdentityHashMap<Plan, DataChunk> shared = new IdentityHashMap<>();
 
   private CpuEngine(Query query) {
     this.query = query;
@@ -84,9 +84,9 @@ public final class CpuEngine {
    */
   public static Result executeInOrder(Plan plan, int[] order, Query query) {
     Collector all = new CpuEngine(query).collect(Optimizer.optimize(plan));
-    Chunk rows = Chunk.concat(all.chunks(), plan.fields(), query.memory());
+    DataChunk rows = DataChunk.concat(all.chunks(), plan.fields(), query.memory());
     Collector ordered = new Collector(plan.fields(), query.memory(), Long.MAX_VALUE);
-    Workers.run(
+    MorselScheduler.run(
         query, new OrderedSource(rows.vectors(), order, 0, order.length), ordered, () -> true);
     rows.release();
     return ordered.result();
@@ -99,16 +99,17 @@ public final class CpuEngine {
   }
 
   /** Computes a plan's rows and passes them to the stages of the participating threads. */
-  private void run(Plan plan, Stage.Factory to, Workers.Demand demand) {
-    Chunk rows = shared.get(plan);
+  private void run(Plan plan, Stage.Factory to, MorselScheduler.Demand demand) {
+    DataChunk rows = shared.get(plan);
     if (rows != null) {
-      Workers.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
+      MorselScheduler.run(query, new ChunkSource(rows.vectors(), rows.size()), to, demand);
       return;
     }
     switch (plan) {
       case Scan scan -> {
-        Source source = new ScanSource(scan);
-        Workers.run(query, source, worker -> filter(scan.filter(), to.create(worker)), demand);
+        PipelineSource source = new ScanSource(scan);
+        MorselScheduler.run(
+            query, source, worker -> filter(scan.filter(), to.create(worker)), demand);
       }
       case Filter filter ->
           run(filter.input(), worker -> filter(filter.condition(), to.create(worker)), demand);
@@ -157,21 +158,21 @@ public final class CpuEngine {
             });
   }
 
-  private void join(Join join, Stage.Factory to, Workers.Demand demand) {
+  private void join(Join join, Stage.Factory to, MorselScheduler.Demand demand) {
     SemiJoinReduction reduction =
         shared.containsKey(join.right()) ? null : SemiJoinReduction.of(join, estimates);
     if (reduction == null) {
       hashJoin(join, to, demand);
       return;
     }
-    Chunk rows = materialize(reduction.small());
+    DataChunk rows = materialize(reduction.small());
     shared.put(reduction.small(), rows);
     hashJoin(reduction.join(), to, demand);
     shared.remove(reduction.small());
     rows.release();
   }
 
-  private void hashJoin(Join join, Stage.Factory to, Workers.Demand demand) {
+  private void hashJoin(Join join, Stage.Factory to, MorselScheduler.Demand demand) {
     Plan right = join.right();
     List<Type> types = join.rightKeys().stream().map(Expression::type).toList();
     List<Expression> columns = new ArrayList<>(right.columns());
@@ -182,8 +183,8 @@ public final class CpuEngine {
     List<Expression> known =
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
     Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
-    Chunk all = materialize(rows);
-    if (demand.equals(Workers.Demand.UNORDERED) && PartitionedJoin.pays(join, all)) {
+    DataChunk all = materialize(rows);
+    if (demand.equals(MorselScheduler.Demand.UNORDERED) && PartitionedJoin.pays(join, all)) {
       PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
       run(join.left(), partitioned, demand);
       partitioned.finish();
@@ -195,20 +196,20 @@ public final class CpuEngine {
   }
 
   /** All rows of a plan, in any order. */
-  private Chunk materialize(Plan plan) {
-    ConcurrentLinkedQueue<Chunk> chunks = new ConcurrentLinkedQueue<>();
+  private DataChunk materialize(Plan plan) {
+    ConcurrentLinkedQueue<DataChunk> chunks = new ConcurrentLinkedQueue<>();
     run(
         plan,
         worker -> {
-          Chunk chunk = new Chunk(plan.fields(), query.memory());
+          DataChunk chunk = new DataChunk(plan.fields(), query.memory());
           chunks.add(chunk);
           return chunk::append;
         },
-        Workers.Demand.UNORDERED);
-    return Chunk.concat(new ArrayList<>(chunks), plan.fields(), query.memory());
+        MorselScheduler.Demand.UNORDERED);
+    return DataChunk.concat(new ArrayList<>(chunks), plan.fields(), query.memory());
   }
 
-  private void aggregate(Aggregate aggregate, Stage.Factory to, Workers.Demand demand) {
+  private void aggregate(Aggregate aggregate, Stage.Factory to, MorselScheduler.Demand demand) {
     ConcurrentLinkedQueue<Groups> all = new ConcurrentLinkedQueue<>();
     run(
         aggregate.input(),
@@ -217,14 +218,14 @@ public final class CpuEngine {
           all.add(groups);
           return groups;
         },
-        Workers.Demand.UNORDERED);
+        MorselScheduler.Demand.UNORDERED);
     if (all.isEmpty()) {
-      all.add(new Groups(aggregate, new Worker(query)));
+      all.add(new Groups(aggregate, new QueryWorker(query)));
     }
     for (Groups groups : all.size() == 1 ? List.of(all.remove()) : merge(aggregate, all)) {
       int size = groups.size();
       Vector[] columns = groups.finish(aggregate.fields(), query.memory());
-      Workers.run(query, new ChunkSource(columns, size), to, demand);
+      MorselScheduler.run(query, new ChunkSource(columns, size), to, demand);
     }
   }
 
@@ -236,26 +237,26 @@ public final class CpuEngine {
     }
     int parts = total < MERGED_ALONE ? 1 : query.threads();
     Groups[] merged = new Groups[parts];
-    Source source =
-        new Source() {
+    PipelineSource source =
+        new PipelineSource() {
           @Override
           public int morsels() {
             return parts;
           }
 
           @Override
-          public void run(int morsel, Worker worker, Stage to) {
+          public void run(int morsel, QueryWorker worker, Stage to) {
             merged[morsel] = new Groups(aggregate, worker);
             all.forEach(groups -> merged[morsel].merge(groups, morsel, parts));
           }
         };
-    Workers.run(query, source, worker -> batch -> {}, () -> true);
+    MorselScheduler.run(query, source, worker -> batch -> {}, () -> true);
     all.forEach(Groups::release);
     return List.of(merged);
   }
 
   /** In-memory rows, with the sort keys after their columns. */
-  private record Sorted(Chunk rows, int[] order) {}
+  private record Sorted(DataChunk rows, int[] order) {}
 
   /** Sorts the rows of a plan; null when there are none. */
   private @Nullable Sorted sort(Plan plan, List<SortKey> by, long wanted) {
@@ -267,34 +268,36 @@ public final class CpuEngine {
           all.add(rows);
           return rows;
         },
-        Workers.Demand.UNORDERED);
+        MorselScheduler.Demand.UNORDERED);
     if (all.isEmpty()) {
       return null;
     }
     List<Field> fields = all.element().fields();
-    Chunk rows = Chunk.concat(all.stream().map(SortBuffer::rows).toList(), fields, query.memory());
+    DataChunk rows =
+        DataChunk.concat(all.stream().map(SortBuffer::rows).toList(), fields, query.memory());
     return new Sorted(rows, SortBuffer.order(rows.vectors(), rows.size(), by, query));
   }
 
-  private void sort(Sort sort, long offset, long count, Stage.Factory to, Workers.Demand demand) {
+  private void sort(
+      Sort sort, long offset, long count, Stage.Factory to, MorselScheduler.Demand demand) {
     long wanted = count > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + count;
     Sorted sorted = sort(sort.input(), sort.keys(), wanted);
     if (sorted == null) {
       return;
     }
-    Chunk rows = sorted.rows;
-    Source source =
+    DataChunk rows = sorted.rows;
+    PipelineSource source =
         new OrderedSource(
             Arrays.copyOf(rows.vectors(), sort.fields().size()),
             sorted.order,
             (int) Math.min(offset, rows.size()),
             (int) Math.min(wanted, rows.size()));
-    Workers.run(query, source, to, demand);
+    MorselScheduler.run(query, source, to, demand);
     query.memory().give(4L * sorted.order.length);
     rows.release();
   }
 
-  private void window(Window window, Stage.Factory to, Workers.Demand demand) {
+  private void window(Window window, Stage.Factory to, MorselScheduler.Demand demand) {
     Plan input = window.input();
     List<Expression> columns = new ArrayList<>(input.columns());
     window.calls().forEach(call -> columns.addAll(call.arguments()));
@@ -306,25 +309,25 @@ public final class CpuEngine {
     if (sorted == null) {
       return;
     }
-    Chunk rows = sorted.rows;
+    DataChunk rows = sorted.rows;
     rows.arrange(sorted.order, columns.size() + by.size(), query.memory());
     query.memory().give(4L * sorted.order.length);
     Vector[] all = new WindowFunctions(window, rows, query).compute();
-    Workers.run(query, new ChunkSource(all, rows.size()), to, demand);
+    MorselScheduler.run(query, new ChunkSource(all, rows.size()), to, demand);
     rows.release();
   }
 
-  private void limit(Limit limit, Stage.Factory to, Workers.Demand demand) {
+  private void limit(Limit limit, Stage.Factory to, MorselScheduler.Demand demand) {
     long offset = limit.offset();
     long wanted = limit.count() > Long.MAX_VALUE - offset ? Long.MAX_VALUE : offset + limit.count();
     Collector collector = new Collector(limit.fields(), query.memory(), wanted);
     run(limit.input(), collector, collector::needsMore);
-    Chunk rows = Chunk.concat(collector.chunks(), limit.fields(), query.memory());
+    DataChunk rows = DataChunk.concat(collector.chunks(), limit.fields(), query.memory());
     int from = (int) Math.min(offset, rows.size());
     int end = (int) Math.min(wanted, rows.size());
     int[] order = new int[end];
     Arrays.setAll(order, i -> i);
-    Workers.run(query, new OrderedSource(rows.vectors(), order, from, end), to, demand);
+    MorselScheduler.run(query, new OrderedSource(rows.vectors(), order, from, end), to, demand);
     rows.release();
   }
 }

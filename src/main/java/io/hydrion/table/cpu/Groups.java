@@ -1,11 +1,14 @@
 package io.hydrion.table.cpu;
 
+import io.hydrion.table.aggregate.Accumulator;
+import io.hydrion.table.aggregate.KeyHash;
+import io.hydrion.table.aggregate.KeyTable;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
 import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Evaluator;
 import io.hydrion.table.expression.Expression;
@@ -18,16 +21,16 @@ import org.jspecify.annotations.Nullable;
 
 /** The groups that one worker has found, with their aggregates. */
 final class Groups implements Stage {
-  private final Worker worker;
+  private final QueryWorker worker;
   private final Evaluator[] keys;
   private final @Nullable Evaluator[] arguments;
   private final Accumulator[] accumulators;
   private final KeyTable table;
   private final List<ColumnBuilder> keyValues;
 
-  Groups(Aggregate plan, Worker worker) {
+  Groups(Aggregate plan, QueryWorker worker) {
     this.worker = worker;
-    Memory memory = worker.query.memory();
+    MemoryTracker memory = worker.query.memory();
     keys = plan.keys().stream().map(Evaluator::of).toArray(Evaluator[]::new);
     arguments = new @Nullable Evaluator[plan.calls().size()];
     accumulators = new Accumulator[arguments.length];
@@ -93,7 +96,7 @@ final class Groups implements Stage {
    */
   void merge(Groups other, int part, int parts) {
     Scratch scratch = worker.scratch;
-    Memory memory = worker.query.memory();
+    MemoryTracker memory = worker.query.memory();
     int size = other.size();
     memory.take(4L * size);
     // Maps the other's groups to groups here; without keys there is only one.
@@ -129,7 +132,7 @@ final class Groups implements Stage {
   }
 
   /** The rows of the aggregation; the groups must not be used any more. */
-  Vector[] finish(List<Field> fields, Memory memory) {
+  Vector[] finish(List<Field> fields, MemoryTracker memory) {
     Vector[] columns = new Vector[fields.size()];
     for (int i = 0; i < keys.length; i++) {
       columns[i] = keyValues.get(i).view();

@@ -6,7 +6,7 @@ import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 
 /** Scans in-memory rows in a given order. */
-final class OrderedSource implements Source {
+final class OrderedSource implements PipelineSource {
   private static final int MORSEL = RowGroup.ROWS;
 
   private final Vector[] columns;
@@ -27,7 +27,7 @@ final class OrderedSource implements Source {
   }
 
   @Override
-  public void run(int morsel, Worker worker, Stage stage) {
+  public void run(int morsel, QueryWorker worker, Stage stage) {
     int end = Math.min(to, from + (morsel + 1) * MORSEL);
     for (int start = from + morsel * MORSEL; start < end; start += Scratch.ROWS) {
       worker.query.check();

@@ -1,5 +1,6 @@
 package io.hydrion.table.cpu;
 
+import io.hydrion.table.aggregate.LongTable;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
@@ -37,17 +38,17 @@ final class PartitionedJoin implements Stage.Factory {
    * @param plan the right side, with its key as the last column
    * @param rows the rows of that plan, which are released
    */
-  PartitionedJoin(Join join, Plan plan, Chunk rows, Query query, Stage.Factory to) {
+  PartitionedJoin(Join join, Plan plan, DataChunk rows, Query query, Stage.Factory to) {
     this.join = join;
     this.query = query;
     this.to = to;
     bufferBytesMax = BUFFER_BYTES_PER_RIGHT_ROW * rows.size() / Partitions.COUNT / query.threads();
     right = new Partitions(plan.fields(), plan.columns().getLast(), query.memory());
-    drain(rows, new Worker(query), right);
+    drain(rows, new QueryWorker(query), right);
   }
 
   /** Whether the right rows are many, and have one numeric key that is too sparse for an array. */
-  static boolean pays(Join join, Chunk rows) {
+  static boolean pays(Join join, DataChunk rows) {
     if (rows.size() < ROWS_MIN || join.rightKeys().size() != 1) {
       return false;
     }
@@ -64,7 +65,7 @@ final class PartitionedJoin implements Stage.Factory {
   }
 
   @Override
-  public Stage create(Worker worker) {
+  public Stage create(QueryWorker worker) {
     return new Buffer(worker);
   }
 
@@ -72,12 +73,12 @@ final class PartitionedJoin implements Stage.Factory {
   private final class Buffer implements Stage {
     private final Partitions rows =
         new Partitions(join.left().fields(), join.leftKeys().getFirst(), query.memory());
-    private final Worker worker;
+    private final QueryWorker worker;
 
     /** Created on demand, because even an unused stage may have to be merged with the others. */
     private @Nullable Stage next;
 
-    Buffer(Worker worker) {
+    Buffer(QueryWorker worker) {
       this.worker = worker;
       left.add(rows);
     }
@@ -98,15 +99,15 @@ final class PartitionedJoin implements Stage.Factory {
 
   /** Joins the buffered rows, once all left rows have arrived. */
   void finish() {
-    Source partitions =
-        new Source() {
+    PipelineSource partitions =
+        new PipelineSource() {
           @Override
           public int morsels() {
             return Partitions.COUNT;
           }
 
           @Override
-          public void run(int part, Worker worker, Stage next) {
+          public void run(int part, QueryWorker worker, Stage next) {
             BuildSide build = build(part);
             Probe probe = new Probe(join, build, query, next);
             left.forEach(rows -> drain(rows.take(part), worker, probe));
@@ -114,7 +115,7 @@ final class PartitionedJoin implements Stage.Factory {
             build.release();
           }
         };
-    Workers.run(query, partitions, to, Workers.Demand.UNORDERED);
+    MorselScheduler.run(query, partitions, to, MorselScheduler.Demand.UNORDERED);
   }
 
   private BuildSide build(int part) {
@@ -122,7 +123,7 @@ final class PartitionedJoin implements Stage.Factory {
     return builds.computeIfAbsent(part, unused -> new BuildSide(right.take(part), types, query));
   }
 
-  private static void drain(Chunk rows, Worker worker, Stage to) {
+  private static void drain(DataChunk rows, QueryWorker worker, Stage to) {
     new ChunkSource(rows.vectors(), rows.size()).runAll(worker, to);
     rows.release();
   }

@@ -1,7 +1,7 @@
 package io.hydrion.table.cpu;
 
 import io.hydrion.table.data.Doubles;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
@@ -21,14 +21,14 @@ final class Partitions implements Stage {
 
   private final List<Field> fields;
   private final Evaluator key;
-  private final Memory memory;
-  private final Chunk[] parts = new Chunk[COUNT];
+  private final MemoryTracker memory;
+  private final DataChunk[] parts = new DataChunk[COUNT];
 
-  Partitions(List<Field> fields, Expression key, Memory memory) {
+  Partitions(List<Field> fields, Expression key, MemoryTracker memory) {
     this.fields = fields;
     this.key = Evaluator.of(key);
     this.memory = memory;
-    Arrays.setAll(parts, part -> new Chunk(fields, memory));
+    Arrays.setAll(parts, part -> new DataChunk(fields, memory));
   }
 
   /** A row whose key is NULL may go to any partition. */
@@ -68,9 +68,9 @@ final class Partitions implements Stage {
   /**
    * Empties a partition and returns its rows. Threads may take different partitions concurrently.
    */
-  Chunk take(int part) {
-    Chunk rows = parts[part];
-    parts[part] = new Chunk(fields, memory);
+  DataChunk take(int part) {
+    DataChunk rows = parts[part];
+    parts[part] = new DataChunk(fields, memory);
     return rows;
   }
 }

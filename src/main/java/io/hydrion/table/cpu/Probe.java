@@ -1,5 +1,6 @@
 package io.hydrion.table.cpu;
 
+import io.hydrion.table.aggregate.KeyTable;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;

@@ -1,16 +1,16 @@
 package io.hydrion.table.cpu;
 
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
-import io.hydrion.util.Clock;
+import io.hydrion.time.Clock;
 import java.util.concurrent.Executor;
 
 /** The limits and cancellation state of one query execution. Thread-safe. */
 public final class Query {
   private final Executor executor;
   private final int threads;
-  private final Memory memory;
+  private final MemoryTracker memory;
   private final Clock clock;
   private final long timeoutNs;
   private final long startNs;
@@ -22,11 +22,11 @@ public final class Query {
    * @param threads the number of concurrent threads, including the caller's
    */
   public Query(Executor executor, int threads, long memoryBytes, long timeoutNs, Clock clock) {
-    this(executor, threads, new Memory(memoryBytes), timeoutNs, clock);
+    this(executor, threads, new MemoryTracker(memoryBytes), timeoutNs, clock);
   }
 
   /** As above, with memory that others may share. */
-  public Query(Executor executor, int threads, Memory memory, long timeoutNs, Clock clock) {
+  public Query(Executor executor, int threads, MemoryTracker memory, long timeoutNs, Clock clock) {
     this.executor = executor;
     this.threads = threads;
     this.memory = memory;
@@ -58,7 +58,7 @@ public final class Query {
     }
   }
 
-  public Memory memory() {
+  public MemoryTracker memory() {
     return memory;
   }
 

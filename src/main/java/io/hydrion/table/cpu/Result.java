@@ -1,7 +1,7 @@
 package io.hydrion.table.cpu;
 
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.plan.Field;
 import java.util.ArrayList;
@@ -15,7 +15,8 @@ public record Result(List<Field> fields, List<Page> pages) {
   /** Copies a range of rows; returns fewer if the result ends first. */
   public Result slice(long from, long count) {
     List<ColumnBuilder> columns = new ArrayList<>();
-    fields.forEach(field -> columns.add(new ColumnBuilder(field.type(), Memory.unlimited())));
+    fields.forEach(
+        field -> columns.add(new ColumnBuilder(field.type(), MemoryTracker.unlimited())));
     long first = 0;
     int size = 0;
     for (Page page : pages) {

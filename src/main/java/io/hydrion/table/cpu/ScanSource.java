@@ -2,10 +2,10 @@ package io.hydrion.table.cpu;
 
 import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
-import io.hydrion.table.Snapshot;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
@@ -26,12 +26,12 @@ import java.util.List;
  * filter. If the filter asks for values of an indexed column, only the rows that the index returns
  * are read. An extra column after the table's own holds each row's position in its group.
  */
-final class ScanSource implements Source {
+final class ScanSource implements PipelineSource {
   private final List<Column> columns;
   private final List<RowGroup> groups = new ArrayList<>();
 
   ScanSource(Scan scan) {
-    Snapshot snapshot = snapshot(scan);
+    TableSnapshot snapshot = snapshot(scan);
     if (snapshot.schema().version() != scan.schema().version()) {
       throw new TableException(
           TableException.Reason.SCHEMA_CHANGED,
@@ -46,7 +46,7 @@ final class ScanSource implements Source {
     }
   }
 
-  private static Snapshot snapshot(Scan scan) {
+  private static TableSnapshot snapshot(Scan scan) {
     for (Expression term : Rewriter.terms(scan.filter())) {
       List<Literal> wanted = List.of();
       Expression value = term;
@@ -60,10 +60,10 @@ final class ScanSource implements Source {
         value = in.value();
       }
       if (value instanceof Input input && !wanted.isEmpty()) {
-        ColumnBuilder values = new ColumnBuilder(input.type(), Memory.unlimited());
+        ColumnBuilder values = new ColumnBuilder(input.type(), MemoryTracker.unlimited());
         wanted.forEach(one -> values.appendValue(one.value()));
         Column column = scan.schema().columns().get(input.column());
-        Snapshot found = scan.table().find(column, values.view());
+        TableSnapshot found = scan.table().find(column, values.view());
         if (found != null) {
           return found;
         }
@@ -109,7 +109,7 @@ final class ScanSource implements Source {
   }
 
   @Override
-  public void run(int morsel, Worker worker, Stage to) {
+  public void run(int morsel, QueryWorker worker, Stage to) {
     RowGroup group = groups.get(morsel);
     if (worker.query.batchRows() < Scratch.ROWS) {
       runFew(group, worker, to);
@@ -144,7 +144,7 @@ final class ScanSource implements Source {
   }
 
   /** Reads rows individually instead of reading the batches that contain them. */
-  private void runFew(RowGroup group, Worker worker, Stage to) {
+  private void runFew(RowGroup group, QueryWorker worker, Stage to) {
     int[] rows = new int[group.live()];
     int[] live = worker.scratch.ints();
     int found = 0;

@@ -1,6 +1,6 @@
 package io.hydrion.table.cpu;
 
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
@@ -22,21 +22,21 @@ final class SortBuffer implements Stage {
   private final List<Field> fields;
   private final List<SortKey> by;
   private final Evaluator[] keys;
-  private final Worker worker;
+  private final QueryWorker worker;
   private final long wanted;
-  private Chunk rows;
+  private DataChunk rows;
 
-  SortBuffer(List<Field> columns, List<SortKey> by, long wanted, Worker worker) {
+  SortBuffer(List<Field> columns, List<SortKey> by, long wanted, QueryWorker worker) {
     this.by = by;
     this.wanted = wanted;
     this.worker = worker;
     fields = new ArrayList<>(columns);
     by.forEach(key -> fields.add(new Field("", key.value().type())));
     keys = by.stream().map(key -> Evaluator.of(key.value())).toArray(Evaluator[]::new);
-    rows = new Chunk(fields, worker.query.memory());
+    rows = new DataChunk(fields, worker.query.memory());
   }
 
-  Chunk rows() {
+  DataChunk rows() {
     return rows;
   }
 
@@ -60,10 +60,10 @@ final class SortBuffer implements Stage {
   }
 
   private void prune() {
-    Memory memory = worker.query.memory();
+    MemoryTracker memory = worker.query.memory();
     Vector[] columns = rows.vectors();
     int[] order = order(columns, rows.size(), by, worker.query);
-    Chunk kept = new Chunk(fields, memory);
+    DataChunk kept = new DataChunk(fields, memory);
     new OrderedSource(columns, order, 0, (int) wanted).runAll(worker, kept::append);
     memory.give(4L * order.length);
     rows.release();
@@ -73,6 +73,6 @@ final class SortBuffer implements Stage {
   /** Returns the sort order of rows whose last columns are the sort keys. */
   static int[] order(Vector[] columns, int size, List<SortKey> by, Query query) {
     Vector[] values = Arrays.copyOfRange(columns, columns.length - by.size(), columns.length);
-    return Sorter.sort(values, by, size, query);
+    return RadixSorter.sort(values, by, size, query);
   }
 }

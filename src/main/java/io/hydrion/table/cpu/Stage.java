@@ -9,6 +9,6 @@ interface Stage {
 
   /** Makes the stages of one worker. */
   interface Factory {
-    Stage create(Worker worker);
+    Stage create(QueryWorker worker);
   }
 }

@@ -114,7 +114,7 @@ public final class TableUpdates {
           });
     }
     ScanSource source = new ScanSource(scan);
-    Worker worker = new Worker(query);
+    QueryWorker worker = new QueryWorker(query);
     for (int morsel = 0; morsel < source.morsels(); morsel++) {
       IntArrayList places = new IntArrayList();
       Stage collect =

@@ -1,12 +1,13 @@
 package io.hydrion.table.cpu;
 
+import io.hydrion.table.aggregate.Accumulator;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Doubles;
-import io.hydrion.table.data.OpenSegment;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
 import io.hydrion.table.plan.AggregateCall;
 import io.hydrion.table.plan.Plan.Window;
 import io.hydrion.table.plan.WindowCall;
@@ -35,7 +36,7 @@ final class WindowFunctions {
 
   private final int[] peers;
 
-  WindowFunctions(Window window, Chunk rows, Query query) {
+  WindowFunctions(Window window, DataChunk rows, Query query) {
     this.window = window;
     this.query = query;
     size = rows.size();

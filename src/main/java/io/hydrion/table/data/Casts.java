@@ -69,7 +69,9 @@ public final class Casts {
     long[] longs = to.storage() == Type.Storage.LONG ? scratch.longs() : null;
     double[] doubles = to.storage() == Type.Storage.DOUBLE ? scratch.doubles() : null;
     ColumnBuilder strings =
-        to.storage() == Type.Storage.BYTES ? new ColumnBuilder(to, Memory.unlimited()) : null;
+        to.storage() == Type.Storage.BYTES
+            ? new ColumnBuilder(to, MemoryTracker.unlimited())
+            : null;
     for (int i = 0; i < n; i++) {
       if (!nulls[i]) {
         try {
@@ -157,7 +159,7 @@ public final class Casts {
           case LONG -> from.longs()[row] / (double) Decimals.power(from.type().scale());
           case DOUBLE -> from.doubles()[row];
           case BYTES -> {
-            Pool pool = from.pool();
+            StringPool pool = from.pool();
             int entry = from.entry(row);
             yield ValueText.parseDouble(to, pool.bytes(), pool.start(entry), pool.length(entry));
           }
@@ -179,7 +181,7 @@ public final class Casts {
       case LONG -> toLong(from.longs()[row], from.type(), to);
       case DOUBLE -> toLong(from.doubles()[row], to);
       case BYTES -> {
-        Pool pool = from.pool();
+        StringPool pool = from.pool();
         int entry = from.entry(row);
         yield ValueText.parseLong(to, pool.bytes(), pool.start(entry), pool.length(entry));
       }

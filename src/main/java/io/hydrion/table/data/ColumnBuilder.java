@@ -18,7 +18,7 @@ public final class ColumnBuilder {
   private static final int FIRST = 16;
 
   private final Type type;
-  private final Memory memory;
+  private final MemoryTracker memory;
   private int size;
   private long[] longs = {};
   private double[] doubles = {};
@@ -26,7 +26,7 @@ public final class ColumnBuilder {
   private int[] offsets = {};
   private boolean @Nullable [] nulls;
 
-  public ColumnBuilder(Type type, Memory memory) {
+  public ColumnBuilder(Type type, MemoryTracker memory) {
     this.type = type;
     this.memory = memory;
     if (type.storage() == Type.Storage.BYTES) {
@@ -143,18 +143,19 @@ public final class ColumnBuilder {
     int shift = offsets[size] - first;
     bounds.get(start + 1, offsets, size + 1, n);
     for (int i = size + 1; i <= size + n; i++) {
-      SegmentCodec.check(offsets[i] >= last, "strings overlap");
+      TableException.checkFormat(offsets[i] >= last, "strings overlap");
       last = offsets[i];
       offsets[i] = last + shift;
     }
-    SegmentCodec.check(first >= 0 && last <= from.limit(), "a string lies outside of its buffer");
+    TableException.checkFormat(
+        first >= 0 && last <= from.limit(), "a string lies outside of its buffer");
     reserveBytes(last - first);
     from.get(first, bytes, offsets[size], last - first);
     size += n;
   }
 
   private void appendStrings(Vector from, int start, int n) {
-    Pool pool = from.pool();
+    StringPool pool = from.pool();
     long total = 0;
     for (int i = start; i < start + n; i++) {
       total += from.isNull(i) ? 0 : pool.length(from.entry(i));
@@ -177,7 +178,7 @@ public final class ColumnBuilder {
     return switch (type.storage()) {
       case LONG -> Vector.ofLongs(type, size, longs, nulls);
       case DOUBLE -> Vector.ofDoubles(type, size, doubles, nulls);
-      case BYTES -> Vector.ofStrings(type, size, new Pool(bytes, offsets, size), null, nulls);
+      case BYTES -> Vector.ofStrings(type, size, new StringPool(bytes, offsets, size), null, nulls);
     };
   }
 

@@ -30,7 +30,7 @@ public enum Comparison {
   /**
    * Whether it can hold for any value in a range, given how the bounds compare to the other side.
    */
-  boolean mayHold(int low, int high) {
+  public boolean mayHold(int low, int high) {
     return switch (this) {
       case EQUAL -> low <= 0 && high >= 0;
       case NOT_EQUAL -> low != 0 || high != 0;

@@ -20,27 +20,27 @@ public final class Scratch {
   private final Stack<double[]> doubles;
   private final Stack<int[]> ints;
   private final Stack<boolean[]> flags;
-  private final Memory texts;
+  private final MemoryTracker texts;
 
   public Scratch() {
-    this(Memory.unlimited());
+    this(MemoryTracker.unlimited());
   }
 
   /**
    * @param memory counts computed texts, and the arrays of very large expressions
    */
-  public Scratch(Memory memory) {
+  public Scratch(MemoryTracker memory) {
     this(memory, ROWS);
   }
 
   /** Uses shorter arrays, for batches of at most {@code rows} rows. */
-  public Scratch(Memory memory, int rows) {
+  public Scratch(MemoryTracker memory, int rows) {
     this.rows = rows;
     longs = new Stack<>(() -> new long[rows], 8L * rows, memory);
     doubles = new Stack<>(() -> new double[rows], 8L * rows, memory);
     ints = new Stack<>(() -> new int[rows], 4L * rows, memory);
     flags = new Stack<>(() -> new boolean[rows], rows, memory);
-    texts = Memory.of(memory);
+    texts = MemoryTracker.of(memory);
   }
 
   /** How long its arrays are. */
@@ -53,10 +53,10 @@ public final class Scratch {
     private final List<T> arrays = new ArrayList<>();
     private final Supplier<T> maker;
     private final long arrayBytes;
-    private final Memory memory;
+    private final MemoryTracker memory;
     private int used;
 
-    Stack(Supplier<T> maker, long arrayBytes, Memory memory) {
+    Stack(Supplier<T> maker, long arrayBytes, MemoryTracker memory) {
       this.arrayBytes = arrayBytes;
       this.memory = memory;
       this.maker = maker;
@@ -94,7 +94,7 @@ public final class Scratch {
   }
 
   /** The memory account for strings computed for a batch, until they are released. */
-  public Memory texts() {
+  public MemoryTracker texts() {
     return texts;
   }
 

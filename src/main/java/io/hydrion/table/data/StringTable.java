@@ -9,7 +9,7 @@ public final class StringTable {
   private static final int FIRST = 64;
 
   private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
-  private final Memory memory;
+  private final MemoryTracker memory;
   private final ColumnBuilder strings;
 
   /** For each string, the upper half of its hash. */
@@ -18,9 +18,9 @@ public final class StringTable {
   /** A string's number plus one, or 0; open addressing, at most half full. */
   private int[] slots = new int[2 * FIRST];
 
-  private Pool pool = Pool.EMPTY;
+  private StringPool pool = StringPool.EMPTY;
 
-  public StringTable(Memory memory) {
+  public StringTable(MemoryTracker memory) {
     this.memory = memory;
     memory.take(12L * FIRST);
     strings = new ColumnBuilder(Type.BYTES, memory);
@@ -30,12 +30,12 @@ public final class StringTable {
     return strings.size();
   }
 
-  public Pool pool() {
+  public StringPool pool() {
     return pool;
   }
 
   /** The number of a string, which is added when it is new. */
-  public int add(Pool from, int entry) {
+  public int add(StringPool from, int entry) {
     long hash = from.hash(entry, seed);
     int slot = find(from, entry, hash);
     if (slots[slot] > 0) {
@@ -57,11 +57,11 @@ public final class StringTable {
   }
 
   /** The number of a string, or -1. */
-  public int find(Pool from, int entry) {
+  public int find(StringPool from, int entry) {
     return slots[find(from, entry, from.hash(entry, seed))] - 1;
   }
 
-  private int find(Pool from, int entry, long hash) {
+  private int find(StringPool from, int entry, long hash) {
     int mask = slots.length - 1;
     int check = (int) (hash >>> 32);
     int slot = (int) hash & mask;

@@ -49,4 +49,11 @@ public final class TableException extends RuntimeException {
   public static TableException format(String format, Object... arguments) {
     return new TableException(Reason.FORMAT, format, arguments);
   }
+
+  /** Throws a {@link #format} error unless the condition holds. */
+  public static void checkFormat(boolean right, String otherwise) {
+    if (!right) {
+      throw format("%s", otherwise);
+    }
+  }
 }

@@ -16,7 +16,7 @@ public final class Vector {
   private final int size;
   private final long[] longs;
   private final double[] doubles;
-  private final Pool pool;
+  private final StringPool pool;
   private final int @Nullable [] entries;
   private final boolean @Nullable [] nulls;
 
@@ -25,7 +25,7 @@ public final class Vector {
       int size,
       long[] longs,
       double[] doubles,
-      Pool pool,
+      StringPool pool,
       int @Nullable [] entries,
       boolean @Nullable [] nulls) {
     this.type = type;
@@ -38,16 +38,16 @@ public final class Vector {
   }
 
   public static Vector ofLongs(Type type, int size, long[] longs, boolean @Nullable [] nulls) {
-    return new Vector(type, size, longs, NO_DOUBLES, Pool.EMPTY, null, nulls);
+    return new Vector(type, size, longs, NO_DOUBLES, StringPool.EMPTY, null, nulls);
   }
 
   public static Vector ofDoubles(Type type, int size, double[] values, boolean @Nullable [] nulls) {
-    return new Vector(type, size, NO_LONGS, values, Pool.EMPTY, null, nulls);
+    return new Vector(type, size, NO_LONGS, values, StringPool.EMPTY, null, nulls);
   }
 
   /** Strings of a pool; without entries row {@code i} is string {@code i}. */
   public static Vector ofStrings(
-      Type type, int size, Pool pool, int @Nullable [] entries, boolean @Nullable [] nulls) {
+      Type type, int size, StringPool pool, int @Nullable [] entries, boolean @Nullable [] nulls) {
     return new Vector(type, size, NO_LONGS, NO_DOUBLES, pool, entries, nulls);
   }
 
@@ -67,7 +67,7 @@ public final class Vector {
     return doubles;
   }
 
-  public Pool pool() {
+  public StringPool pool() {
     return pool;
   }
 

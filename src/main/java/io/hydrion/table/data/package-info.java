@@ -1,9 +1,6 @@
 /**
- * Typed columns in plain arrays: the types, the batches that queries work on ({@link
- * io.hydrion.table.data.Vector}), the growing columns that rows are appended to ({@link
- * io.hydrion.table.data.ColumnBuilder}) and the encoded ones that tables keep ({@link
- * io.hydrion.table.data.Segment}). Vectors and segments are immutable; a builder and a {@link
- * io.hydrion.table.data.Scratch} belong to one thread.
+ * Types, and typed columns in plain arrays: the immutable {@code Vector}s that queries work on, and
+ * the {@code ColumnBuilder}s that one thread appends to.
  */
 @NullMarked
 package io.hydrion.table.data;

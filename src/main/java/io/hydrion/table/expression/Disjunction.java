@@ -37,7 +37,7 @@ final class Disjunction extends Evaluator {
         for (int i = 0; i < hit; i++) {
           found[open[hits[i]]] = true;
         }
-        left = Compiler.remove(open, left, hits, hit);
+        left = EvaluatorCompiler.remove(open, left, hits, hit);
       }
     }
     int total = 0;

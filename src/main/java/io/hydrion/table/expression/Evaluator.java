@@ -18,7 +18,7 @@ public abstract class Evaluator {
 
   /** Creates an evaluator for an expression. It has its own buffers and is not thread-safe. */
   public static Evaluator of(Expression expression) {
-    return Compiler.compile(expression);
+    return EvaluatorCompiler.compile(expression);
   }
 
   public final Type type() {

@@ -4,7 +4,7 @@ import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Decimals;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
@@ -66,7 +66,7 @@ public final class Expressions {
 
   /** A constant of any type from its text, or NULL. */
   public static Literal literal(Type type, @Nullable String text) {
-    ColumnBuilder value = new ColumnBuilder(type, Memory.unlimited());
+    ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
     if (text == null) {
       value.appendNull();
     } else {
@@ -240,7 +240,7 @@ public final class Expressions {
       throw TableException.invalid("%s can't be converted to %s", value.type(), type);
     }
     if (value instanceof Literal constant) {
-      ColumnBuilder one = new ColumnBuilder(value.type(), Memory.unlimited());
+      ColumnBuilder one = new ColumnBuilder(value.type(), MemoryTracker.unlimited());
       one.appendValue(constant.value());
       return new Literal(
           type, Casts.cast(one.view(), type, Casts.OnError.FAIL, new Scratch()).get(0));

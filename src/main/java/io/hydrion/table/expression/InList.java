@@ -27,7 +27,7 @@ final class InList extends Evaluator {
         known.add(one.value());
       }
     }
-    Evaluator value = Compiler.compile(in.value());
+    Evaluator value = EvaluatorCompiler.compile(in.value());
     Evaluator test;
     if (in.value().type().storage() == Type.Storage.BYTES) {
       test = TextTest.membership(value, known.stream().map(o -> (byte[]) o).toList());
@@ -45,7 +45,7 @@ final class InList extends Evaluator {
     // A value that is not found might still equal the NULL in the list.
     List<Evaluator> terms = new ArrayList<>();
     terms.add(test);
-    terms.add(new Compiler.Constant(new Literal(Type.BOOL, null)));
+    terms.add(new EvaluatorCompiler.Constant(new Literal(Type.BOOL, null)));
     return new Disjunction(terms);
   }
 

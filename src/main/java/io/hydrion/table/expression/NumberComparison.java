@@ -19,8 +19,8 @@ final class NumberComparison extends Evaluator {
   NumberComparison(Compare compare) {
     super(Type.BOOL);
     comparison = compare.comparison();
-    left = Compiler.compile(compare.left());
-    right = Compiler.compile(compare.right());
+    left = EvaluatorCompiler.compile(compare.left());
+    right = EvaluatorCompiler.compile(compare.right());
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.hydrion.table.expression;
 
 import io.hydrion.table.data.Casts;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
@@ -124,7 +124,7 @@ public final class Rewriter {
             return part;
           }
           try {
-            Batch one = Batch.of(1, new Vector[0], new Scratch(new Memory(FOLDED_MAX)));
+            Batch one = Batch.of(1, new Vector[0], new Scratch(new MemoryTracker(FOLDED_MAX)));
             return new Literal(part.type(), Evaluator.of(part).evaluate(one).get(0));
           } catch (TableException asked) {
             return part;

@@ -1,7 +1,7 @@
 package io.hydrion.table.expression;
 
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Pool;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Utf8;
@@ -42,7 +42,7 @@ final class TextCall extends Evaluator {
       } else if (isNull) {
         to.appendNull();
       } else {
-        Pool pool = values[0].pool();
+        StringPool pool = values[0].pool();
         int entry = values[0].entry(row);
         compute(pool.bytes(), pool.start(entry), pool.length(entry), values, row, to);
       }

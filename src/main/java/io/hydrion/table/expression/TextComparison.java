@@ -13,8 +13,8 @@ final class TextComparison extends Evaluator {
   TextComparison(Compare compare) {
     super(Type.BOOL);
     this.compare = compare;
-    left = Compiler.compile(compare.left());
-    right = Compiler.compile(compare.right());
+    left = EvaluatorCompiler.compile(compare.left());
+    right = EvaluatorCompiler.compile(compare.right());
   }
 
   @Override

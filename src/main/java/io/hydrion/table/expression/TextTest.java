@@ -1,8 +1,8 @@
 package io.hydrion.table.expression;
 
 import io.hydrion.table.data.Comparison;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.Pool;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.StringTable;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Utf8;
@@ -20,7 +20,7 @@ final class TextTest extends Evaluator {
 
   /** Computes a number that is not negative. */
   private interface Test {
-    int of(Pool pool, int entry);
+    int of(StringPool pool, int entry);
   }
 
   private final Evaluator text;
@@ -29,7 +29,7 @@ final class TextTest extends Evaluator {
   /** For each string of the pool seen last, the result plus one, or 0. */
   private int[] memo = {};
 
-  private @Nullable Pool pool;
+  private @Nullable StringPool pool;
 
   private TextTest(Type type, Evaluator text, Test test) {
     super(type);
@@ -38,7 +38,7 @@ final class TextTest extends Evaluator {
   }
 
   static Evaluator comparison(Evaluator text, Comparison comparison, byte[] with) {
-    Pool other = Pool.of(with);
+    StringPool other = StringPool.of(with);
     if (comparison == Comparison.EQUAL || comparison == Comparison.NOT_EQUAL) {
       int equal = comparison == Comparison.EQUAL ? 1 : 0;
       return new TextTest(
@@ -49,9 +49,9 @@ final class TextTest extends Evaluator {
   }
 
   static Evaluator membership(Evaluator text, List<byte[]> list) {
-    StringTable known = new StringTable(Memory.unlimited());
+    StringTable known = new StringTable(MemoryTracker.unlimited());
     for (byte[] one : list) {
-      known.add(Pool.of(one), 0);
+      known.add(StringPool.of(one), 0);
     }
     return new TextTest(Type.BOOL, text, (pool, i) -> known.find(pool, i) >= 0 ? 1 : 0);
   }
@@ -68,7 +68,7 @@ final class TextTest extends Evaluator {
         Type.I64,
         text,
         text.type().kind() == Type.Kind.BYTES
-            ? Pool::length
+            ? StringPool::length
             : (pool, i) -> Utf8.length(pool.bytes(), pool.start(i), pool.length(i)));
   }
 
@@ -77,7 +77,7 @@ final class TextTest extends Evaluator {
   public Vector evaluate(Batch batch) {
     Vector strings = text.evaluate(batch);
     long[] to = batch.scratch().longs();
-    Pool from = strings.pool();
+    StringPool from = strings.pool();
     boolean remember = from.size() <= MEMO_MAX && strings.entries() != null;
     if (remember && from != pool) {
       pool = from;

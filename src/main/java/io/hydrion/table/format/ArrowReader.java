@@ -5,11 +5,11 @@ import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.OpenSegment;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -35,18 +35,18 @@ public final class ArrowReader {
   private static final int METADATA_MAX = 64 << 20;
 
   private final ByteBuffer in;
-  private final Memory memory;
+  private final MemoryTracker memory;
   private final List<ArrowColumn> columns = new ArrayList<>();
   private final Map<Long, ColumnBuilder> dictionaries = new HashMap<>();
 
-  private ArrowReader(byte[] stream, Memory memory) {
+  private ArrowReader(byte[] stream, MemoryTracker memory) {
     this.in = ByteBuffer.wrap(stream);
     this.memory = memory;
   }
 
   /** Returns the columns of a stream as a table schema. */
   public static Schema readSchema(byte[] stream) {
-    ArrowReader reader = new ArrowReader(stream, Memory.unlimited());
+    ArrowReader reader = new ArrowReader(stream, MemoryTracker.unlimited());
     reader.open();
     Schema.Builder schema = Schema.builder();
     for (ArrowColumn column : reader.columns) {
@@ -62,7 +62,7 @@ public final class ArrowReader {
    * @param to receives one row group at a time, which is valid only during the call
    * @throws TableException for an invalid stream, unknown columns, and values that don't fit
    */
-  public static void read(byte[] stream, Schema schema, Memory memory, Consumer<Rows> to) {
+  public static void read(byte[] stream, Schema schema, MemoryTracker memory, Consumer<Rows> to) {
     ArrowReader reader = new ArrowReader(stream, memory);
     reader.open();
     int[] targets =

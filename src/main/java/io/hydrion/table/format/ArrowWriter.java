@@ -2,7 +2,7 @@ package io.hydrion.table.format;
 
 import com.google.flatbuffers.FlatBufferBuilder;
 import io.hydrion.table.cpu.Result;
-import io.hydrion.table.data.Pool;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
@@ -223,7 +223,7 @@ public final class ArrowWriter {
   }
 
   private static ByteBuffer strings(Vector column, int from, int n, ByteBuffer ends) {
-    Pool pool = column.pool();
+    StringPool pool = column.pool();
     long total = 0;
     ends.putInt(0);
     for (int i = from; i < from + n; i++) {

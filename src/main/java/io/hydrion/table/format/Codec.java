@@ -6,14 +6,14 @@ import com.aayushatharva.brotli4j.encoder.BrotliOutputStream;
 import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.ZstdInputStream;
 import com.github.luben.zstd.ZstdOutputStream;
-import io.hydrion.table.data.ByteReader;
-import io.hydrion.table.data.ByteWriter;
-import io.hydrion.table.data.Longs;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.Packer;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.SegmentCodec;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.encoding.ByteReader;
+import io.hydrion.table.encoding.ByteWriter;
+import io.hydrion.table.encoding.Longs;
+import io.hydrion.table.encoding.Packer;
+import io.hydrion.table.encoding.SegmentCodec;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -114,10 +114,10 @@ public enum Codec {
   static final class Output {
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     private final long max;
-    private final Memory memory;
+    private final MemoryTracker memory;
     private final Runnable check;
 
-    Output(long max, Memory memory, Runnable check) {
+    Output(long max, MemoryTracker memory, Runnable check) {
       this.max = max;
       this.memory = memory;
       this.check = check;
@@ -173,12 +173,12 @@ public enum Codec {
    * @param check called periodically; may throw to abort
    * @throws TableException for data that the codec did not produce
    */
-  public byte[] decode(byte[] data, long max, Memory memory, Runnable check) {
+  public byte[] decode(byte[] data, long max, MemoryTracker memory, Runnable check) {
     return decode(data, max, memory, check, Packer.CPU);
   }
 
   /** The same, with the packer to use for integers. */
-  public byte[] decode(byte[] data, long max, Memory memory, Runnable check, Packer packer) {
+  public byte[] decode(byte[] data, long max, MemoryTracker memory, Runnable check, Packer packer) {
     Output to = new Output(max, memory, check);
     try {
       decode(data, to, packer);

@@ -4,7 +4,7 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.ValueText;
 import java.nio.charset.StandardCharsets;
@@ -47,7 +47,7 @@ public final class CsvReader {
    * @throws TableException for unknown columns, values that don't fit, and lines with the wrong
    *     number of fields
    */
-  public static void read(byte[] text, Schema schema, Memory memory, Consumer<Rows> to) {
+  public static void read(byte[] text, Schema schema, MemoryTracker memory, Consumer<Rows> to) {
     CsvReader in = new CsvReader(text);
     Rows rows = new Rows(schema, memory);
     List<ColumnBuilder> columns = new ArrayList<>();

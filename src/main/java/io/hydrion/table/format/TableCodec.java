@@ -3,18 +3,18 @@ package io.hydrion.table.format;
 import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
-import io.hydrion.table.Snapshot;
 import io.hydrion.table.Table;
-import io.hydrion.table.data.ByteReader;
-import io.hydrion.table.data.ByteWriter;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.OpenSegment;
-import io.hydrion.table.data.Segment;
-import io.hydrion.table.data.SegmentCodec;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
+import io.hydrion.table.encoding.ByteReader;
+import io.hydrion.table.encoding.ByteWriter;
+import io.hydrion.table.encoding.OpenSegment;
+import io.hydrion.table.encoding.Segment;
+import io.hydrion.table.encoding.SegmentCodec;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -47,7 +47,7 @@ public final class TableCodec {
   public static void write(Table table, OutputStream to) throws IOException {
     CheckedOutputStream sum = new CheckedOutputStream(to, new CRC32C());
     ByteWriter out = new ByteWriter(sum);
-    Snapshot snapshot = table.snapshot();
+    TableSnapshot snapshot = table.snapshot();
     List<String> indexed = new ArrayList<>(table.indexedColumns());
     // One may have been renamed since.
     indexed.retainAll(snapshot.schema().columns().stream().map(Column::name).toList());
@@ -93,7 +93,8 @@ public final class TableCodec {
         out.write(before.until());
         write(before.type(), out);
       }
-      ColumnBuilder initial = new ColumnBuilder(column.typeIn(column.added()), Memory.unlimited());
+      ColumnBuilder initial =
+          new ColumnBuilder(column.typeIn(column.added()), MemoryTracker.unlimited());
       initial.appendValue(column.initial());
       SegmentCodec.write(new OpenSegment(initial.view(), 0), out);
     }
@@ -144,7 +145,7 @@ public final class TableCodec {
     if (in.readLong() != expected) {
       throw TableException.format("the table is damaged: its checksum is wrong");
     }
-    Table table = Table.of(new Snapshot(schema, groups));
+    Table table = Table.of(new TableSnapshot(schema, groups));
     indexed.forEach(table::createIndex);
     return table;
   }

@@ -8,16 +8,16 @@ import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.TableVersion;
 import io.hydrion.table.cpu.Query;
-import io.hydrion.table.data.ByteReader;
-import io.hydrion.table.data.ByteWriter;
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Segment;
-import io.hydrion.table.data.SegmentCodec;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.ByteReader;
+import io.hydrion.table.encoding.ByteWriter;
+import io.hydrion.table.encoding.Segment;
+import io.hydrion.table.encoding.SegmentCodec;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -193,7 +193,7 @@ public final class TableLog {
     for (int i = 0; i < rows.schema().columns().size(); i++) {
       Vector values = rows.column(i).view();
       if (size < rows.size()) {
-        ColumnBuilder some = new ColumnBuilder(values.type(), Memory.unlimited());
+        ColumnBuilder some = new ColumnBuilder(values.type(), MemoryTracker.unlimited());
         some.append(values, from, size);
         values = some.view();
       }
@@ -291,7 +291,7 @@ public final class TableLog {
    *
    * @param check called periodically; may throw to abort
    */
-  public static byte[] compact(TableVersion table, Memory memory, Runnable check) {
+  public static byte[] compact(TableVersion table, MemoryTracker memory, Runnable check) {
     Schema schema = table.schema();
     ByteArrayOutputStream log = new ByteArrayOutputStream();
     byte[] last = create(new Definition(schema, table.indexed(), table.isPinned()));
@@ -322,7 +322,8 @@ public final class TableLog {
     return log.toByteArray();
   }
 
-  private static byte[] append(ByteArrayOutputStream log, byte[] last, Rows rows, Memory memory) {
+  private static byte[] append(
+      ByteArrayOutputStream log, byte[] last, Rows rows, MemoryTracker memory) {
     byte[] part = insertion(rows);
     memory.take(2L * part.length); // doubled for the final copy of the array
     follow(part, last, 0, last.length);

@@ -265,7 +265,7 @@ final class Aggregation {
 
   private Table read(Pass.Groups groups, Device device, Query query)
       throws DeviceException, UnsupportedException {
-    TableBuilder to = new TableBuilder(plan.fields(), query.memory());
+    ResultTableBuilder to = new ResultTableBuilder(plan.fields(), query.memory());
     int width = cells.size();
     for (long from = 0; from < groups.slots(); from += SLOTS_OF_A_COPY) {
       query.check();
@@ -290,7 +290,7 @@ final class Aggregation {
     return to.build();
   }
 
-  private void writeKey(long key, TableBuilder to) {
+  private void writeKey(long key, ResultTableBuilder to) {
     long rest = key;
     for (int i = 0; i < digits.size(); i++) {
       Digit digit = digits.get(i);

@@ -1,14 +1,14 @@
 package io.hydrion.table.gpu;
 
 import io.hydrion.table.data.Doubles;
-import io.hydrion.table.data.Layout;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.Pool;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.StringTable;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.Layout;
 import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Evaluator;
 import io.hydrion.table.expression.Expression;
@@ -52,7 +52,7 @@ record Lookup(
   /**
    * @param rows the number of rows in the column
    */
-  static Lookup of(Expression e, Source source, long rows) throws UnsupportedException {
+  static Lookup of(Expression e, ColumnSource source, long rows) throws UnsupportedException {
     long range = source.high() - source.low();
     if (source.isText()
         ? source.texts() > Math.max(TEXTS_MAX, rows / ROWS_OF_A_TEXT)
@@ -66,20 +66,23 @@ record Lookup(
   /** Computes the tables one after the other. */
   private static final class Maker {
     private final Evaluator evaluator;
-    private final Source source;
+    private final ColumnSource source;
     private final Scratch scratch = new Scratch();
     private final @Nullable StringTable texts;
     private boolean hasNulls;
     private long least = Long.MAX_VALUE;
     private long most = Long.MIN_VALUE;
 
-    Maker(Expression e, Source source) {
+    Maker(Expression e, ColumnSource source) {
       Type type = source.type();
       evaluator =
           Evaluator.of(
               Rewriter.rewrite(e, part -> part instanceof Input ? new Input(0, type) : part));
       this.source = source;
-      texts = e.type().storage() == Type.Storage.BYTES ? new StringTable(Memory.unlimited()) : null;
+      texts =
+          e.type().storage() == Type.Storage.BYTES
+              ? new StringTable(MemoryTracker.unlimited())
+              : null;
     }
 
     Lookup make() throws UnsupportedException {
@@ -88,7 +91,8 @@ record Lookup(
       try {
         if (source.isText()) {
           for (Layout layout : source.layouts()) {
-            tables.add(strings(layout.dictionary() == null ? Pool.EMPTY : layout.dictionary()));
+            tables.add(
+                strings(layout.dictionary() == null ? StringPool.EMPTY : layout.dictionary()));
           }
         } else {
           tables.add(numbers(low, source.low() > source.high() ? 1 : source.high() - low + 1));
@@ -97,7 +101,7 @@ record Lookup(
         boolean[] isNull = {true};
         Vector none =
             source.isText()
-                ? Vector.ofStrings(source.type(), 1, Pool.of(new byte[0]), new int[1], isNull)
+                ? Vector.ofStrings(source.type(), 1, StringPool.of(new byte[0]), new int[1], isNull)
                 : Vector.ofLongs(source.type(), 1, new long[1], isNull);
         boolean isNullable = hasNulls;
         evaluate(none, ofNull, 0);
@@ -122,7 +126,7 @@ record Lookup(
       return to;
     }
 
-    private long[] strings(Pool pool) throws UnsupportedException {
+    private long[] strings(StringPool pool) throws UnsupportedException {
       long[] to = new long[Math.max(1, pool.size())];
       for (int from = 0; from < pool.size(); from += Scratch.ROWS) {
         int[] entries = new int[Math.min(Scratch.ROWS, pool.size() - from)];

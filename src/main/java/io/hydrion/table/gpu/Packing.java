@@ -1,9 +1,9 @@
 package io.hydrion.table.gpu;
 
-import io.hydrion.table.data.Layout;
-import io.hydrion.table.data.Longs;
-import io.hydrion.table.data.Packed;
-import io.hydrion.table.data.Packer;
+import io.hydrion.table.encoding.Layout;
+import io.hydrion.table.encoding.Longs;
+import io.hydrion.table.encoding.Packed;
+import io.hydrion.table.encoding.Packer;
 import java.nio.ByteBuffer;
 
 /**

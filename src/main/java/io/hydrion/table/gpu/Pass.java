@@ -1,8 +1,8 @@
 package io.hydrion.table.gpu;
 
 import io.hydrion.table.RowGroup;
-import io.hydrion.table.data.Layout;
 import io.hydrion.table.data.Scratch;
+import io.hydrion.table.encoding.Layout;
 import io.hydrion.table.gpu.Program.Column;
 import io.hydrion.table.gpu.Program.Operation;
 import io.hydrion.table.plan.Plan.JoinKind;

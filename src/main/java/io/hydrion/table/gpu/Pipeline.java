@@ -2,15 +2,15 @@ package io.hydrion.table.gpu;
 
 import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
-import io.hydrion.table.Snapshot;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Doubles;
-import io.hydrion.table.data.Layout;
-import io.hydrion.table.data.Memory;
-import io.hydrion.table.data.Segment;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
+import io.hydrion.table.encoding.Layout;
+import io.hydrion.table.encoding.Segment;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expression.Input;
 import io.hydrion.table.expression.Expressions;
@@ -59,16 +59,16 @@ final class Pipeline implements Program.Sources {
   record Build(JoinKind kind, List<Digit> digits, long[] keys) {}
 
   private final Executor executor;
-  private final Memory memory;
+  private final MemoryTracker memory;
   private final Scan scan;
-  private final Snapshot snapshot;
-  private final Map<Integer, Source> known = new HashMap<>();
+  private final TableSnapshot snapshot;
+  private final Map<Integer, ColumnSource> known = new HashMap<>();
   private final List<Step> steps = new ArrayList<>();
   private final List<Build> builds = new ArrayList<>();
   private final List<Expression> columns;
   private int sources;
 
-  private Pipeline(Plan plan, Executor executor, Memory memory) throws UnsupportedException {
+  private Pipeline(Plan plan, Executor executor, MemoryTracker memory) throws UnsupportedException {
     this.executor = executor;
     this.memory = memory;
     scan = scan(plan);
@@ -80,7 +80,8 @@ final class Pipeline implements Program.Sources {
     columns = flatten(plan);
   }
 
-  static Pipeline of(Plan plan, Executor executor, Memory memory) throws UnsupportedException {
+  static Pipeline of(Plan plan, Executor executor, MemoryTracker memory)
+      throws UnsupportedException {
     return new Pipeline(plan, executor, memory);
   }
 
@@ -181,7 +182,8 @@ final class Pipeline implements Program.Sources {
       Type type = right.fields().get(i).type();
       Layout layout = Layout.of(Segment.encode(rows.get(i)));
       if (layout != null) {
-        known.put(sources, Source.of(type, number, List.of(layout), join.kind() == JoinKind.LEFT));
+        known.put(
+            sources, ColumnSource.of(type, number, List.of(layout), join.kind() == JoinKind.LEFT));
       }
       both.add(new Input(sources++, type));
     }
@@ -252,8 +254,8 @@ final class Pipeline implements Program.Sources {
   }
 
   @Override
-  public Source get(int column) throws UnsupportedException {
-    Source source = known.get(column);
+  public ColumnSource get(int column) throws UnsupportedException {
+    ColumnSource source = known.get(column);
     if (source == null) {
       if (column >= scan.schema().columns().size()) {
         throw new UnsupportedException("texts of a join that hardly repeat");
@@ -264,7 +266,7 @@ final class Pipeline implements Program.Sources {
     return source;
   }
 
-  private Source read(Column column) throws UnsupportedException {
+  private ColumnSource read(Column column) throws UnsupportedException {
     List<Layout> layouts = new ArrayList<>();
     for (RowGroup group : snapshot.groups()) {
       int at = group.columns().indexOf(column.id());
@@ -279,6 +281,6 @@ final class Pipeline implements Program.Sources {
       }
       layouts.add(layout);
     }
-    return Source.of(column.type(), -1, layouts, false);
+    return ColumnSource.of(column.type(), -1, layouts, false);
   }
 }

@@ -86,7 +86,7 @@ final class Program {
   private static final long KEYS_MAX = 1L << 62;
 
   /** A column as kernels see it: as it is, or as an expression over it. */
-  record Column(Source source, @Nullable Lookup lookup) {}
+  record Column(ColumnSource source, @Nullable Lookup lookup) {}
 
   /**
    * What is known about a value.
@@ -112,7 +112,7 @@ final class Program {
 
   /** The columns that expressions name. */
   interface Sources {
-    Source get(int column) throws UnsupportedException;
+    ColumnSource get(int column) throws UnsupportedException;
   }
 
   /** One component of a key. Its possible values are numbered from 0, with NULL last. */
@@ -345,7 +345,7 @@ final class Program {
     if (inputs.length != 1) {
       throw new UnsupportedException("a function of %d columns", inputs.length);
     }
-    Source source = sources.get(inputs[0]);
+    ColumnSource source = sources.get(inputs[0]);
     Column column = lookups.get(e);
     if (column == null) {
       column = new Column(source, Lookup.of(e, source, rows));
@@ -357,7 +357,7 @@ final class Program {
   }
 
   private Value load(Input input) throws UnsupportedException {
-    Source source = sources.get(input.column());
+    ColumnSource source = sources.get(input.column());
     load(new Column(source, null));
     return new Value(source.low(), source.high(), source.isNullable(), null);
   }

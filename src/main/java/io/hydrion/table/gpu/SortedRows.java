@@ -2,8 +2,8 @@ package io.hydrion.table.gpu;
 
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
-import io.hydrion.table.Snapshot;
 import io.hydrion.table.Table;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.gpu.Program.Operation;
@@ -83,7 +83,7 @@ final class SortedRows {
       rows[i] = before[word] + Long.bitCount(wanted[word] & ((1L << rows[i]) - 1));
     }
     Plan stored = Pipeline.withScan(sort.input(), scanOf(wanted, before));
-    TableBuilder sorted = new TableBuilder(sort.fields(), query.memory());
+    ResultTableBuilder sorted = new ResultTableBuilder(sort.fields(), query.memory());
     CpuEngine.executeInOrder(stored, rows, query).pages().forEach(sorted::add);
     return new Scan("sorted", sorted.build());
   }
@@ -105,6 +105,6 @@ final class SortedRows {
       }
     }
     Scan scan = pipeline.scan();
-    return new Scan(scan.name(), Table.of(new Snapshot(scan.schema(), groups)));
+    return new Scan(scan.name(), Table.of(new TableSnapshot(scan.schema(), groups)));
   }
 }

@@ -2,9 +2,9 @@ package io.hydrion.table.plan;
 
 import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
-import io.hydrion.table.Snapshot;
+import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.data.Comparison;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
@@ -203,7 +203,7 @@ public final class Estimates {
   }
 
   private static void sample(Scan scan, Consumer<Batch> to) {
-    Snapshot snapshot = scan.table().snapshot();
+    TableSnapshot snapshot = scan.table().snapshot();
     if (snapshot.schema().version() != scan.schema().version()) {
       return;
     }
@@ -212,7 +212,7 @@ public final class Estimates {
             .mapToLong(group -> Math.ceilDiv(group.size(), Scratch.ROWS))
             .sum();
     int runRows = Math.clamp(RUNS * RUN_ROWS / Math.max(1, batches), RUN_ROWS, Scratch.ROWS);
-    Scratch scratch = new Scratch(new Memory(SAMPLE_BYTES_MAX));
+    Scratch scratch = new Scratch(new MemoryTracker(SAMPLE_BYTES_MAX));
     long batch = 0;
     int run = 0;
     try {

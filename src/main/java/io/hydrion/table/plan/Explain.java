@@ -1,7 +1,7 @@
 package io.hydrion.table.plan;
 
 import io.hydrion.table.data.ColumnBuilder;
-import io.hydrion.table.data.Memory;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.ValueText;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expression.And;
@@ -185,7 +185,7 @@ public final class Explain {
     if (literal.value() == null) {
       return "NULL";
     }
-    ColumnBuilder one = new ColumnBuilder(literal.type(), Memory.unlimited());
+    ColumnBuilder one = new ColumnBuilder(literal.type(), MemoryTracker.unlimited());
     one.appendValue(literal.value());
     String text = new String(ValueText.format(one.view(), 0), StandardCharsets.UTF_8);
     return literal.type().isNumber() ? text : "'" + text + "'";

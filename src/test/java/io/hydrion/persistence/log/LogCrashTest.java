@@ -2,8 +2,9 @@ package io.hydrion.persistence.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.persistence.log.SimulatedDisk.PowerCut;
-import io.hydrion.util.Effort;
+import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.SimulatedDisk.PowerCut;
+import io.hydrion.testing.TestEffort;
 import java.io.IOException;
 import java.util.Random;
 import java.util.function.Consumer;
@@ -13,8 +14,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What was reported to survive does, and what is found is a prefix, wherever a crash comes. */
 class LogCrashTest {
-  private static final int RUNS = Effort.times(2_000);
-  private static final int FAULTS = Effort.times(20);
+  private static final int RUNS = TestEffort.times(2_000);
+  private static final int FAULTS = TestEffort.times(20);
   private static final long SEED = Long.getLong("hydrion.log.seed", 1);
 
   @ParameterizedTest

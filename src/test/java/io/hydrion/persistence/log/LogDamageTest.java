@@ -3,12 +3,16 @@ package io.hydrion.persistence.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.LogDirectory.LoadOptions;
 import io.hydrion.persistence.log.LogModel.Found;
 import io.hydrion.persistence.rdb.MemoryFile;
+import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.persistence.wal.WalReader;
+import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
-import io.hydrion.util.Effort;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A log that was cut or damaged gives a prefix or a complaint, never wrong data. */
 class LogDamageTest {
   private static final int RECORDS = 40;
-  private static final int LONG = Effort.times(8 << 10);
+  private static final int LONG = TestEffort.times(8 << 10);
 
   /** How much behind a record is looked at, which has the mark of a sync. */
   private static final int REST = 4096;

@@ -2,9 +2,12 @@ package io.hydrion.persistence.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.persistence.aof.AofDirectory;
+import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Clock;
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -17,14 +20,14 @@ import java.util.Random;
  * survives is compared with what it finds at its next start. A snapshot is how many records there
  * were.
  */
-final class LogModel {
+public final class LogModel {
   static final Path DIR = Path.of("/data");
   private static final int CAPACITY = 700;
   private static final int SEGMENT = 3000;
 
   /** Stands still but for being moved. */
-  static final class TestClock implements Clock {
-    long nanos = 1;
+  public static final class TestClock implements Clock {
+    public long nanos = 1;
 
     @Override
     public long millis() {
@@ -64,17 +67,17 @@ final class LogModel {
     disk = new SimulatedDisk(random);
   }
 
-  static LogDirectory directory(Disk disk, boolean isWal) {
+  public static LogDirectory directory(Disk disk, boolean isWal) {
     return isWal
         ? new WalDirectory(disk, DIR.resolve("wal"), 1, SEGMENT)
         : new AofDirectory(disk, DIR, "appendonlydir", "appendonly.aof", true);
   }
 
-  static byte[] snapshot(int count) {
+  public static byte[] snapshot(int count) {
     return Bytes.of("REDIS" + count + "\n");
   }
 
-  static byte[] command(String... words) {
+  public static byte[] command(String... words) {
     StringBuilder text = new StringBuilder("*" + words.length + "\r\n");
     for (String word : words) {
       text.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
@@ -85,7 +88,7 @@ final class LogModel {
   // ---- starting
 
   /** What a start finds. */
-  static final class Found implements LogSink {
+  public static final class Found implements LogSink {
     int first;
     final List<byte[]> records = new ArrayList<>();
     final List<String> notes = new ArrayList<>();

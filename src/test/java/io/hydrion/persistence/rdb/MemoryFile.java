@@ -1,6 +1,6 @@
 package io.hydrion.persistence.rdb;
 
-import io.hydrion.util.Disk;
+import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
 
 /** A file in memory, which counts its syncs. */

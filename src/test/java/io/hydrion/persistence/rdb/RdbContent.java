@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;

@@ -4,9 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
+import io.hydrion.persistence.rdb.encoding.Crc64;
+import io.hydrion.persistence.rdb.encoding.ListpackWriter;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbInput;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.testing.TestEffort;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Disk;
-import io.hydrion.util.Effort;
+import io.hydrion.util.io.Disk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -514,7 +520,7 @@ class RdbFileTest {
 
   @Test
   void samples_areReadAndWrittenAgain() throws IOException {
-    for (int round = 0; round < Effort.times(20); round++) {
+    for (int round = 0; round < TestEffort.times(20); round++) {
       RdbSamples samples = new RdbSamples(random);
       byte[] file = samples.file(1 + random.nextInt(100));
       int atOnce = random.nextInt(3) == 0 ? 1 + random.nextInt(5000) : Integer.MAX_VALUE;
@@ -637,7 +643,7 @@ class RdbFileTest {
 
   @Test
   void mutations_areRefusedOrRead() throws IOException {
-    int rounds = Effort.times(20_000);
+    int rounds = TestEffort.times(20_000);
     long start = System.nanoTime();
     int refused = 0;
     byte[] file = {};

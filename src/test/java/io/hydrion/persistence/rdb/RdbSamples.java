@@ -1,5 +1,8 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.Crc64;
+import io.hydrion.persistence.rdb.encoding.ListpackWriter;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,11 +1,15 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.config.Config;
-import io.hydrion.store.Draft;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.type.ValueDraft;
+import io.hydrion.store.type.ValueTypes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,10 +18,10 @@ import java.util.List;
 final class RdbStore implements RdbFileSink {
   static final int DATABASES = 16;
 
-  final Keyspace keyspace = new Keyspace(1, DATABASES, 42);
+  final Keyspace keyspace = new Keyspace(1, DATABASES, 42, ValueTypes.BUILT_IN);
   final List<byte[]> functions = new ArrayList<>();
   private final Shard shard = keyspace.shard(0);
-  private Draft draft = new Draft(Config.defaults(), keyspace);
+  private ValueDraft draft = new ValueDraft(Config.defaults(), keyspace);
   private byte[] key = {};
   private int database;
   private long expireAt;
@@ -43,7 +47,7 @@ final class RdbStore implements RdbFileSink {
     idleSeconds = idle;
     frequency = freq;
     draft.close();
-    draft = new Draft(Config.defaults(), keyspace);
+    draft = new ValueDraft(Config.defaults(), keyspace);
     return new ValueBuilder(draft, draft.partition(), draft.entry());
   }
 
@@ -52,15 +56,15 @@ final class RdbStore implements RdbFileSink {
     shard.lock();
     try {
       Partition partition = shard.partitionForWrite(database);
-      Entry e = new Entry().key(key, 0, key.length, keyspace.seed());
-      if (partition.find(e)) {
+      Entry entry = new Entry().key(key, 0, key.length, keyspace.seed());
+      if (partition.find(entry)) {
         throw new RdbFormatException("a key is there twice");
       }
       if (expireAt != Partition.NEVER) {
         draft.partition().setExpiry(draft.entry(), expireAt);
       }
       draft.entry().setAccess((int) (frequency >= 0 ? frequency : Math.max(0, idleSeconds) + 1000));
-      partition.storeMoved(e, draft.partition(), draft.entry());
+      partition.storeMoved(entry, draft.partition(), draft.entry());
     } finally {
       shard.unlock();
     }
@@ -131,13 +135,13 @@ final class RdbStore implements RdbFileSink {
       partition.forEach(
           slot,
           new Entry(),
-          e ->
+          entry ->
               keys.write(
                   db,
                   partition,
-                  e,
-                  writesIdle ? e.access() - 1000 : -1,
-                  writesFrequency ? e.access() : -1));
+                  entry,
+                  writesIdle ? entry.access() - 1000 : -1,
+                  writesFrequency ? entry.access() : -1));
       if (out.size() > capacity / 2) {
         writer.append(out.array(), 0, out.size());
         out.clear();

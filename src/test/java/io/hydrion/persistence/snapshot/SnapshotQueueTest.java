@@ -3,7 +3,7 @@ package io.hydrion.persistence.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Uninterrupted;
+import io.hydrion.util.Uninterruptibles;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -35,7 +35,7 @@ class SnapshotQueueTest {
         .start(
             () -> {
               for (Thread putter : putters) {
-                Uninterrupted.run(putter::join);
+                Uninterruptibles.run(putter::join);
               }
               queue.end();
             });

@@ -14,13 +14,13 @@ class SnapshotWarmUpTest {
     SnapshotWarmUp.run(
         new Snapshot.Usage() {
           @Override
-          public long idleSeconds(Entry e) {
+          public long idleSeconds(Entry entry) {
             shown.incrementAndGet();
             return -1;
           }
 
           @Override
-          public int frequency(Entry e) {
+          public int frequency(Entry entry) {
             return -1;
           }
         },

@@ -57,6 +57,6 @@ class GpuKernelsTest {
     assertThat(constants("query.h", "JoinKind"))
         .isEqualTo(names(io.hydrion.table.plan.Plan.JoinKind.values()));
     assertThat(constants("column.h", "Encoding"))
-        .isEqualTo(names(io.hydrion.table.data.Layout.Encoding.values()));
+        .isEqualTo(names(io.hydrion.table.encoding.Layout.Encoding.values()));
   }
 }

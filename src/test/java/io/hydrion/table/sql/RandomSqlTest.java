@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.table.RandomTables;
 import io.hydrion.table.Table;
 import io.hydrion.table.data.TableException;
-import io.hydrion.util.Effort;
+import io.hydrion.testing.TestEffort;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -22,12 +22,12 @@ class RandomSqlTest {
   @Test
   void randomQueries_haveTheAnswersOfDuckDb() throws IOException, SQLException {
     // The build always asks the same; whoever wants more effort also wants other queries.
-    long first = Effort.times(1) == 1 ? 1 : System.nanoTime();
+    long first = TestEffort.times(1) == 1 ? 1 : System.nanoTime();
     long seed = Long.getLong("hydrion.table.seed", first);
     System.out.println("RandomSqlTest seed " + seed);
     int compared = 0;
     int all = 0;
-    for (int round = 0; round < Effort.times(3); round++) {
+    for (int round = 0; round < TestEffort.times(3); round++) {
       // So that a failure of any round can be repeated as the first one.
       Random random = new Random(seed + round);
       try (Duck duck = new Duck()) {

@@ -1,0 +1,295 @@
+package io.hydrion.acl;
+
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.config.Words;
+import io.hydrion.util.Bytes;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** How a user logs in, and what it may do. Never modified once the user has it. */
+public final class AclRules {
+  private static final String NO_HASH =
+      "The password hash must be exactly 64 characters and contain only lowercase hexadecimal"
+          + " characters";
+
+  private final CommandTable table;
+  private final BooleanSupplier startsWithAllChannels;
+  private boolean isEnabled;
+  private boolean needsNoPassword;
+  private boolean skipsSanitizing;
+
+  /** The SHA-256 of each password, as 64 hexadecimal digits. */
+  private final List<String> passwords = new ArrayList<>();
+
+  private AclSelector root;
+  private final List<AclSelector> selectors = new ArrayList<>();
+
+  /**
+   * The rights of a new user: none.
+   *
+   * @param startsWithAllChannels whether new users may use all channels ({@code
+   *     acl-pubsub-default})
+   */
+  AclRules(CommandTable table, BooleanSupplier startsWithAllChannels) {
+    this.table = table;
+    this.startsWithAllChannels = startsWithAllChannels;
+    root = new AclSelector(table, startsWithAllChannels.getAsBoolean());
+  }
+
+  /** The same rights, to be changed for a user. */
+  AclRules copy() {
+    AclRules copy = new AclRules(table, startsWithAllChannels);
+    copy.isEnabled = isEnabled;
+    copy.needsNoPassword = needsNoPassword;
+    copy.skipsSanitizing = skipsSanitizing;
+    copy.passwords.addAll(passwords);
+    copy.root = root.copy();
+    selectors.forEach(selector -> copy.selectors.add(selector.copy()));
+    return copy;
+  }
+
+  // ---- rules
+
+  /**
+   * Joins selectors that are spread over several arguments.
+   *
+   * @throws RuleException when a parenthesis is not closed; the message is complete
+   */
+  static List<String> joinSelectors(List<String> rules) throws RuleException {
+    List<String> joined = new ArrayList<>();
+    StringBuilder selector = new StringBuilder();
+    String opening = "";
+    for (String rule : rules) {
+      if (selector.isEmpty() && (!rule.startsWith("(") || rule.endsWith(")"))) {
+        joined.add(rule);
+        continue;
+      }
+      if (selector.isEmpty()) {
+        opening = rule;
+      } else {
+        selector.append(' ');
+      }
+      selector.append(rule);
+      if (rule.endsWith(")")) {
+        joined.add(selector.toString());
+        selector.setLength(0);
+      }
+    }
+    if (!selector.isEmpty()) {
+      throw RuleException.of(
+          "Unmatched parenthesis in acl selector starting at '" + opening + "'.");
+    }
+    return joined;
+  }
+
+  /** Applies a rule of ACL SETUSER, with one character per byte. */
+  void apply(String rule) throws RuleException {
+    if (rule.isEmpty()) {
+      return;
+    }
+    switch (rule.toLowerCase(Locale.ROOT)) {
+      case "on" -> isEnabled = true;
+      case "off" -> isEnabled = false;
+      case "skip-sanitize-payload" -> skipsSanitizing = true;
+      case "sanitize-payload" -> skipsSanitizing = false;
+      case "nopass" -> resetPasswords(true);
+      case "resetpass" -> resetPasswords(false);
+      case "clearselectors" -> selectors.clear();
+      case "reset" -> reset();
+      default -> {
+        switch (rule.charAt(0)) {
+          case '>' -> addPassword(hash(Bytes.of(rule.substring(1))));
+          case '#' -> addPassword(requireHash(rule.substring(1)));
+          case '<' -> removePassword(hash(Bytes.of(rule.substring(1))));
+          case '!' -> removePassword(requireHash(rule.substring(1)));
+          default -> {
+            if (rule.startsWith("(") && rule.endsWith(")")) {
+              selectors.add(selector(rule.substring(1, rule.length() - 1)));
+            } else {
+              root.apply(rule);
+            }
+          }
+        }
+      }
+    }
+  }
+
+  private void reset() {
+    resetPasswords(false);
+    isEnabled = false;
+    skipsSanitizing = false;
+    selectors.clear();
+    root = new AclSelector(table, startsWithAllChannels.getAsBoolean());
+  }
+
+  private AclSelector selector(String rules) throws RuleException {
+    AclSelector selector = new AclSelector(table, startsWithAllChannels.getAsBoolean());
+    List<String> words = Words.split(rules);
+    for (String rule : words == null ? List.<String>of() : words) {
+      selector.apply(rule);
+    }
+    return selector;
+  }
+
+  // ---- passwords
+
+  private void resetPasswords(boolean none) {
+    needsNoPassword = none;
+    passwords.clear();
+  }
+
+  private void addPassword(String hash) {
+    needsNoPassword = false;
+    if (!passwords.contains(hash)) {
+      passwords.add(hash);
+    }
+  }
+
+  private void removePassword(String hash) throws RuleException {
+    if (!passwords.remove(hash)) {
+      throw RuleException.of("The password you are trying to remove from the user does not exist");
+    }
+  }
+
+  private static String requireHash(String text) throws RuleException {
+    if (!text.matches("[0-9a-f]{64}")) {
+      throw RuleException.of(NO_HASH);
+    }
+    return text;
+  }
+
+  static String hash(byte[] password) {
+    try {
+      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(password));
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every Java platform has SHA-256", e);
+    }
+  }
+
+  /** Whether the user may log in with this password. */
+  boolean accept(byte[] password) {
+    if (!isEnabled || needsNoPassword) {
+      return isEnabled;
+    }
+    byte[] given = Bytes.of(hash(password));
+    boolean isRight = false;
+    for (String wanted : passwords) { // check all of them, so that timing reveals nothing
+      isRight |= MessageDigest.isEqual(given, Bytes.of(wanted));
+    }
+    return isRight;
+  }
+
+  boolean isEnabled() {
+    return isEnabled;
+  }
+
+  boolean needsNoPassword() {
+    return needsNoPassword;
+  }
+
+  public List<String> passwords() {
+    return passwords;
+  }
+
+  // ---- checks
+
+  boolean areUnlimited() {
+    return root.areUnlimited() || selectors.stream().anyMatch(AclSelector::areUnlimited);
+  }
+
+  /** Why a command may not run; null when it may. */
+  @Nullable Denial check(CommandSpec command, Arguments q) {
+    Denial denial = root.check(command, q);
+    for (int i = 0; denial != null && i < selectors.size(); i++) {
+      Denial other = selectors.get(i).check(command, q);
+      denial = other == null || other.precedes(denial) ? other : denial;
+    }
+    return denial;
+  }
+
+  /** Whether a command may run that reads keys whose names are not among its arguments. */
+  boolean allowReadingAnyKey(CommandSpec command, Arguments q) {
+    return all().stream().anyMatch(p -> p.allowReadingAllKeys() && p.check(command, q) == null);
+  }
+
+  private List<AclSelector> all() {
+    List<AclSelector> all = new ArrayList<>();
+    all.add(root);
+    all.addAll(selectors);
+    return all;
+  }
+
+  /** The patterns of channels that may be used; null: all channels. */
+  @Nullable List<String> channels() {
+    List<String> channels = new ArrayList<>();
+    for (AclSelector permissions : all()) {
+      if (permissions.haveAllChannels()) {
+        return null;
+      }
+      channels.addAll(permissions.channels());
+    }
+    return channels;
+  }
+
+  // ---- descriptions
+
+  /** What a selector allows, as rules. */
+  public record Description(String commands, String keys, String channels) {
+    private static Description of(AclSelector of) {
+      return new Description(of.describeCommands(), of.describeKeys(), of.describeChannels());
+    }
+  }
+
+  /** The permissions outside parentheses. */
+  public Description describeRoot() {
+    return Description.of(root);
+  }
+
+  public List<Description> describeSelectors() {
+    return selectors.stream().map(Description::of).toList();
+  }
+
+  /** The rules that are flags, such as {@code on}. */
+  public List<String> flags() {
+    List<String> flags = new ArrayList<>();
+    flags.add(isEnabled ? "on" : "off");
+    if (needsNoPassword) {
+      flags.add("nopass");
+    }
+    flags.add(skipsSanitizing ? "skip-sanitize-payload" : "sanitize-payload");
+    return flags;
+  }
+
+  /** The rules that give these rights to a new user on another node, one in each line. */
+  public String definition() {
+    List<String> rules = new ArrayList<>(flags());
+    passwords.forEach(hash -> rules.add("#" + hash));
+    rules.add(permissions());
+    return String.join("\n", rules);
+  }
+
+  /** As {@link #definition}, without the rules for logging in. */
+  public String permissions() {
+    StringBuilder rules = new StringBuilder(root.toString().replace(' ', '\n'));
+    selectors.forEach(selector -> rules.append("\n(").append(selector).append(')'));
+    return rules.toString();
+  }
+
+  /** The rules that give these rights to a new user. */
+  @Override
+  public String toString() {
+    List<String> parts = new ArrayList<>(flags());
+    passwords.forEach(hash -> parts.add("#" + hash));
+    parts.add(root.toString());
+    selectors.forEach(selector -> parts.add("(" + selector + ")"));
+    return String.join(" ", parts);
+  }
+}

@@ -1,0 +1,276 @@
+package io.hydrion.cli;
+
+import io.hydrion.protocol.RespClient;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.SocketNetwork;
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Shows the nodes of a cluster as a table, or makes one leave. */
+@Command(
+    name = "hydrion cluster",
+    sortOptions = false,
+    description = {
+      "status: shows the nodes of a cluster, with their slots, and slots on their way.",
+      "leave: the server gives its slots to the other nodes, and leaves the cluster."
+    })
+public final class ClusterAdmin extends OptionsProgram {
+  private static final int TIMEOUT_MILLIS = 5000;
+
+  /** The maximum length of a reply that is read. */
+  private static final int REPLY_MAX = 64 << 20;
+
+  private static final int ID_SHOWN = 8;
+
+  private final Network network;
+
+  @Parameters(index = "0", paramLabel = "status|leave")
+  private String task = "";
+
+  @Option(names = "--host", description = "of any node; default: ${DEFAULT-VALUE}")
+  private String host = "127.0.0.1";
+
+  @Option(names = "--port", description = "default: ${DEFAULT-VALUE}")
+  private int port = 6379;
+
+  @Option(names = "--password", description = "default: $HYDRION_REQUIREPASS")
+  private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
+
+  public ClusterAdmin(PrintStream out) {
+    this(out, new SocketNetwork());
+  }
+
+  ClusterAdmin(PrintStream out, Network network) {
+    super(out);
+    this.network = network;
+  }
+
+  @Override
+  @Nullable String validate() {
+    return task.equals("status") || task.equals("leave") ? null : "no task " + task;
+  }
+
+  @Override
+  int run() {
+    try {
+      return task.equals("leave") ? leave() : status();
+    } catch (IOException e) {
+      out.println(host + ":" + port + ": " + e.getMessage());
+      return 1;
+    }
+  }
+
+  private int leave() throws IOException {
+    try (Node node = new Node(host, port, Integer.MAX_VALUE)) {
+      out.println(node.call("CLUSTER", "LEAVE"));
+      return 0;
+    }
+  }
+
+  // ---- status
+
+  /** A line of CLUSTER NODES. */
+  private record Line(
+      String id,
+      String host,
+      int port,
+      boolean isPrimary,
+      boolean hasFailed,
+      String primary,
+      int slots) {
+    static Line of(String text) {
+      String[] words = text.split(" ", -1);
+      String address = words[1].substring(0, words[1].indexOf('@'));
+      int colon = address.lastIndexOf(':');
+      int slots = 0;
+      for (int i = 8; i < words.length && !words[i].startsWith("["); i++) {
+        String[] ends = words[i].split("-", -1);
+        slots += Integer.parseInt(ends[ends.length - 1]) - Integer.parseInt(ends[0]) + 1;
+      }
+      return new Line(
+          words[0],
+          address.substring(0, colon),
+          Integer.parseInt(address.substring(colon + 1)),
+          words[2].contains("master"),
+          words[2].contains("fail"),
+          words[3],
+          slots);
+    }
+
+    String address() {
+      return host + ":" + port;
+    }
+  }
+
+  /** The details that a node reports; null if it does not respond. */
+  private record Details(String keys, long offset, String moves) {}
+
+  private int status() throws IOException {
+    String state;
+    List<Line> lines;
+    try (Node any = new Node(host, port, TIMEOUT_MILLIS)) {
+      state = fields(any.call("CLUSTER", "INFO")).getOrDefault("cluster_state", "?");
+      lines = any.call("CLUSTER", "NODES").lines().map(Line::of).toList();
+    }
+    Map<String, Line> byId = new HashMap<>();
+    Map<String, @Nullable Details> details = new HashMap<>();
+    lines.forEach(line -> byId.put(line.id, line));
+    for (Line line : lines) {
+      details.put(line.id, details(line, byId));
+    }
+    List<List<String>> rows = new ArrayList<>();
+    rows.add(List.of("node", "address", "role", "state", "slots", "keys", "lag", "moves"));
+    for (Line primary : lines) {
+      if (primary.isPrimary) {
+        rows.add(row(primary, details, byId));
+        for (Line replica : lines) {
+          if (replica.primary.equals(primary.id)) {
+            rows.add(row(replica, details, byId));
+          }
+        }
+      }
+    }
+    print(rows);
+    out.println(state.equals("ok") ? "All slots are served." : "The cluster is down.");
+    return state.equals("ok") ? 0 : 1;
+  }
+
+  private @Nullable Details details(Line line, Map<String, Line> byId) {
+    try (Node node = new Node(line.host, line.port, TIMEOUT_MILLIS)) {
+      node.call("READWRITE"); // from now on only this node's keys count
+      String keys = node.call("DBSIZE");
+      Map<String, String> role = fields(node.call("INFO", "replication"));
+      String offset =
+          role.getOrDefault("slave_repl_offset", role.getOrDefault("master_repl_offset", "0"));
+      return new Details(
+          keys, Long.parseLong(offset), moves(fields(node.call("CLUSTER", "MOVES")), byId));
+    } catch (IOException e) {
+      return null;
+    }
+  }
+
+  private static String moves(Map<String, String> fields, Map<String, Line> byId) {
+    List<String> moves = new ArrayList<>();
+    String leaving = fields.getOrDefault("slots_leaving", "0");
+    if (!leaving.equals("0")) {
+      Line to = byId.get(fields.getOrDefault("leaving_to", ""));
+      moves.add(
+          leaving
+              + " to "
+              + (to == null ? "?" : to.address())
+              + " ("
+              + fields.getOrDefault("leaving_state", "").replace('_', ' ')
+              + ")");
+    }
+    String arriving = fields.getOrDefault("slots_arriving", "0");
+    if (!arriving.equals("0")) {
+      moves.add(arriving + " arrive");
+    }
+    return String.join(", ", moves);
+  }
+
+  private static List<String> row(
+      Line line, Map<String, @Nullable Details> details, Map<String, Line> byId) {
+    Details own = details.get(line.id);
+    Details primary = byId.containsKey(line.primary) ? details.get(line.primary) : null;
+    String lag =
+        own == null || primary == null ? "" : Math.max(0, primary.offset - own.offset) + " B";
+    return List.of(
+        line.id.substring(0, Math.min(ID_SHOWN, line.id.length())),
+        line.address(),
+        line.isPrimary ? "primary" : "  replica",
+        line.hasFailed ? "failed" : own == null ? "no answer" : "ok",
+        line.isPrimary ? Integer.toString(line.slots) : "",
+        own == null ? "" : own.keys,
+        lag,
+        own == null ? "" : own.moves);
+  }
+
+  private void print(List<List<String>> rows) {
+    int columns = rows.getFirst().size();
+    int[] widths = new int[columns];
+    for (List<String> row : rows) {
+      for (int i = 0; i < columns; i++) {
+        widths[i] = Math.max(widths[i], row.get(i).length());
+      }
+    }
+    for (List<String> row : rows) {
+      StringBuilder line = new StringBuilder();
+      for (int i = 0; i < columns; i++) {
+        line.append(row.get(i)).append(" ".repeat(widths[i] - row.get(i).length() + 2));
+      }
+      out.println(line.toString().stripTrailing());
+    }
+  }
+
+  /** The lines {@code name:value} of a reply. */
+  private static Map<String, String> fields(String text) {
+    Map<String, String> fields = new HashMap<>();
+    text.lines()
+        .filter(line -> line.indexOf(':') > 0)
+        .forEach(
+            line ->
+                fields.put(
+                    line.substring(0, line.indexOf(':')), line.substring(line.indexOf(':') + 1)));
+    return fields;
+  }
+
+  /** A connection to a server. */
+  private final class Node implements AutoCloseable {
+    private final RespClient client;
+
+    Node(String host, int port, int timeoutMillis) throws IOException {
+      Network.Link link = network.connect(host, port, TIMEOUT_MILLIS);
+      link.setReadTimeout(timeoutMillis);
+      client = new RespClient(link);
+      if (password != null) {
+        call("AUTH", password);
+      }
+    }
+
+    /** Runs a command whose reply is a line or a string. */
+    String call(String... words) throws IOException {
+      client.command(words.length);
+      for (String word : words) {
+        client.word(Bytes.utf8(word));
+      }
+      client.flush();
+      String line = client.line();
+      if (line.startsWith("-")) {
+        throw new IOException(line.substring(1));
+      } else if (!line.startsWith("$")) {
+        return line.substring(1);
+      }
+      int length = Integer.parseInt(line.substring(1));
+      if (length < 0 || length > REPLY_MAX) {
+        throw new IOException("a reply of " + length + " bytes");
+      }
+      StringBuilder text = new StringBuilder();
+      byte[] piece = new byte[8192];
+      for (int left = length + 2; left > 0; ) {
+        int n = client.read(piece, 0, Math.min(left, piece.length));
+        if (n < 0) {
+          throw new EOFException("the server has gone");
+        }
+        text.append(Bytes.string(piece, 0, n));
+        left -= n;
+      }
+      return text.substring(0, length);
+    }
+
+    @Override
+    public void close() {
+      client.close();
+    }
+  }
+}

@@ -1,0 +1,29 @@
+package io.hydrion.cluster;
+
+import io.hydrion.acl.AclRules;
+import io.hydrion.acl.User;
+import io.hydrion.session.ClientOutput;
+import io.hydrion.session.Session;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client for which another node runs commands, as it was when it sent them.
+ *
+ * @param rights null: it may do everything
+ */
+public record ForwardedClient(
+    ClientOutput outlet,
+    boolean isResp3,
+    String user,
+    @Nullable AclRules rights,
+    Session.Acks acks) {
+  static ForwardedClient of(Session session) {
+    User user = session.account();
+    return new ForwardedClient(
+        session.outlet(),
+        session.isResp3(),
+        session.user(),
+        user != null && session.isLimited() ? user.rights() : null,
+        session.acks());
+  }
+}

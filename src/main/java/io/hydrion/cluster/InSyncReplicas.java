@@ -1,0 +1,154 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.replication.Replica;
+import io.hydrion.replication.Replicas;
+import io.hydrion.replication.Replication;
+import io.hydrion.replication.ReplicationHistory;
+import io.hydrion.time.Clock;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/** The replicas of this node that have all acknowledged changes, and may take over. Thread-safe. */
+public final class InSyncReplicas {
+  /*
+   * A replica joins in two steps. Once it has caught up, replies start waiting for it; once it also
+   * has everything acknowledged before that, the cluster is notified. It leaves in reverse order:
+   * when it hangs, the cluster is notified, and replies keep waiting for it until the topology says
+   * it can no longer take over. Any replica that takes over therefore has every change acknowledged
+   * to a client.
+   */
+
+  /** For how long a replica may be silent, or lack changes that replies wait for. */
+  private static final long SILENCE_MILLIS_MAX = 2500;
+
+  private final Settings settings;
+  private final Clock clock;
+  private final ReplicationHistory history;
+  private final Replicas replicas;
+  private final ServerFlags conditions;
+
+  /** By listening address: {@code host:port}. */
+  private final Map<String, Member> members = new HashMap<>();
+
+  private TopologyView view;
+
+  private static final class Member {
+    /** The next stream offset that it must reach. */
+    long target;
+
+    /** When it was last known to have reached its target. */
+    long reachedNanos;
+
+    long heardNanos;
+
+    /** Whether replies wait for it. */
+    boolean isAwaited;
+
+    /** Whether it also has what was acknowledged before. */
+    boolean isWhole;
+
+    private Member(long target, long nowNanos) {
+      this.target = target;
+      reachedNanos = nowNanos;
+    }
+  }
+
+  InSyncReplicas(ServerContext environment, Replication replication, TopologyView view) {
+    replicas = replication.replicas();
+    history = replication.history();
+    this.view = view;
+    settings = environment.settings();
+    clock = environment.clock();
+    conditions = environment.conditions();
+  }
+
+  /** Which replicas may take over, as {@code host:port}; call several times per lease. */
+  public synchronized Set<String> report() {
+    long now = clock.nanos();
+    long offset = history.changedOffset();
+    Set<String> told = new HashSet<>();
+    Set<String> listed = listed();
+    for (Replica replica : replicas.connected()) {
+      String name = replica.address() + ':' + replica.port();
+      if (listed.contains(name)
+          && replica.isOnline()
+          && clock.millis() - replica.heardMillis() <= SILENCE_MILLIS_MAX) {
+        Member member = members.computeIfAbsent(name, any -> new Member(offset, now));
+        member.heardNanos = now;
+        if (isInSync(member, replica.acknowledged(), offset, now)) {
+          told.add(name);
+        }
+      }
+    }
+    long graceNanos = TimeUnit.MILLISECONDS.toNanos(settings.number("cluster-node-timeout"));
+    members
+        .entrySet()
+        .removeIf(
+            e ->
+                now - e.getValue().heardNanos > graceNanos
+                    && !view.replicasInSync().contains(e.getKey()));
+    return told;
+  }
+
+  private boolean isInSync(Member member, long acknowledged, long offset, long now) {
+    if (acknowledged >= member.target) {
+      member.isWhole |= member.isAwaited;
+      member.isAwaited = true;
+      member.target = offset;
+      member.reachedNanos = now;
+    } else {
+      replicas.askFor(member.target);
+    }
+    boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);
+    return member.isWhole && !(isLate && conditions.holdsReplies());
+  }
+
+  /** Called with each new topology. */
+  synchronized void adopt(TopologyView next) {
+    for (String name : view.replicasInSync()) {
+      if (!next.replicasInSync().contains(name)) {
+        members.remove(name);
+      }
+    }
+    view = next;
+  }
+
+  /** This node's replicas in the topology. Other followers can never take over. */
+  private Set<String> listed() {
+    Set<String> names = new HashSet<>();
+    Node self = view.self();
+    if (self != null) {
+      for (Node node : view.topology().replicas(self.id())) {
+        names.add(node.info().host() + ':' + node.info().port());
+      }
+    }
+    return names;
+  }
+
+  /**
+   * How much of the stream all of them have, in bytes; -1 when this node is not a primary, or does
+   * not know.
+   */
+  synchronized long offset() {
+    Node self = view.self();
+    if (self == null || !self.isPrimary()) {
+      return -1;
+    }
+    Set<String> awaited = new HashSet<>(view.replicasInSync());
+    members.forEach(
+        (name, member) -> {
+          if (member.isAwaited) {
+            awaited.add(name);
+          }
+        });
+    return awaited.isEmpty() ? Long.MAX_VALUE : replicas.leastOf(awaited);
+  }
+}

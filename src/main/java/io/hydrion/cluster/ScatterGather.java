@@ -1,0 +1,357 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.Forwarder.Call;
+import io.hydrion.cluster.Forwarder.Kind;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** Runs commands that span several nodes: each node does its part, and the replies are merged. */
+final class ScatterGather {
+  /** Merges the partial replies; each part lists the keys it covers. */
+  private interface Merge {
+    byte[] merge(List<byte[]> replies, List<List<Integer>> keys);
+  }
+
+  /** Commands whose keys may be in any slots. */
+  private static final Map<String, Merge> BY_KEY =
+      Map.of(
+          "del", ScatterGather::sum,
+          "unlink", ScatterGather::sum,
+          "exists", ScatterGather::sum,
+          "touch", ScatterGather::sum,
+          "mget", ScatterGather::inPlace);
+
+  /** Commands about all keys. */
+  private static final Map<String, Merge> BY_NODE =
+      Map.of(
+          "dbsize", ScatterGather::sum,
+          "flushall", ScatterGather::first,
+          "flushdb", ScatterGather::first,
+          "keys", ScatterGather::all,
+          "randomkey", ScatterGather::any);
+
+  /** Commands about code, which every primary must have. */
+  private static final Map<String, Merge> CODE =
+      Map.of(
+          "script|load", ScatterGather::first,
+          "script|flush", ScatterGather::first,
+          "script|exists", ScatterGather::least,
+          "function|load", ScatterGather::first,
+          "function|delete", ScatterGather::first,
+          "function|flush", ScatterGather::first);
+
+  /** Commands that wait for the client's writes, wherever they went. */
+  private static final Set<String> WAITS = Set.of("wait", "waitaof");
+
+  /** Atomic per slot but not overall, so it is split only on request. */
+  private static final String MSET = "mset";
+
+  private static final String SCAN = "scan";
+
+  /*
+   * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
+   * node's cursor has the slot in its lowest bits, and then a position within the slot. Positions
+   * differ between nodes, so a hash of the node's id follows. The whole fits into a double, which is
+   * how some clients keep it.
+   */
+  private static final int CURSOR_BITS = 43;
+  private static final int NODE_HASHES = 1 << 10;
+
+  private ScatterGather() {}
+
+  /** Whether a command applies to all nodes with slots, and so must not run on just one. */
+  static boolean isForAll(Request request) {
+    String name = request.command().fullName();
+    if (BY_NODE.containsKey(name) || name.equals(SCAN)) {
+      return true;
+    }
+    return !request.session().isInTransaction()
+        && (CODE.containsKey(name)
+            || (WAITS.contains(name)
+                && request.session().forwarding() instanceof Forwarder f
+                && f.hasWritten()));
+  }
+
+  /**
+   * Whether all nodes together can run a command.
+   *
+   * @param maySplit whether a normally atomic command may be split ({@code cluster-split-commands})
+   */
+  static boolean canRun(Request request, boolean maySplit) {
+    String name = request.command().name();
+    return isForAll(request) || BY_KEY.containsKey(name) || (maySplit && name.equals(MSET));
+  }
+
+  /** Runs a command while its client waits. */
+  static void run(Forwarder forwarder, TopologyView view, Request request, Consumer<byte[]> then) {
+    Topology topology = view.topology();
+    ForwardedClient caller = ForwardedClient.of(request.session());
+    String name = request.command().fullName();
+    Merge byKey = name.equals(MSET) ? ScatterGather::first : BY_KEY.get(name);
+    Merge byNode =
+        WAITS.contains(name) ? ScatterGather::least : BY_NODE.getOrDefault(name, CODE.get(name));
+    if (name.equals(SCAN)) {
+      scan(forwarder, topology, request, then);
+    } else if (byNode != null) {
+      byte[] command = command(request, i -> request.copy(i));
+      List<Node> nodes = CODE.containsKey(name) ? runningCode(view, request) : primaries(topology);
+      Gathering gathering = new Gathering(nodes.size(), List.of(), byNode, then);
+      for (int i = 0; i < nodes.size(); i++) {
+        forwarder.ask(
+            caller, nodes.get(i).info(), WAITS.contains(name), command, gathering.part(i));
+      }
+    } else if (byKey != null) {
+      Map<Integer, List<Integer>> bySlot = new TreeMap<>();
+      int step = name.equals(MSET) ? 2 : 1;
+      for (int i = 1; i < request.argc(); i++) {
+        int key = i - (i - 1) % step;
+        bySlot.computeIfAbsent(request.slot(key), slot -> new ArrayList<>()).add(i);
+      }
+      List<List<Integer>> keys = List.copyOf(bySlot.values());
+      Gathering gathering = new Gathering(keys.size(), keys, byKey, then);
+      int part = 0;
+      for (Map.Entry<Integer, List<Integer>> each : bySlot.entrySet()) {
+        RespWriter out = new RespWriter();
+        out.array(1 + each.getValue().size());
+        out.bulk(request.copy(0));
+        each.getValue().forEach(i -> out.bulk(request.copy(i)));
+        Call call =
+            new Call(caller, Kind.BRIEF, each.getKey(), out.toBytes(), 1, gathering.part(part++));
+        forwarder.send(call, topology, false);
+      }
+    }
+  }
+
+  static List<Node> primaries(Topology topology) {
+    return topology.nodes().stream()
+        .filter(node -> node.isPrimary() && !topology.slots(node.id()).isEmpty())
+        .toList();
+  }
+
+  /**
+   * The nodes that need scripts or functions. A primary with slots must not miss a function, but
+   * clients send a missing script again. Scripts without keys run here, also on a replica.
+   */
+  private static List<Node> runningCode(TopologyView view, Request request) {
+    boolean isFunction = request.command().has(CommandFlags.WRITE);
+    List<Node> serving = primaries(view.topology());
+    List<Node> nodes =
+        view.topology().nodes().stream()
+            .filter(
+                node ->
+                    (node.isPrimary() && !node.hasFailed())
+                        || (isFunction ? serving.contains(node) : view.isSelf(node)))
+            .toList();
+    return nodes.isEmpty() ? serving : nodes;
+  }
+
+  private static byte[] command(Request request, Function<Integer, byte[]> words) {
+    RespWriter out = new RespWriter();
+    out.array(request.argc());
+    for (int i = 0; i < request.argc(); i++) {
+      out.bulk(words.apply(i));
+    }
+    return out.toBytes();
+  }
+
+  // ---- SCAN
+
+  private static void scan(
+      Forwarder forwarder, Topology topology, Request request, Consumer<byte[]> then) {
+    long cursor = request.isLong(1) ? request.longAt(1) : 0;
+    int slot = slotOf(cursor);
+    int end = endOfRange(topology, slot);
+    Node owner = topology.owner(slot);
+    if (owner == null) {
+      then.accept(page(end % Slots.COUNT, List.of()));
+      return;
+    }
+    long mark = (long) Math.floorMod(owner.id().hashCode(), NODE_HASHES) << CURSOR_BITS;
+    long own = (cursor ^ mark) >>> CURSOR_BITS == 0 ? cursor ^ mark : slot;
+    byte[] command =
+        command(
+            request,
+            i -> i == 1 && request.isLong(1) ? Bytes.of(Long.toString(own)) : request.copy(i));
+    Consumer<byte[]> answer =
+        reply -> {
+          if (reply[0] == '-') {
+            then.accept(reply);
+          } else if (forwarder.newest().epoch() != topology.epoch()) { // the range may have changed
+            then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, List.of()));
+          } else {
+            then.accept(continued(reply, mark, end));
+          }
+        };
+    forwarder.send(
+        new Call(ForwardedClient.of(request.session()), Kind.BRIEF, slot, command, 1, answer),
+        topology,
+        false);
+  }
+
+  /** Whether a command continues a SCAN that has gone over several nodes. */
+  static boolean continuesScan(Request request) {
+    return request.command().name().equals(SCAN)
+        && request.isLong(1)
+        && request.longAt(1) >>> CURSOR_BITS != 0;
+  }
+
+  private static int slotOf(long cursor) {
+    return (int) cursor & Slots.COUNT - 1;
+  }
+
+  /** The first slot after this one that has another owner. */
+  private static int endOfRange(Topology topology, int slot) {
+    int end = slot + 1;
+    while (end < Slots.COUNT && topology.owner(end) == topology.owner(slot)) {
+      end++;
+    }
+    return end;
+  }
+
+  /** A node's reply, with the cluster-wide cursor, and only with the keys before a slot. */
+  private static byte[] continued(byte[] reply, long mark, int endSlot) {
+    int digits = afterLine(reply, afterLine(reply, 0));
+    int list = afterLine(reply, digits);
+    long next = Bytes.parseLong(reply, digits, list - 2 - digits);
+    List<byte[]> keys = new ArrayList<>();
+    for (int at = afterLine(reply, list); at < reply.length; ) {
+      int from = afterLine(reply, at);
+      at = Replies.end(reply, at, reply.length);
+      if (Slots.of(reply, from, at - 2 - from) < endSlot) {
+        keys.add(Arrays.copyOfRange(reply, from, at - 2));
+      }
+    }
+    return page(next != 0 && slotOf(next) < endSlot ? mark | next : endSlot % Slots.COUNT, keys);
+  }
+
+  private static byte[] page(long cursor, List<byte[]> keys) {
+    RespWriter out = new RespWriter();
+    out.array(2);
+    out.bulk(Long.toString(cursor));
+    out.array(keys.size());
+    keys.forEach(out::bulk);
+    return out.toBytes();
+  }
+
+  // ---- merging
+
+  private static int afterLine(byte[] reply, int from) {
+    return Bytes.indexOf(reply, from, reply.length, '\n') + 1;
+  }
+
+  private static long number(byte[] reply) {
+    return Bytes.parseLong(reply, 1, afterLine(reply, 0) - 3);
+  }
+
+  private static byte[] first(List<byte[]> replies, List<List<Integer>> keys) {
+    return replies.getFirst();
+  }
+
+  /** One of the random keys; they also make the choice random. */
+  private static byte[] any(List<byte[]> replies, List<List<Integer>> keys) {
+    List<byte[]> found = replies.stream().filter(r -> r[0] == '$' && r[1] != '-').toList();
+    return found.isEmpty()
+        ? replies.getFirst()
+        : found.get(Math.floorMod(Arrays.deepHashCode(found.toArray()), found.size()));
+  }
+
+  /** The smallest integer; for arrays of integers, the smallest one at each position. */
+  private static byte[] least(List<byte[]> replies, List<List<Integer>> keys) {
+    List<String[]> lines = replies.stream().map(r -> Bytes.string(r).split("\r\n")).toList();
+    StringBuilder out = new StringBuilder();
+    for (int i = 0; i < lines.getFirst().length; i++) {
+      long least = Long.MAX_VALUE;
+      for (String[] reply : lines) {
+        least = Math.min(least, Long.parseLong(reply[i].substring(1)));
+      }
+      out.append(lines.getFirst()[i].charAt(0)).append(least).append("\r\n");
+    }
+    return Bytes.of(out.toString());
+  }
+
+  private static byte[] sum(List<byte[]> replies, List<List<Integer>> keys) {
+    RespWriter out = new RespWriter();
+    out.integer(replies.stream().mapToLong(ScatterGather::number).sum());
+    return out.toBytes();
+  }
+
+  private static byte[] all(List<byte[]> replies, List<List<Integer>> keys) {
+    RespWriter out = new RespWriter();
+    out.array(replies.stream().mapToLong(ScatterGather::number).sum());
+    for (byte[] reply : replies) {
+      int from = afterLine(reply, 0);
+      out.raw(reply, from, reply.length - from);
+    }
+    return out.toBytes();
+  }
+
+  /** Elements in the order of their keys. */
+  private static byte[] inPlace(List<byte[]> replies, List<List<Integer>> keys) {
+    record Element(byte[] reply, int from, int end) {}
+    Map<Integer, Element> elements = new TreeMap<>();
+    for (int part = 0; part < replies.size(); part++) {
+      byte[] reply = replies.get(part);
+      int at = afterLine(reply, 0);
+      for (int key : keys.get(part)) {
+        int end = Replies.end(reply, at, reply.length);
+        elements.put(key, new Element(reply, at, end));
+        at = end;
+      }
+    }
+    RespWriter out = new RespWriter();
+    out.array(elements.size());
+    elements.values().forEach(each -> out.raw(each.reply, each.from, each.end - each.from));
+    return out.toBytes();
+  }
+
+  /** Waits for the replies to all parts. */
+  private static final class Gathering {
+    private final byte[][] replies;
+    private final List<List<Integer>> keys;
+    private final Merge merge;
+    private final Consumer<byte[]> then;
+    private final AtomicInteger missing;
+
+    Gathering(int parts, List<List<Integer>> keys, Merge merge, Consumer<byte[]> then) {
+      replies = new byte[parts][];
+      missing = new AtomicInteger(parts);
+      this.keys = keys;
+      this.merge = merge;
+      this.then = then;
+    }
+
+    Consumer<byte[]> part(int i) {
+      return reply -> {
+        replies[i] = reply;
+        if (missing.decrementAndGet() == 0) {
+          then.accept(result());
+        }
+      };
+    }
+
+    private byte[] result() {
+      for (byte[] reply : replies) {
+        if (reply[0] == '-') {
+          return reply;
+        }
+      }
+      return merge.merge(List.of(replies), keys);
+    }
+  }
+}

@@ -1,0 +1,204 @@
+package io.hydrion.cluster;
+
+import io.hydrion.cluster.topology.Endpoint;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandInterceptor;
+import io.hydrion.execution.Request;
+import io.hydrion.session.Session;
+import io.hydrion.session.Transaction;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Lets commands run only where their keys are, and redirects them otherwise. Thread-safe. */
+final class SlotInterceptor implements CommandInterceptor {
+  static final String CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
+  static final String NOT_SERVED = "CLUSTERDOWN Hash slot not served";
+
+  /** The command must wait; sent only to clients that cannot. */
+  private static final String HELD = "TRYAGAIN The slot is being handed over";
+
+  // Reasons to postpone a command; see Forwarder.
+  private static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
+  private static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
+
+  /** How long forwarded commands wait for the topology that has routed them. */
+  private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
+
+  private final Cluster cluster;
+  private final Proxy proxy;
+  private final Settings settings;
+
+  SlotInterceptor(Cluster cluster, Proxy proxy, Settings settings) {
+    this.proxy = proxy;
+    this.cluster = cluster;
+    this.settings = settings;
+  }
+
+  @Override
+  public boolean forward(Request request, String refusal) {
+    switch (refusal) {
+      case HELD -> cluster.postpone(request.session());
+      case OUT_OF_ORDER -> proxy.forwarder(request.session()).postpone();
+      case OUTDATED -> proxy.postponeBriefly(request.session());
+      default -> {
+        return proxy.forward(request, refusal);
+      }
+    }
+    return true;
+  }
+
+  @Override
+  public boolean mayForward(Request request, String refusal) {
+    return refusal.equals(HELD)
+        || (!refusal.equals(OUT_OF_ORDER) && proxy.mayPassOn(request, refusal));
+  }
+
+  @Override
+  public boolean isHeld(Request request) {
+    TopologyView view = cluster.view();
+    boolean[] isHeld = {false};
+    if (view.isHolding()) {
+      request.route((each, i) -> isHeld[0] |= view.isHeld(each.slot(i)));
+    }
+    return isHeld[0];
+  }
+
+  @Override
+  public @Nullable String refuse(Request request) {
+    TopologyView view = cluster.view();
+    if (request.session().forwarding() instanceof Forwarder forwarder
+        && request.mayOffload()
+        && !request.isRetry()) {
+      // A message may announce an earlier write, so it waits for all of them.
+      if (request.command().has(CommandFlags.PUBSUB)
+          ? !forwarder.isIdle()
+          : !forwarder.keepsOrder(view.topology())) {
+        return OUT_OF_ORDER;
+      }
+    }
+    if (request.command().hasOneKey()
+        && request.session().onlySlot() == Session.ANY_SLOT
+        && view.serves(request.slot(1))
+        && cluster.hasMajority()) {
+      return null;
+    }
+    if (request.isRetry() && request.command().fullName().startsWith("event.")) {
+      return null; // the event store has done it; after MOVED, the client would do it again
+    }
+    boolean isCalledByScript = request.isCalledByScript();
+    if (request.session().isPrimary() || (request.isNested() && !isCalledByScript)) {
+      return null; // EXEC was checked together with all its commands
+    }
+    Transaction transaction = request.session().transaction();
+    if (proxy.serves(request.session()) && !isCalledByScript && !request.isRetry()) {
+      if (transaction != null && transaction.hasFailed()) {
+        return null; // EXEC will say so
+      } else if (view.hasAllSlots()
+          ? ScatterGather.continuesScan(request)
+          : ScatterGather.isForAll(request)) {
+        return CROSS_SLOT; // each node does its part, which a transaction cannot arrange
+      }
+    }
+    if (transaction != null
+        && request.command().has(CommandFlags.LOCKS_QUEUED)
+        && request.session().forwarding() instanceof Forwarder forwarder
+        && forwarder.watchedSlot() >= 0) {
+      return CROSS_SLOT; // unless the node that watches the keys can run it
+    }
+    Session.Epoch known = request.session().peerEpoch();
+    if (known != null
+        && request.command().name().equals("scan")
+        && (known.number() != view.topology().epoch() || view.isHolding())) {
+      return "TRYAGAIN Slots are moving"; // the other node may expect keys that are not here
+    }
+    Routing routing = new Routing(view);
+    request.route(routing);
+    Routing.Verdict verdict =
+        routing.decide(
+            request,
+            cluster.hasMajority(),
+            settings.flag("cluster-allow-reads-when-down"),
+            settings.flag("cluster-allow-pubsubshard-when-down"));
+    if (isCalledByScript) { // its slots cannot be taken away before it ends
+      return scriptError(request, verdict, routing.slot());
+    } else if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
+      return HELD;
+    } else if (verdict != Routing.Verdict.RUN && isOutdated(request, view)) {
+      return OUTDATED;
+    }
+    return switch (verdict) {
+      case RUN -> null;
+      case MOVED -> "MOVED " + address(routing.slot(), view.topology().owner(routing.slot()));
+      case ASK -> "ASK " + address(routing.slot(), view.topology().target(routing.slot()));
+      case TRY_AGAIN -> "TRYAGAIN Multiple keys request during rehashing of slot";
+      case CROSS_SLOT -> CROSS_SLOT;
+      case NOT_SERVED -> NOT_SERVED;
+      case DOWN -> Cluster.DOWN;
+      case READS_ONLY -> Cluster.DOWN + " and only accepts read commands";
+    };
+  }
+
+  private static boolean isOutdated(Request request, TopologyView view) {
+    Session.Epoch known = request.session().peerEpoch();
+    return known != null
+        && known.number() > view.topology().epoch()
+        && request.mayOffload()
+        && request.clock().nanos() - known.sinceNanos() < OUTDATED_NANOS_MAX;
+  }
+
+  private String address(int slot, @Nullable Node node) {
+    assert node != null;
+    return slot + " " + Endpoint.of(settings).address(node.info());
+  }
+
+  private static @Nullable String scriptError(Request request, Routing.Verdict verdict, int slot) {
+    return switch (verdict) {
+      case RUN -> otherSlotError(request.session(), slot);
+      case MOVED, ASK, TRY_AGAIN ->
+          "ERR Script attempted to access a non local key in a cluster node";
+      case CROSS_SLOT ->
+          "ERR Command '"
+              + request.text(0).toLowerCase(Locale.ROOT)
+              + "' in script attempted to access keys that don't hash to the same slot";
+      case NOT_SERVED -> "ERR Script attempted to access a slot not served";
+      case DOWN -> "ERR Script attempted to execute a command while the cluster is down";
+      case READS_ONLY ->
+          "ERR Script attempted to execute a write command while the cluster is down and readonly";
+    };
+  }
+
+  /** Scripts that declare their requirements are bound to the slot of their first key. */
+  private static @Nullable String otherSlotError(Session script, int slot) {
+    if (slot < 0 || script.onlySlot() == Session.ANY_SLOT) {
+      return null;
+    } else if (script.onlySlot() == Session.NEXT_SLOT) {
+      script.setOnlySlot(slot);
+    }
+    return script.onlySlot() == slot
+        ? null
+        : "ERR Script attempted to access keys that do not hash to the same slot";
+  }
+
+  /**
+   * The error for a client that waits for a key which is served elsewhere now; null: it keeps
+   * waiting.
+   */
+  @Nullable String refuseWaiting(Session session, int slot) {
+    TopologyView view = cluster.view();
+    Node owner = view.topology().owner(slot);
+    if (!view.isUp() || !cluster.hasMajority()) {
+      return Cluster.DOWN;
+    } else if (owner == null) {
+      return NOT_SERVED;
+    }
+    Node self = view.self();
+    boolean isReplica =
+        self != null && session.readsFromReplicas() && owner.id().equals(self.primary());
+    return view.isSelf(owner) || view.isSelf(view.topology().target(slot)) || isReplica
+        ? null
+        : "MOVED " + address(slot, owner);
+  }
+}

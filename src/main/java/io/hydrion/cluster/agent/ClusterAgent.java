@@ -1,0 +1,737 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.bus.ClusterTls;
+import io.hydrion.cluster.bus.PeerAuthenticator;
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.controller.Controller;
+import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.controller.Lease;
+import io.hydrion.cluster.gossip.ClusterMerger;
+import io.hydrion.cluster.gossip.ClusterMerger.Home;
+import io.hydrion.cluster.gossip.Discovery;
+import io.hydrion.cluster.gossip.Gossip;
+import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.gossip.NodeIdentity;
+import io.hydrion.cluster.gossip.Seeds;
+import io.hydrion.cluster.raft.Heartbeats;
+import io.hydrion.cluster.raft.Leader;
+import io.hydrion.cluster.raft.Proposals;
+import io.hydrion.cluster.raft.Voter;
+import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.ClusterFile;
+import io.hydrion.config.Settings;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A node's part in its cluster, from its start until it stops or is reset; see {@link
+ * MetadataQuorum} for most methods. Gossip finds the others, a few of them vote on the topology by
+ * Raft, and their leader decides which changes to make. All nodes report to it, and get the
+ * topology and their leases in return. Thread-safe.
+ */
+public final class ClusterAgent implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(ClusterAgent.class);
+
+  /** How many reports fit into a lease. */
+  private static final int REPORTS = 10;
+
+  /** Long leases must not slow down joins and other changes. */
+  private static final long TICK_MILLIS_MAX = 150;
+
+  private static final long LEASE_MILLIS_MIN = 500;
+  private static final long LEASE_MILLIS_MAX = 600_000;
+  private static final long ANSWER_MILLIS = 5000;
+  private static final long RETRY_MILLIS = 50;
+
+  /** How often a node may announce its details: each announcement costs many messages. */
+  private static final long ANNOUNCE_NANOS = 500_000_000;
+
+  private static final long FOUNDING_MILLIS = 30_000;
+  private static final long LEAVING_MILLIS = 3000;
+
+  /**
+   * The state of a server's data.
+   *
+   * @param offset how much of the replication stream it has, in bytes
+   * @param hasKeys whether it has data that clients would miss
+   * @param inSync the replicas that have all acknowledged writes, as {@code host:port}
+   */
+  public record Progress(long offset, boolean hasKeys, Set<String> inSync) {}
+
+  private final Settings settings;
+  private final Clock clock;
+  private final RandomGenerator random;
+  private final Path directory;
+  private final Supplier<Progress> progress;
+
+  /** What this node's file said when it started; null: it has none. */
+  private final @Nullable ClusterFile file;
+
+  private final String id;
+  private final ClusterBus bus;
+  private final boolean hasAnyPort;
+  private final boolean isNew;
+  private final Gossip gossip;
+  private final Seeds seeds;
+  private final Thread watch;
+  private final Lease lease = new Lease();
+  private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
+
+  /** Makes decisions; never blocks. */
+  private final SerialExecutor loop = new SerialExecutor("hydrion-cluster");
+
+  /** Calls the listeners, which may be slow. */
+  private final SerialExecutor delivery = new SerialExecutor("hydrion-topology");
+
+  private final Membership membership;
+  private final Heartbeats reports;
+  private final Voters voting;
+  private final Proposals proposals;
+  private final Discovery discovery;
+  private final ClusterMerger merger;
+
+  private volatile NodeInfo info;
+  private volatile Topology topology = Topology.EMPTY;
+
+  private volatile boolean isClosed;
+
+  /** Whether the slots that this node brings are not in its new cluster yet. */
+  private volatile boolean isMoving;
+
+  /** The newest topology that the listeners have applied. */
+  private volatile Topology delivered = Topology.EMPTY;
+
+  private volatile CompletableFuture<Void> released = new CompletableFuture<>();
+  private final CompletableFuture<Void> rejected = new CompletableFuture<>();
+
+  // Confined to the loop:
+  private @Nullable Leader leadership;
+  private boolean isRejoining;
+  private boolean wasListed;
+  private boolean isLeaving;
+  private boolean hasServed;
+  private long announcedNanos;
+  private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
+
+  private boolean hasRefused;
+
+  private boolean isSharing;
+
+  /** The slots that this node brings from another cluster. */
+  private @Nullable BitSet broughtSlots;
+
+  /**
+   * Begins to look for other nodes.
+   *
+   * @param info what this node says about itself; with bus port 0, it announces the actual one
+   * @param port where it listens for others; 0: any free one
+   * @param directory holds the state that must survive a restart
+   */
+  public ClusterAgent(
+      NodeInfo info,
+      int port,
+      Settings settings,
+      PeerAuthenticator trust,
+      Clock clock,
+      RandomGenerator random,
+      Disk disk,
+      Path directory,
+      Supplier<Progress> progress)
+      throws IOException {
+    this.settings = settings;
+    this.clock = clock;
+    this.random = random;
+    this.directory = directory;
+    this.progress = progress;
+    String path = settings.text("cluster-file");
+    file = path.isEmpty() ? null : ClusterFile.load(Path.of(path));
+    NodeIdentity identity = NodeIdentity.loadOrCreate(disk, directory, random);
+    id = identity.id();
+    membership = new Membership(identity, settings, disk, directory);
+    isNew = identity.cluster() == null;
+    bus = new ClusterBus(id, trust, ClusterTls.of(settings), clock);
+    boolean isOpen = false;
+    try {
+      bus.listen(settings.bind(), port);
+      hasAnyPort = info.busPort() == 0;
+      this.info = withPort(info);
+      gossip =
+          new Gossip((to, message) -> bus.tell(to, Kind.GOSSIP, membership.label(message)), card());
+      isOpen = true;
+    } finally {
+      if (!isOpen) {
+        bus.close();
+      }
+    }
+    voting =
+        new Voters(
+            id,
+            directory,
+            bus,
+            clock,
+            this::address,
+            membership::cluster,
+            this::leaseMillis,
+            this::accept);
+    reports =
+        new Heartbeats(
+            id,
+            bus,
+            loop,
+            membership,
+            voting,
+            () -> leadership,
+            this::topology,
+            this::address,
+            this::anybody);
+    proposals =
+        new Proposals(bus, clock, loop, () -> leadership, reports::leaderAddress, this::accept);
+    bus.serve(Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(card())));
+    bus.serve(
+        Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(ClusterJson.write(topology)));
+    bus.serve(Kind.REPORT, question -> loop.call(() -> reports.answer(question)));
+    bus.serve(Kind.GOSSIP, this::hearGossip);
+    bus.serve(Kind.MEET, question -> loop.call(() -> answerMeeting(question)));
+    bus.serve(Kind.PROPOSE, proposals::answer);
+    bus.serve(Kind.VOTE, voting::answer);
+    String own = membership.cluster();
+    if (own != null && Voter.isIn(directory, UUID.fromString(own))) {
+      voting.start(own, Voter.Start.CONTINUE);
+    }
+    gossip.start();
+    announcedNanos = clock.nanos();
+
+    seeds = new Seeds(bus, gossip, settings, membership, random, loop);
+    discovery =
+        new Discovery(id, file, membership, bus, gossip, seeds, loop, this::joinFirst, this::found);
+    merger =
+        new ClusterMerger(
+            id,
+            bus,
+            gossip,
+            random,
+            loop,
+            () ->
+                new Home(isMoving ? null : membership.cluster(), topology, membership.isDetached()),
+            this::move);
+    watch = Thread.startVirtualThread(seeds::watch);
+    loop.execute(this::tick);
+  }
+
+  private NodeInfo withPort(NodeInfo of) {
+    return hasAnyPort ? of.withBusPort(bus.port()) : of;
+  }
+
+  /** The id of this node: 40 hexadecimal digits. */
+  String id() {
+    return id;
+  }
+
+  /** Lets a new node without seeds found its cluster: tools send it CLUSTER commands at once. */
+  void awaitOwnCluster() {
+    if (isNew && !membership.usesSeeds()) {
+      propose(new TopologyChange.Join(id, info))
+          .completeOnTimeout(topology, FOUNDING_MILLIS, TimeUnit.MILLISECONDS)
+          .join();
+    }
+  }
+
+  /** The port on which it listens for other nodes. */
+  int port() {
+    return bus.port();
+  }
+
+  private long leaseMillis() {
+    return Math.clamp(settings.number("cluster-node-timeout"), LEASE_MILLIS_MIN, LEASE_MILLIS_MAX);
+  }
+
+  private Controller.Rules rules() {
+    return new Controller.Rules(
+        TimeUnit.MILLISECONDS.toNanos(leaseMillis()),
+        (int) settings.number("cluster-replicas"),
+        membership.usesSeeds() && !discovery.awaitsFounders(topology, clock.nanos()),
+        settings.flag("cluster-rebalance"),
+        !settings.text("cluster-acks").equals("in-sync"));
+  }
+
+  private MemberMetadata card() {
+    String own = membership.cluster();
+    return new MemberMetadata(
+        id, info, own, own == null && membership.usesSeeds(), membership.isDetached());
+  }
+
+  // ---- the topology
+
+  Topology topology() {
+    return topology;
+  }
+
+  void onChange(Consumer<Topology> listener) {
+    listeners.add(listener);
+  }
+
+  boolean hasMajority() {
+    return lease.isHeld(clock.nanos());
+  }
+
+  /** Adopts a topology unless a newer one is known, and tells the listeners. */
+  private synchronized void accept(Topology next) {
+    if (next.epoch() > topology.epoch()) {
+      topology = next;
+      if (next.node(id) != null) {
+        membership.arrive();
+        if (released.isDone()) {
+          released = new CompletableFuture<>();
+        }
+      }
+      delivery.execute(this::deliver);
+    }
+  }
+
+  private void deliver() {
+    Topology newest = topology;
+    if (newest != delivered && !isMoving) {
+      for (Consumer<Topology> listener : listeners) {
+        try {
+          listener.accept(newest);
+        } catch (RuntimeException e) {
+          LOG.error("Topology {} could not be applied", newest.epoch(), e);
+        }
+      }
+      delivered = newest;
+    }
+  }
+
+  CompletableFuture<Topology> learn(String node) {
+    return ask(node, Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
+        .thenApply(
+            json -> {
+              accept(ClusterJson.readUnchecked(json, Topology.class));
+              return topology;
+            });
+  }
+
+  // ---- incoming messages
+
+  void serve(MetadataQuorum.Service service) {
+    bus.serve(Kind.NODE, service::answer);
+  }
+
+  CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis) {
+    return ask(node, Kind.NODE, question, timeoutMillis);
+  }
+
+  private CompletableFuture<byte[]> ask(
+      String node, Kind kind, byte[] question, long timeoutMillis) {
+    String address = address(node);
+    return address == null
+        ? CompletableFuture.failedFuture(new IOException(node + " is not there"))
+        : bus.ask(address, kind, question, timeoutMillis);
+  }
+
+  long offset(String node) {
+    return reports.offset(node);
+  }
+
+  List<MetadataQuorum.Link> links() {
+    return bus.links();
+  }
+
+  // ---- every few milliseconds
+
+  private void tick() {
+    try {
+      long now = clock.nanos();
+      String own = membership.cluster();
+      if (own == null) {
+        discovery.search(now);
+      } else {
+        merger.compare(own, voting.voter() != null);
+        lead();
+        report(now);
+      }
+      if (now - announcedNanos > ANNOUNCE_NANOS) {
+        announcedNanos = now;
+        gossip.update(card());
+        greetMissing();
+      }
+      if (isLeaving && (!hasSuccessor() || reports.leader() == null)) {
+        replaced.complete(null);
+      }
+    } catch (IOException | RuntimeException e) {
+      LOG.error("This node's part in the cluster failed; trying again", e);
+    } finally {
+      var unused =
+          loop.schedule(
+              this::tick,
+              Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX),
+              TimeUnit.MILLISECONDS);
+    }
+  }
+
+  // ---- finding a cluster
+
+  /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
+  private void greetMissing() {
+    if (leadership != null) {
+      List<Node> missing =
+          topology.nodes().stream()
+              .filter(node -> !node.id().equals(id) && gossip.find(node.id()) == null)
+              .toList();
+      if (!missing.isEmpty()) {
+        Node node = missing.get(random.nextInt(missing.size()));
+        gossip.greet(node.id(), node.info().busAddress());
+      }
+    }
+  }
+
+  /** Publishes the file of this node, the leader, as the shared cluster file. */
+  private void shareFile(Leader leading) {
+    ClusterFile own = file;
+    if (own != null && topology.file() == null && topology.node(id) != null && !isSharing) {
+      isSharing = true;
+      leading
+          .propose(new TopologyChange.Configure(own.toJson()))
+          .whenComplete((done, failure) -> loop.execute(() -> isSharing = false));
+    }
+  }
+
+  private void found() {
+    String founded = new UUID(random.nextLong(), random.nextLong()).toString();
+    try {
+      voting.start(founded, Voter.Start.FOUND);
+      membership.join(founded);
+      LOG.info("Founded cluster {}", founded);
+    } catch (IOException | RuntimeException e) {
+      LOG.error("Cannot found a cluster", e);
+      voting.end(founded);
+    }
+  }
+
+  private void joinFirst(String other) throws IOException {
+    if (membership.cluster() == null) {
+      membership.join(other);
+    }
+  }
+
+  /**
+   * Moves to another cluster with the slots that nobody serves there, unless data would be lost.
+   */
+  private void move(Home home) {
+    String own = Objects.requireNonNull(membership.cluster());
+    String to = Objects.requireNonNull(home.cluster());
+    Topology theirs = home.topology();
+    try {
+      BitSet slots = topology.slots(id);
+      boolean isContested =
+          topology.node(id) == null || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
+      if (isContested && progress.get().hasKeys()) {
+        if (!hasRefused) {
+          LOG.error(
+              "This node does not join cluster {}, which serves the same slots: it has keys", to);
+        }
+        hasRefused = true;
+        return;
+      }
+      membership.join(to);
+      Thread.startVirtualThread(() -> voting.end(own));
+      lead(); // steps down
+      reports.forgetLeader();
+      lease.end();
+      isMoving = true;
+      broughtSlots = broughtSlots == null ? slots : broughtSlots; // it may move twice in a row
+      synchronized (this) {
+        topology = Topology.EMPTY;
+      }
+    } catch (IOException e) {
+      LOG.error("Cannot join cluster {}: {}", to, e.getMessage());
+    }
+  }
+
+  CompletableFuture<Void> meet(String host, int port, int busPort) {
+    String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
+    return bus.ask(address, Kind.MEET, ClusterJson.write(card()), ANSWER_MILLIS)
+        .thenCompose(json -> loop.call(() -> welcome(json)))
+        .thenCompose(other -> merger.awaitUnion(other.id(), address));
+  }
+
+  private byte[] answerMeeting(byte[] question) throws IOException {
+    welcome(question);
+    return ClusterJson.write(card());
+  }
+
+  /**
+   * Reads the card of the other node of a CLUSTER MEET, which undoes a removal from its cluster.
+   */
+  private MemberMetadata welcome(byte[] json) throws IOException {
+    MemberMetadata other = ClusterJson.read(json, MemberMetadata.class);
+    String theirs = other.cluster();
+    if (theirs != null && membership.invite(theirs)) {
+      gossip.greet(other.id(), other.address());
+    } else if (theirs != null && theirs.equals(membership.cluster()) && topology.node(id) == null) {
+      membership.join(theirs);
+    }
+    return other;
+  }
+
+  private CompletableFuture<byte[]> hearGossip(byte[] labeled) {
+    byte[] message = membership.admit(labeled);
+    return message == null
+        ? CompletableFuture.completedFuture(new byte[0])
+        : gossip.receive(message);
+  }
+
+  /** The bus address of a node: where gossip has seen it, or where the topology says it is. */
+  private @Nullable String address(String node) {
+    MemberMetadata card = gossip.find(node);
+    if (card != null) {
+      return card.address();
+    }
+    Node listed = topology.node(node);
+    return listed == null ? null : listed.info().busAddress();
+  }
+
+  // ---- leading
+
+  private void lead() {
+    Voter current = voting.voter();
+    Leader leading = leadership;
+    if (leading != null && !leading.leads(current)) {
+      leading.end();
+      leading = null;
+    }
+    if (leading == null && current != null && current.isLeader()) {
+      leading =
+          new Leader(
+              id, current, this::topology, this::rules, voting.ballots(current), clock, loop);
+    }
+    leadership = leading;
+    if (leading != null) {
+      leading.work();
+      shareFile(leading);
+    }
+  }
+
+  // ---- reports
+
+  private Heartbeat report() {
+    Progress current = progress.get();
+    Set<String> inSync = new HashSet<>();
+    for (Node replica : topology.replicas(id)) {
+      if (current.inSync().contains(replica.info().host() + ':' + replica.info().port())) {
+        inSync.add(replica.id());
+      }
+    }
+    return new Heartbeat(
+        id,
+        info,
+        topology.epoch(),
+        lease.isHeld(clock.nanos()),
+        current.offset(),
+        inSync,
+        isLeaving,
+        !hasServed);
+  }
+
+  private void report(long now) {
+    reports.send(this::report, now, leaseMillis() / 3, verdict -> obey(now, verdict));
+  }
+
+  /** The address of any node of this cluster: it may know the leader. */
+  private @Nullable String anybody() {
+    List<String> others =
+        Stream.concat(gossip.others().stream(), seeds.reached().stream())
+            .filter(
+                card ->
+                    !card.id().equals(id) && Objects.equals(card.cluster(), membership.cluster()))
+            .map(MemberMetadata::address)
+            .toList();
+    if (others.isEmpty()) {
+      others = topology.nodes().stream().map(node -> node.info().busAddress()).toList();
+    }
+    return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
+  }
+
+  private void obey(long askedNanos, Heartbeats.Verdict verdict) {
+    if (verdict.topology() != null) {
+      accept(verdict.topology()); // before the lease: it is for this topology
+    }
+    renew(askedNanos, verdict.leaseNanos());
+    claimBroughtSlots();
+    try {
+      updateMembership(verdict.isReleased());
+    } catch (IOException e) {
+      LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
+    }
+  }
+
+  /** Runs only after an answer of the leader: a voter's old log may show an earlier removal. */
+  private void updateMembership(boolean isReleased) throws IOException {
+    Topology current = topology;
+    if (current.node(id) != null) {
+      wasListed = true;
+      membership.confirm();
+    } else if (membership.isJoining()) {
+      if (current.left().contains(id) && !isRejoining) {
+        isRejoining = true;
+        info = info.withWeight((int) settings.number("cluster-weight")); // it was 0 for leaving
+        proposals
+            .submit(new TopologyChange.Join(id, info))
+            .whenComplete((done, failure) -> loop.execute(() -> isRejoining = false));
+      }
+    } else if (isReleased && !released.isDone()) {
+      membership.release(current.nodes().isEmpty());
+      LOG.info("This node has been removed from its cluster");
+      released.complete(null);
+      if (!wasListed && !isNew) {
+        rejected.complete(null);
+      }
+    }
+  }
+
+  /** Renews the lease. A node without one must first apply the topology: its slots may be gone. */
+  private void renew(long askedNanos, long leaseNanos) {
+    if (leaseNanos <= 0 || (!isLeaving && (hasMajority() || delivered == topology))) {
+      lease.renew(askedNanos, leaseNanos);
+      hasServed |= leaseNanos > 0;
+    }
+  }
+
+  /** Claims the slots that this node had before it joined this cluster. */
+  private void claimBroughtSlots() {
+    BitSet slots = broughtSlots;
+    Topology current = topology;
+    if (slots == null || current.node(id) == null) {
+      return;
+    }
+    broughtSlots = null;
+    BitSet free = (BitSet) slots.clone();
+    slots.stream().filter(slot -> current.owner(slot) != null).forEach(free::clear);
+    if (free.isEmpty()) {
+      endMove();
+    } else {
+      propose(new TopologyChange.Assign(free, id, true))
+          .whenComplete(
+              (done, failure) -> {
+                if (failure != null) {
+                  LOG.warn("This node's slots were not accepted: {}", failure.toString());
+                }
+                endMove();
+              });
+    }
+  }
+
+  /** Shows the new cluster to clients, now that it is complete. */
+  private void endMove() {
+    isMoving = false;
+    delivery.execute(this::deliver);
+  }
+
+  // ---- proposals
+
+  CompletableFuture<Topology> propose(TopologyChange change) {
+    if (change instanceof TopologyChange.Join join && join.id().equals(id)) {
+      info = withPort(join.info()); // the next report has it
+      CompletableFuture<Topology> result = new CompletableFuture<>();
+      loop.execute(() -> awaitSelf(result));
+      return result;
+    }
+    return proposals.submit(change);
+  }
+
+  /** Waits until the topology has what this node says about itself, however long that takes. */
+  private void awaitSelf(CompletableFuture<Topology> result) {
+    Node self = topology.node(id);
+    if (self == null ? topology.left().contains(id) : self.info().equals(info)) {
+      result.complete(topology);
+    } else if (!isClosed) {
+      var unused = loop.schedule(() -> awaitSelf(result), RETRY_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  // ---- the end
+
+  void planReturn(boolean returns) throws IOException {
+    membership.planReturn(returns);
+  }
+
+  CompletableFuture<Void> released() {
+    return released;
+  }
+
+  /** Completes when this node finds that it was removed while it was not running. */
+  CompletableFuture<Void> rejected() {
+    return rejected;
+  }
+
+  /** Closes, and leaves the directory as that of a lone node. */
+  void reset(String nextId) throws IOException {
+    membership.reset(nextId, topology.epoch() > 0 && topology.nodes().isEmpty());
+    close();
+    String own = membership.cluster();
+    if (own != null) {
+      Voter.delete(directory, UUID.fromString(own));
+    }
+  }
+
+  /** Cuts this node off from others, for tests. */
+  void reachOnly(Predicate<String> addresses) {
+    bus.reachOnly(addresses);
+  }
+
+  /** Whether a replica can take over this node's slots. */
+  private boolean hasSuccessor() {
+    return topology.hasSlots(id)
+        && topology.replicas(id).stream().anyMatch(node -> node.isInSync() && !node.hasFailed());
+  }
+
+  /** Stops serving, and waits a little until a replica has taken over. */
+  @Override
+  public void close() {
+    if (isClosed) {
+      return;
+    }
+    loop.execute(
+        () -> {
+          lease.end();
+          isLeaving = true;
+          report(clock.nanos());
+        });
+    replaced.completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS).join();
+    isClosed = true;
+    watch.interrupt();
+    loop.shutdown();
+    delivery.shutdown();
+    gossip.close();
+    voting.close();
+    bus.close();
+  }
+}

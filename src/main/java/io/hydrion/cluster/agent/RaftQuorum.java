@@ -1,0 +1,162 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The authority over nodes in many processes. A {@link ClusterAgent} does the work. A reset
+ * replaces it, so that no state of the old cluster survives. Thread-safe.
+ */
+public final class RaftQuorum implements MetadataQuorum {
+  private static final Logger LOG = LogManager.getLogger(RaftQuorum.class);
+
+  /** Starts a participant from the node's directory. */
+  @FunctionalInterface
+  public interface Starter {
+    ClusterAgent start(int port) throws IOException;
+  }
+
+  private final Starter starter;
+  private final int port;
+  private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
+  private volatile ClusterAgent current;
+
+  /** Whether the listeners may still have a topology of the old cluster. */
+  private volatile boolean isResetting;
+
+  // Guarded by this:
+  private @Nullable Service service;
+  private boolean isClosed;
+
+  /**
+   * Begins to look for other nodes.
+   *
+   * @param port where it listens for them; 0: any free one
+   */
+  public RaftQuorum(int port, Starter starter) throws IOException {
+    this.starter = starter;
+    ClusterAgent first = starter.start(port);
+    current = first;
+    this.port = first.port();
+    first.onChange(this::tell);
+    first.awaitOwnCluster();
+    var unused = first.rejected().thenRunAsync(() -> startOver(first), Thread::startVirtualThread);
+  }
+
+  private synchronized void startOver(ClusterAgent rejected) {
+    try {
+      if (current == rejected && !isClosed) {
+        reset(id(), id());
+      }
+    } catch (IOException | RuntimeException e) {
+      LOG.error("This node cannot start over as a lone node", e);
+    }
+  }
+
+  @Override
+  public synchronized void reset(String id, String nextId) throws IOException {
+    if (isClosed) {
+      throw new IOException("The server is shutting down");
+    }
+    current.reset(nextId);
+    isResetting = true;
+    current = starter.start(port);
+    current.onChange(this::tell);
+    if (service != null) {
+      current.serve(service);
+    }
+    current.awaitOwnCluster();
+    tell(current.topology());
+    isResetting = false;
+  }
+
+  private void tell(Topology topology) {
+    listeners.forEach(listener -> listener.accept(topology));
+  }
+
+  /** The id of this node: 40 hexadecimal digits. */
+  public String id() {
+    return current.id();
+  }
+
+  /** The port on which it listens for other nodes. */
+  public int port() {
+    return port;
+  }
+
+  @Override
+  public void onChange(Consumer<Topology> listener) {
+    listeners.add(listener);
+  }
+
+  @Override
+  public synchronized void serve(String self, Service service) {
+    this.service = service;
+    current.serve(service);
+  }
+
+  @Override
+  public boolean hasMajority() {
+    return current.hasMajority() && !isResetting;
+  }
+
+  @Override
+  public Topology topology() {
+    return current.topology();
+  }
+
+  @Override
+  public CompletableFuture<Topology> propose(TopologyChange change) {
+    return current.propose(change);
+  }
+
+  @Override
+  public CompletableFuture<Void> meet(String host, int port, int busPort) {
+    return current.meet(host, port, busPort);
+  }
+
+  @Override
+  public CompletableFuture<Topology> learn(String node) {
+    return current.learn(node);
+  }
+
+  @Override
+  public CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis) {
+    return current.ask(node, question, timeoutMillis);
+  }
+
+  @Override
+  public long offset(String node) {
+    return current.offset(node);
+  }
+
+  @Override
+  public List<Link> links() {
+    return current.links();
+  }
+
+  @Override
+  public CompletableFuture<Void> released() {
+    return current.released();
+  }
+
+  @Override
+  public void planReturn(boolean returns) throws IOException {
+    current.planReturn(returns);
+  }
+
+  @Override
+  public synchronized void close() {
+    isClosed = true;
+    current.close();
+  }
+}

@@ -1,0 +1,165 @@
+package io.hydrion.cluster.bus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.util.io.Addresses;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.SslHandler;
+import java.net.SocketAddress;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+
+/**
+ * Both ends of a connection prove that they know the cluster's secret before anything else is read.
+ *
+ * <pre>
+ * accepting → connecting   nonce a, 32 bytes
+ * connecting → accepting   nonce c, 32 bytes; HMAC-SHA256(secret, "connect" a c)
+ * accepting → connecting   HMAC-SHA256(secret, "accept" a c)
+ * </pre>
+ *
+ * <p>Then it leaves the pipeline and fires {@link #DONE}.
+ */
+final class BusHandshake extends ByteToMessageDecoder {
+  static final Object DONE = new Object();
+
+  private static final int NONCE = 32;
+  private static final int PROOF = 32;
+  private static final int TIMEOUT_SECONDS = 5;
+  private static final SecureRandom RANDOM = new SecureRandom();
+
+  private final PeerAuthenticator trust;
+  private final boolean accepts;
+  private final Consumer<SocketAddress> onRefusal;
+  private final byte[] own = new byte[NONCE];
+  private final byte[] other = new byte[NONCE];
+  private boolean hasProved;
+
+  /**
+   * @param accepts whether the other end has connected to this one
+   * @param onRefusal is told the other address when either end refuses the other
+   */
+  BusHandshake(PeerAuthenticator trust, boolean accepts, Consumer<SocketAddress> onRefusal) {
+    this.onRefusal = onRefusal;
+    this.trust = trust;
+    this.accepts = accepts;
+    RANDOM.nextBytes(own);
+  }
+
+  @Override
+  public void handlerAdded(ChannelHandlerContext context) {
+    Channel channel = context.channel();
+    var unused =
+        channel
+            .eventLoop()
+            .schedule(
+                () -> {
+                  if (!context.isRemoved()) {
+                    channel.close();
+                  }
+                },
+                TIMEOUT_SECONDS,
+                TimeUnit.SECONDS);
+    SslHandler tls = channel.pipeline().get(SslHandler.class);
+    if (accepts && tls != null) {
+      tls.handshakeFuture().addListener(done -> challenge(context));
+    } else if (accepts && channel.isActive()) {
+      challenge(context);
+    }
+  }
+
+  @Override
+  public void channelActive(ChannelHandlerContext context) {
+    if (accepts && context.pipeline().get(SslHandler.class) == null) {
+      challenge(context);
+    }
+    context.fireChannelActive();
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext context) throws Exception {
+    if (!accepts && hasProved) {
+      onRefusal.accept(context.channel().remoteAddress());
+    }
+    super.channelInactive(context);
+  }
+
+  private void challenge(ChannelHandlerContext context) {
+    if (!hasProved) {
+      hasProved = true;
+      context.writeAndFlush(Unpooled.wrappedBuffer(own));
+    }
+  }
+
+  @Override
+  protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
+    Channel channel = context.channel();
+    String secret =
+        trust.secret(Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
+    if (secret == null) {
+      refuse(context, in);
+    } else if (accepts) {
+      if (in.readableBytes() >= NONCE + PROOF) {
+        in.readBytes(other);
+        if (isProof(in, proof(secret, "connect", own, other))) {
+          context.writeAndFlush(Unpooled.wrappedBuffer(proof(secret, "accept", own, other)));
+          finish(context);
+        } else {
+          refuse(context, in);
+        }
+      }
+    } else if (!hasProved) {
+      if (in.readableBytes() >= NONCE) {
+        in.readBytes(other);
+        hasProved = true;
+        context.writeAndFlush(Unpooled.wrappedBuffer(own, proof(secret, "connect", other, own)));
+      }
+    } else if (in.readableBytes() >= PROOF) {
+      if (isProof(in, proof(secret, "accept", other, own))) {
+        finish(context);
+      } else {
+        refuse(context, in);
+      }
+    }
+  }
+
+  private static void finish(ChannelHandlerContext context) {
+    context.fireUserEventTriggered(DONE);
+    context.pipeline().remove(context.handler());
+  }
+
+  private void refuse(ChannelHandlerContext context, ByteBuf in) {
+    onRefusal.accept(context.channel().remoteAddress());
+    in.skipBytes(in.readableBytes());
+    context.close();
+  }
+
+  private static boolean isProof(ByteBuf in, byte[] expected) {
+    byte[] given = new byte[PROOF];
+    in.readBytes(given);
+    return MessageDigest.isEqual(given, expected);
+  }
+
+  private static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
+    try {
+      Mac mac = Mac.getInstance("HmacSHA256");
+      byte[] key = ("hydrion cluster " + secret).getBytes(UTF_8); // a key must not be empty
+      mac.init(new SecretKeySpec(key, "HmacSHA256"));
+      mac.update(role.getBytes(UTF_8));
+      mac.update(accepting);
+      return mac.doFinal(connecting);
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException("every Java platform has HmacSHA256", e);
+    }
+  }
+}

@@ -1,0 +1,465 @@
+package io.hydrion.cluster.bus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.cluster.topology.MetadataQuorum.Link;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.ListenAddress;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.ChannelPipeline;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import javax.net.ssl.SSLException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries all messages between nodes, over one port and one kind of connection. Nodes are addressed
+ * as {@code host:port}. Thread-safe.
+ *
+ * <p>A message is {@code [length, 4 bytes][kind, 1][number, 8][body]}; number 0 means no response
+ * is expected. A connection carries the requests of the node that opened it, and their responses.
+ */
+public final class ClusterBus implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(ClusterBus.class);
+
+  private static final int BODY_MAX = 20 << 20; // a page that ends with the largest event
+  private static final int HEADER = 1 + Long.BYTES;
+  private static final int CONNECT_MILLIS = 1000;
+
+  /** How many messages wait for a connection, and how many questions for an answer. */
+  private static final int WAITING_MAX = 1024;
+
+  /**
+   * After so many timeouts in a row a connection is replaced: after a long partition, TCP may wait
+   * for minutes before it sends again.
+   */
+  private static final int TIMEOUTS_MAX = 10;
+
+  private static final long WARNING_MILLIS = 60_000;
+
+  /** What a message is about. */
+  public enum Kind {
+    ANSWER(0),
+    FAILURE(1),
+    GOSSIP(2),
+    RAFT(3),
+    REPORT(4),
+    PROPOSE(5),
+    VOTE(6),
+    HELLO(7),
+    TOPOLOGY(8),
+    NODE(9),
+    HOME(10),
+    MEET(11),
+    /** The id of the sender: the first message in each direction. */
+    NAME(12);
+
+    private final int id;
+
+    Kind(int id) {
+      this.id = id;
+    }
+
+    static @Nullable Kind of(int id) {
+      for (Kind kind : values()) {
+        if (kind.id == id) {
+          return kind;
+        }
+      }
+      return null;
+    }
+  }
+
+  /** Handles requests on an event loop: it must not block. */
+  @FunctionalInterface
+  public interface Service {
+    CompletableFuture<byte[]> answer(byte[] question);
+  }
+
+  private record Peer(String id, boolean isOutgoing, long sinceMillis) {}
+
+  private final byte[] name;
+  private final Clock clock;
+  private final PeerAuthenticator trust;
+  private final @Nullable ClusterTls tls;
+  private final MultiThreadIoEventLoopGroup loops;
+  private final Map<Kind, Service> services = new ConcurrentHashMap<>();
+  private final Map<String, Connection> connections = new ConcurrentHashMap<>();
+  private final Map<Channel, Peer> peers = new ConcurrentHashMap<>();
+  private volatile Predicate<String> reachable = address -> true;
+  private volatile @Nullable Channel listener;
+  private volatile boolean isClosed;
+
+  /** Confined to the event loop. */
+  private long nextWarningMillis = Long.MIN_VALUE;
+
+  public ClusterBus(String id, PeerAuthenticator trust, @Nullable ClusterTls tls, Clock clock) {
+    name = id.getBytes(UTF_8);
+    this.clock = clock;
+    this.trust = trust;
+    this.tls = tls;
+    loops =
+        new MultiThreadIoEventLoopGroup(
+            1, new DefaultThreadFactory("hydrion-bus", true), NioIoHandler.newFactory());
+  }
+
+  /** Accepts connections at the addresses of the directive {@code bind}. */
+  public void listen(List<String> hosts, int port) throws IOException {
+    for (String host : hosts) {
+      ListenAddress address = ListenAddress.of(host);
+      try {
+        listen(new InetSocketAddress(address.host(), port == 0 ? port() : port));
+      } catch (IOException e) {
+        if (!address.isOptional() && !(address.isIpv6() && listener != null)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /** Accepts connections at one more address; port 0 stands for any free one. */
+  void listen(InetSocketAddress address) throws IOException {
+    var bound =
+        new ServerBootstrap()
+            .group(loops)
+            .channel(NioServerSocketChannel.class)
+            .childOption(ChannelOption.TCP_NODELAY, true)
+            .childHandler(initializer(true, this::accepted))
+            .bind(address)
+            .awaitUninterruptibly();
+    if (!bound.isSuccess()) {
+      throw new IOException(
+          "Cannot open the cluster's port " + address.getPort() + ": " + bound.cause().getMessage(),
+          bound.cause());
+    }
+    listener = bound.channel();
+  }
+
+  public int port() {
+    Channel channel = listener;
+    return channel == null ? 0 : ((InetSocketAddress) channel.localAddress()).getPort();
+  }
+
+  public void serve(Kind kind, Service service) {
+    services.put(kind, service);
+  }
+
+  /** Cuts this node off from others, for tests. */
+  public void reachOnly(Predicate<String> addresses) {
+    reachable = addresses;
+  }
+
+  /** Sends a message that may get lost. */
+  public void tell(String address, Kind kind, byte[] body) {
+    connection(address).send(kind, 0, body);
+  }
+
+  /**
+   * Asks another node.
+   *
+   * @return fails with an IOException when no answer comes in time, or when the other node could
+   *     not give one
+   */
+  public CompletableFuture<byte[]> ask(String address, Kind kind, byte[] body, long timeoutMillis) {
+    return connection(address).ask(kind, body, timeoutMillis);
+  }
+
+  private Connection connection(String address) {
+    Connection open = connections.get(address);
+    if (open == null) {
+      Connection created = new Connection(address);
+      open = connections.putIfAbsent(address, created);
+      if (open == null) {
+        created.open();
+        return created;
+      }
+    }
+    return open;
+  }
+
+  private ChannelInitializer<SocketChannel> initializer(
+      boolean accepts, java.util.function.Supplier<SimpleChannelInboundHandler<ByteBuf>> last) {
+    return new ChannelInitializer<>() {
+      @Override
+      protected void initChannel(SocketChannel channel) {
+        ChannelPipeline pipeline = channel.pipeline();
+        if (tls != null) {
+          pipeline.addLast(tls.handler(channel.alloc(), accepts));
+        }
+        pipeline.addLast(
+            new BusHandshake(trust, accepts, ClusterBus.this::warnOfRefusal),
+            new LengthFieldBasedFrameDecoder(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
+            last.get());
+      }
+    };
+  }
+
+  private void warnOfRefusal(SocketAddress other) {
+    long now = clock.monotonicMillis();
+    if (now >= nextWarningMillis && !isClosed) {
+      nextWarningMillis = now + WARNING_MILLIS;
+      LOG.warn(
+          "Authentication with node {} failed: check cluster-secret on both nodes, or, without one,"
+              + " requirepass and protected-mode. Other causes are certificates and overload."
+              + " This is logged at most once a minute.",
+          other);
+    }
+  }
+
+  /** Notes who is at the other end; false if that is known already. */
+  private boolean identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
+    Peer peer = new Peer(new String(body(frame), UTF_8), isOutgoing, clock.millis());
+    boolean isNew = peers.putIfAbsent(channel, peer) == null;
+    if (isNew) {
+      channel.closeFuture().addListener(closed -> peers.remove(channel));
+    }
+    return isNew;
+  }
+
+  public List<Link> links() {
+    List<Link> links = new ArrayList<>();
+    peers.forEach(
+        (channel, peer) -> {
+          ChannelOutboundBuffer unsent = channel.unsafe().outboundBuffer();
+          if (unsent != null) {
+            links.add(
+                new Link(
+                    peer.id, peer.isOutgoing, peer.sinceMillis, unsent.totalPendingWriteBytes()));
+          }
+        });
+    return links;
+  }
+
+  private static ByteBuf frame(Channel channel, Kind kind, long number, byte[] body) {
+    ByteBuf frame = channel.alloc().buffer(Integer.BYTES + HEADER + body.length);
+    return frame
+        .writeInt(HEADER + body.length)
+        .writeByte(kind.id)
+        .writeLong(number)
+        .writeBytes(body);
+  }
+
+  private static byte[] body(ByteBuf frame) {
+    byte[] body = new byte[frame.readableBytes()]; // already received
+    frame.readBytes(body);
+    return body;
+  }
+
+  // ---- incoming requests
+
+  private SimpleChannelInboundHandler<ByteBuf> accepted() {
+    return new SimpleChannelInboundHandler<>() {
+      @Override
+      protected void channelRead0(ChannelHandlerContext context, ByteBuf frame) {
+        Kind kind = Kind.of(frame.readByte());
+        long number = frame.readLong();
+        if (kind == Kind.NAME && identify(context.channel(), frame, false)) {
+          context.writeAndFlush(frame(context.channel(), Kind.NAME, 0, name));
+          return;
+        }
+        Service service = kind == null ? null : services.get(kind);
+        CompletableFuture<byte[]> answer =
+            service == null
+                ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
+                : service.answer(body(frame));
+        if (number != 0) {
+          answer.whenComplete((body, failure) -> answer(context.channel(), number, body, failure));
+        }
+      }
+
+      @Override
+      public void exceptionCaught(ChannelHandlerContext context, Throwable failure) {
+        fail(context, failure);
+      }
+    };
+  }
+
+  private static void answer(
+      Channel channel, long number, byte @Nullable [] body, @Nullable Throwable failure) {
+    if (failure == null && body != null) {
+      channel.writeAndFlush(frame(channel, Kind.ANSWER, number, body));
+    } else {
+      channel.writeAndFlush(
+          frame(channel, Kind.FAILURE, number, String.valueOf(failure).getBytes(UTF_8)));
+    }
+  }
+
+  private void fail(ChannelHandlerContext context, Throwable failure) {
+    if (failure.getCause() instanceof SSLException) {
+      warnOfRefusal(context.channel().remoteAddress());
+    } else if (!(failure instanceof IOException)) {
+      LOG.warn("Closing the connection to node {}", context.channel().remoteAddress(), failure);
+    }
+    context.close();
+  }
+
+  // ---- outgoing requests
+
+  private final class Connection extends SimpleChannelInboundHandler<ByteBuf> {
+    private final String address;
+    private final AtomicInteger timeouts = new AtomicInteger();
+    private final AtomicLong numbers = new AtomicLong();
+    private final Map<Long, CompletableFuture<byte[]>> asked = new ConcurrentHashMap<>();
+
+    /** Messages queued until the connection is ready; null afterwards. Guarded by this. */
+    private @Nullable Queue<Message> early = new ArrayDeque<>();
+
+    private volatile @Nullable Channel channel;
+
+    private record Message(Kind kind, long number, byte[] body) {}
+
+    Connection(String address) {
+      this.address = address;
+    }
+
+    void open() {
+      int colon = address.lastIndexOf(':');
+      if (isClosed || !reachable.test(address)) {
+        end(new IOException("no way to " + address));
+        return;
+      }
+      new Bootstrap()
+          .group(loops)
+          .channel(NioSocketChannel.class)
+          .option(ChannelOption.TCP_NODELAY, true)
+          .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
+          .handler(initializer(false, () -> this))
+          .connect(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1)))
+          .addListener(
+              done -> {
+                if (!done.isSuccess()) {
+                  end(new IOException("cannot connect to " + address, done.cause()));
+                }
+              });
+    }
+
+    void send(Kind kind, long number, byte[] body) {
+      Channel to;
+      synchronized (this) {
+        if (early != null) {
+          if (early.size() < WAITING_MAX) {
+            early.add(new Message(kind, number, body));
+          }
+          return;
+        }
+        to = channel;
+      }
+      if (to != null && (number != 0 || to.isWritable()) && reachable.test(address)) {
+        to.writeAndFlush(frame(to, kind, number, body));
+      }
+    }
+
+    CompletableFuture<byte[]> ask(Kind kind, byte[] body, long timeoutMillis) {
+      if (asked.size() >= WAITING_MAX) {
+        return CompletableFuture.failedFuture(new IOException(address + " does not answer"));
+      }
+      long number = numbers.incrementAndGet();
+      CompletableFuture<byte[]> answer = new CompletableFuture<>();
+      asked.put(number, answer);
+      send(kind, number, body);
+      if (connections.get(address) != this) {
+        end(new IOException("lost the connection to " + address)); // it may have ended before
+      }
+      return answer
+          .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
+          .whenComplete(
+              (done, failure) -> {
+                asked.remove(number);
+                Channel open = channel;
+                if (failure instanceof TimeoutException
+                    && timeouts.incrementAndGet() >= TIMEOUTS_MAX
+                    && open != null) {
+                  open.close();
+                }
+              });
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
+      if (event != BusHandshake.DONE) {
+        context.fireUserEventTriggered(event);
+        return;
+      }
+      context.write(frame(context.channel(), Kind.NAME, 0, name));
+      synchronized (this) {
+        channel = context.channel();
+        if (early != null) {
+          early.forEach(m -> context.write(frame(context.channel(), m.kind, m.number, m.body)));
+          early = null;
+        }
+      }
+      context.flush();
+    }
+
+    @Override
+    protected void channelRead0(ChannelHandlerContext context, ByteBuf frame) {
+      Kind kind = Kind.of(frame.readByte());
+      timeouts.set(0);
+      CompletableFuture<byte[]> answer = asked.remove(frame.readLong());
+      if (kind == Kind.NAME) {
+        identify(context.channel(), frame, true);
+      }
+      if (answer == null || !reachable.test(address)) {
+        return; // too late
+      }
+      byte[] body = body(frame);
+      if (kind == Kind.ANSWER) {
+        answer.complete(body);
+      } else {
+        answer.completeExceptionally(new IOException(new String(body, UTF_8)));
+      }
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+      end(new IOException("lost the connection to " + address));
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable failure) {
+      fail(context, failure);
+    }
+
+    private void end(IOException reason) {
+      connections.remove(address, this);
+      asked.values().forEach(answer -> answer.completeExceptionally(reason));
+    }
+  }
+
+  @Override
+  public void close() {
+    isClosed = true;
+    loops.shutdownGracefully(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(2, TimeUnit.SECONDS);
+    connections.values().forEach(connection -> connection.end(new IOException("closed")));
+  }
+}

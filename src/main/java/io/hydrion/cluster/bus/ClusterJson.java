@@ -1,0 +1,217 @@
+package io.hydrion.cluster.bus;
+
+import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
+import com.fasterxml.jackson.annotation.JsonInclude.Include;
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.PropertyAccessor;
+import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationContext;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.deser.std.StdDeserializer;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.ser.std.StdSerializer;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.cluster.topology.UnownedSlots;
+import io.hydrion.util.Slots;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The JSON format for inter-node messages and on-disk state. A node ignores fields that only newer
+ * versions know. Sets of slots are text, such as {@code 0-5460,7000}.
+ */
+public final class ClusterJson {
+  private static final ObjectMapper MAPPER =
+      JsonMapper.builder()
+          .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+          .serializationInclusion(Include.NON_NULL)
+          .visibility(PropertyAccessor.ALL, Visibility.NONE)
+          .visibility(PropertyAccessor.FIELD, Visibility.ANY)
+          .visibility(PropertyAccessor.CREATOR, Visibility.ANY)
+          .addMixIn(TopologyChange.class, ChangeNames.class)
+          .addModule(
+              new SimpleModule()
+                  .addSerializer(new SlotsWriter())
+                  .addDeserializer(BitSet.class, new SlotsReader())
+                  .addSerializer(new TopologyWriter())
+                  .addDeserializer(Topology.class, new TopologyReader()))
+          .build();
+
+  private ClusterJson() {}
+
+  public static byte[] write(Object value) {
+    try {
+      return MAPPER.writeValueAsBytes(value);
+    } catch (IOException e) {
+      throw new IllegalArgumentException("cannot be written: " + value, e);
+    }
+  }
+
+  /**
+   * Reads what {@link #write} wrote.
+   *
+   * @throws IOException when it is something else
+   */
+  public static <T> T read(byte[] json, Class<T> type) throws IOException {
+    T value = MAPPER.readValue(json, type);
+    if (value == null) {
+      throw new IOException("null instead of a " + type.getSimpleName());
+    }
+    return value;
+  }
+
+  /** As {@link #read}, for the stages of a future. */
+  public static <T> T readUnchecked(byte[] json, Class<T> type) {
+    try {
+      return read(json, type);
+    } catch (IOException e) {
+      throw new CompletionException(e);
+    }
+  }
+
+  @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "change")
+  @JsonSubTypes({
+    @JsonSubTypes.Type(value = TopologyChange.Join.class, name = "join"),
+    @JsonSubTypes.Type(value = TopologyChange.Forget.class, name = "forget"),
+    @JsonSubTypes.Type(value = TopologyChange.Withdraw.class, name = "withdraw"),
+    @JsonSubTypes.Type(value = TopologyChange.Prune.class, name = "prune"),
+    @JsonSubTypes.Type(value = TopologyChange.Reassign.class, name = "reassign"),
+    @JsonSubTypes.Type(value = TopologyChange.Assign.class, name = "assign"),
+    @JsonSubTypes.Type(value = TopologyChange.Place.class, name = "place"),
+    @JsonSubTypes.Type(value = TopologyChange.Move.class, name = "move"),
+    @JsonSubTypes.Type(value = TopologyChange.HandOver.class, name = "hand-over"),
+    @JsonSubTypes.Type(value = TopologyChange.Replicate.class, name = "replicate"),
+    @JsonSubTypes.Type(value = TopologyChange.Promote.class, name = "promote"),
+    @JsonSubTypes.Type(value = TopologyChange.Cede.class, name = "cede"),
+    @JsonSubTypes.Type(value = TopologyChange.Receive.class, name = "receive"),
+    @JsonSubTypes.Type(value = TopologyChange.Abandon.class, name = "abandon"),
+    @JsonSubTypes.Type(value = TopologyChange.Share.class, name = "share"),
+    @JsonSubTypes.Type(value = TopologyChange.Configure.class, name = "configure"),
+    @JsonSubTypes.Type(value = TopologyChange.Failed.class, name = "failed"),
+    @JsonSubTypes.Type(value = TopologyChange.InSync.class, name = "in-sync"),
+  })
+  private interface ChangeNames {}
+
+  /** The parts of a {@link Topology}. */
+  private record Parts(
+      long epoch,
+      List<Node> nodes,
+      Map<String, BitSet> slots,
+      BitSet pinned,
+      Map<Integer, String> moves,
+      @Nullable List<String> left,
+      @Nullable String file,
+      @Nullable Map<String, UnownedSlots> copies,
+      @Nullable Map<String, String> shared) {}
+
+  private static final class TopologyWriter extends StdSerializer<Topology> {
+    private static final long serialVersionUID = 1L;
+
+    TopologyWriter() {
+      super(Topology.class);
+    }
+
+    @Override
+    public void serialize(Topology topology, JsonGenerator out, SerializerProvider provider)
+        throws IOException {
+      out.writeObject(
+          new Parts(
+              topology.epoch(),
+              List.copyOf(topology.nodes()),
+              topology.slots(),
+              topology.pinned(),
+              topology.moves(),
+              topology.left(),
+              topology.file(),
+              new TreeMap<>(topology.copies()),
+              new TreeMap<>(topology.shared())));
+    }
+  }
+
+  private static final class TopologyReader extends StdDeserializer<Topology> {
+    private static final long serialVersionUID = 1L;
+
+    TopologyReader() {
+      super(Topology.class);
+    }
+
+    @Override
+    public Topology deserialize(JsonParser in, DeserializationContext context) throws IOException {
+      Parts parts = in.readValueAs(Parts.class);
+      List<String> left = parts.left == null ? List.of() : parts.left;
+      return Topology.of(
+          parts.epoch,
+          parts.nodes,
+          parts.slots,
+          parts.pinned,
+          parts.moves,
+          left,
+          parts.file,
+          parts.copies == null ? Map.of() : parts.copies,
+          parts.shared == null ? Map.of() : parts.shared);
+    }
+  }
+
+  private static final class SlotsWriter extends StdSerializer<BitSet> {
+    private static final long serialVersionUID = 1L;
+
+    SlotsWriter() {
+      super(BitSet.class);
+    }
+
+    @Override
+    public void serialize(BitSet slots, JsonGenerator out, SerializerProvider provider)
+        throws IOException {
+      StringBuilder text = new StringBuilder();
+      for (int from = slots.nextSetBit(0); from >= 0; ) {
+        int end = slots.nextClearBit(from);
+        text.append(text.isEmpty() ? "" : ",").append(from);
+        if (end > from + 1) {
+          text.append('-').append(end - 1);
+        }
+        from = slots.nextSetBit(end);
+      }
+      out.writeString(text.toString());
+    }
+  }
+
+  private static final class SlotsReader extends StdDeserializer<BitSet> {
+    private static final long serialVersionUID = 1L;
+
+    SlotsReader() {
+      super(BitSet.class);
+    }
+
+    @Override
+    public BitSet deserialize(JsonParser in, DeserializationContext context) throws IOException {
+      BitSet slots = new BitSet(Slots.COUNT);
+      String text = in.getText();
+      for (String range : text.isEmpty() ? new String[0] : text.split(",", -1)) {
+        int dash = range.indexOf('-');
+        try {
+          int from = Integer.parseInt(dash < 0 ? range : range.substring(0, dash));
+          int to = dash < 0 ? from : Integer.parseInt(range.substring(dash + 1));
+          if (from > to || to >= Slots.COUNT) {
+            throw new IOException("not a range of slots: " + range);
+          }
+          slots.set(from, to + 1);
+        } catch (NumberFormatException e) {
+          throw new IOException("not a range of slots: " + range, e);
+        }
+      }
+      return slots;
+    }
+  }
+}

@@ -1,0 +1,15 @@
+package io.hydrion.cluster.bus;
+
+import org.jspecify.annotations.Nullable;
+
+/** Decides who counts as a node. It is asked for each new connection. */
+@FunctionalInterface
+public interface PeerAuthenticator {
+  /**
+   * What the other end must prove to know.
+   *
+   * @param isLocal whether it is on this machine
+   * @return null: it is refused
+   */
+  @Nullable String secret(boolean isLocal);
+}

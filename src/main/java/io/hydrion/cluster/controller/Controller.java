@@ -1,0 +1,460 @@
+package io.hydrion.cluster.controller;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes cluster-wide decisions. Runs on the leader of the voters, for as long as it leads.
+ *
+ * <p>At most one node serves a slot at any time. A node serves only while it holds a {@link Lease},
+ * which the leader renews only if a majority of voters has just confirmed its leadership. A replica
+ * takes over only after its primary's lease has expired. A new leader does not know which leases
+ * its predecessor granted, so it assumes that every node got a full lease at the last moment.
+ */
+public final class Controller {
+  /** The answer to a node that has to stop serving. */
+  public static final long STOP = -1;
+
+  /** How much faster a node's clock may run than the leader's: one part in this many. */
+  private static final int DRIFT = 20;
+
+  /** The fraction of a lease that must pass without joins before a new cluster assigns slots. */
+  private static final int QUIET = 2;
+
+  /** For how many leases to wait for a primary without a replica in sync. */
+  private static final int LOSS_LEASES = 3;
+
+  /** For how many leases a voter may be silent before another one takes its place. */
+  private static final int VOTER_LEASES = 10;
+
+  /** For how many leases a node must be silent before a new one at its address replaces it. */
+  private static final int REPLACED_LEASES = 10;
+
+  /**
+   * For how many leases a node that has given away its slots may leave before it must replicate.
+   */
+  private static final int LEAVE_LEASES = 30;
+
+  /**
+   * The operator's settings.
+   *
+   * @param leaseNanos how long a node serves after the last confirmation
+   * @param replicas how many each primary has
+   * @param places whether a cluster without slots places them by itself
+   * @param rebalances whether nodes that join later get slots
+   * @param mayLose whether a replica that may lack some writes takes over when no other is left:
+   *     primaries acknowledge writes before any replica has them
+   */
+  public record Rules(
+      long leaseNanos, int replicas, boolean places, boolean rebalances, boolean mayLose) {}
+
+  /** What is known of a node. */
+  private static final class Seen {
+    @Nullable Heartbeat report;
+    long heardNanos;
+    long leaseEndNanos;
+
+    /** When it last had slots; null: not under this leader. */
+    @Nullable Long ownedNanos;
+
+    /** Whether it gets no new lease, because another node is about to take over. */
+    boolean isRevoked;
+
+    /** Whether it has restarted as a primary, perhaps without its keys. */
+    boolean isRestarted;
+  }
+
+  private final long startNanos;
+  private final Map<String, Seen> nodes = new HashMap<>();
+  private Rules rules;
+  private int known;
+  private long joinedNanos;
+
+  /**
+   * @param nowNanos a moment after this node has become the leader
+   */
+  public Controller(Rules rules, long nowNanos) {
+    this.rules = rules;
+    startNanos = nowNanos;
+    joinedNanos = nowNanos;
+  }
+
+  public void setRules(Rules rules) {
+    this.rules = rules;
+  }
+
+  private Seen seen(String id) {
+    return nodes.computeIfAbsent(
+        id,
+        node -> {
+          Seen seen = new Seen();
+          seen.heardNanos = startNanos;
+          seen.leaseEndNanos = startNanos + longest(rules.leaseNanos);
+          return seen;
+        });
+  }
+
+  private static long longest(long leaseNanos) {
+    return leaseNanos + leaseNanos / DRIFT;
+  }
+
+  /**
+   * Processes a report.
+   *
+   * @param confirmedNanos a time since which a majority has confirmed this leader
+   * @return how long the node may serve, in ns from when it sent the report; 0: its lease is
+   *     unchanged; {@link #STOP}: it must stop
+   */
+  public long hear(Heartbeat report, Topology topology, long confirmedNanos, long nowNanos) {
+    Seen seen = seen(report.id());
+    seen.heardNanos = nowNanos;
+    seen.report = report;
+    seen.isRestarted |= report.isRestarted();
+    if (report.isLeaving()) {
+      seen.leaseEndNanos = nowNanos;
+      return STOP;
+    }
+    if (!report.hasLease() && (seen.isRevoked || seen.isRestarted)) {
+      // Only the leader before this one may still renew it, and not for long.
+      seen.leaseEndNanos = Math.max(nowNanos, startNanos + longest(rules.leaseNanos));
+    }
+    Node node = topology.node(report.id());
+    if (topology.hasSlots(report.id())) {
+      seen.ownedNanos = nowNanos;
+    }
+    if (seen.isRevoked || (node != null && hasLostWrites(node, topology, nowNanos))) {
+      return STOP;
+    }
+    boolean isUpToDate = report.hasLease() || report.epoch() >= topology.epoch();
+    long left = confirmedNanos + rules.leaseNanos - nowNanos;
+    if (node == null || !isUpToDate || left <= 0 || awaitsReplica(node, topology, nowNanos)) {
+      return 0;
+    }
+    seen.isRestarted = false;
+    seen.leaseEndNanos = Math.max(seen.leaseEndNanos, confirmedNanos + longest(rules.leaseNanos));
+    return left;
+  }
+
+  /** Whether a primary has restarted with less data than one of its replicas. */
+  private boolean hasLostWrites(Node node, Topology topology, long nowNanos) {
+    if (!seen(node.id()).isRestarted || !node.isPrimary() || !topology.hasSlots(node.id())) {
+      return false;
+    }
+    Node next = successor(node, topology, nowNanos);
+    if (next == null) { // a replica that refuses to take over must not be emptied either
+      next = longest(node, topology, nowNanos, Node::isInSync);
+    }
+    return next != null && offset(next.id()) > offset(node.id());
+  }
+
+  /** Whether a restarted primary must wait for the report of a replica that may have more. */
+  private boolean awaitsReplica(Node node, Topology topology, long nowNanos) {
+    return seen(node.id()).isRestarted
+        && topology.replicas(node.id()).stream()
+            .filter(Node::isInSync)
+            .anyMatch(
+                replica ->
+                    isSilent(replica.id(), nowNanos, 1)
+                        ? !rules.mayLose
+                        : seen(replica.id()).report == null);
+  }
+
+  /** Whether a node has been silent for the given number of leases. */
+  private boolean isSilent(String id, long nowNanos, int leases) {
+    Seen seen = seen(id);
+    Heartbeat report = seen.report;
+    return nowNanos - seen.heardNanos > leases * longest(rules.leaseNanos)
+        || (report != null && report.isLeaving());
+  }
+
+  /**
+   * Whether a promotion may be put in the log: the old primary has stopped serving. It gets no
+   * lease until {@link #endPromotion}.
+   *
+   * @param insists whether to stop renewing its lease even though it is still serving
+   */
+  public boolean mayPromote(String replica, boolean insists, Topology topology, long nowNanos) {
+    Node node = topology.node(replica);
+    if (node == null || node.primary() == null) {
+      return true; // and will be refused
+    }
+    Seen old = seen(node.primary());
+    boolean hasEnded = old.leaseEndNanos - nowNanos <= 0;
+    old.isRevoked |= hasEnded || insists;
+    return hasEnded;
+  }
+
+  /** Called when a promotion is in the log, or will not be: the old primary may serve again. */
+  public void endPromotion(String oldPrimary) {
+    seen(oldPrimary).isRevoked = false;
+  }
+
+  /** The changes that are due. */
+  public List<TopologyChange> decide(Topology topology, long nowNanos) {
+    List<TopologyChange> changes = new ArrayList<>();
+    for (Seen seen : nodes.values()) {
+      Heartbeat report = seen.report;
+      Node node = report == null ? null : topology.node(report.id());
+      boolean isOut = node == null && report != null && topology.left().contains(report.id());
+      if (report != null
+          && !isSilent(report.id(), nowNanos, 1)
+          && !isOut
+          && (node == null || !node.info().equals(report.info()))) {
+        changes.add(new TopologyChange.Join(report.id(), report.info()));
+      }
+    }
+    if (known != topology.nodes().size()) {
+      known = topology.nodes().size();
+      joinedNanos = nowNanos;
+    }
+    if (!changes.isEmpty()) {
+      return changes;
+    }
+    for (Node node : topology.nodes()) { // first the changes that clients are waiting for
+      if (node.isPrimary()
+          && topology.hasSlots(node.id())
+          && (isSilent(node.id(), nowNanos, 1) || hasLostWrites(node, topology, nowNanos))) {
+        Node next = successor(node, topology, nowNanos);
+        Node late = next == null ? lateSuccessor(node, topology, nowNanos) : null;
+        if (next != null) {
+          changes.add(new TopologyChange.Promote(next.id(), false));
+        } else if (late != null) {
+          changes.add(new TopologyChange.Promote(late.id(), true));
+        }
+      }
+    }
+    for (Node node : topology.nodes()) {
+      boolean isSilent = isSilent(node.id(), nowNanos, 1);
+      if (isSilent != node.hasFailed()) {
+        changes.add(new TopologyChange.Failed(node.id(), isSilent));
+      } else if (node.isPrimary() && !isSilent) {
+        updateReplicas(node, topology, changes);
+      } else if (isSilent(node.id(), nowNanos, REPLACED_LEASES)
+          && topology.isReplaced(node.id())
+          && (node.primary() == null || serves(node.primary(), nowNanos))) {
+        changes.add(new TopologyChange.Prune(node.id()));
+      }
+    }
+    if (changes.isEmpty()) {
+      place(topology, nowNanos, changes);
+    }
+    return changes;
+  }
+
+  private boolean serves(String id, long nowNanos) {
+    Heartbeat report = seen(id).report;
+    return report != null && report.hasLease() && !isSilent(id, nowNanos, 1);
+  }
+
+  /** The replication offsets that the nodes have last reported, by id. */
+  public Map<String, Long> offsets(Topology topology) {
+    Map<String, Long> offsets = new HashMap<>();
+    topology.nodes().forEach(node -> offsets.put(node.id(), Math.max(0, offset(node.id()))));
+    return offsets;
+  }
+
+  /** States which replicas are in sync, as their primary says. */
+  private void updateReplicas(Node primary, Topology topology, List<TopologyChange> changes) {
+    Heartbeat report = seen(primary.id()).report;
+    if (report == null || seen(primary.id()).isRestarted) {
+      return; // a restarted primary has no replicas yet, but they may have what it has lost
+    }
+    Set<String> stated = new HashSet<>();
+    Set<String> actual = new HashSet<>();
+    for (Node replica : topology.replicas(primary.id())) {
+      if (replica.isInSync()) {
+        stated.add(replica.id());
+      }
+      if (report.inSync().contains(replica.id())) {
+        actual.add(replica.id());
+      }
+    }
+    if (!stated.equals(actual)) {
+      changes.add(new TopologyChange.InSync(primary.id(), actual));
+    }
+  }
+
+  /** The most up-to-date in-sync replica; null if none is available. */
+  private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
+    return longest(
+        primary,
+        topology,
+        nowNanos,
+        replica -> replica.isInSync() && !replica.info().refusesFailover());
+  }
+
+  /**
+   * The most up-to-date replica, for when none is in sync and the primary does not return; null if
+   * none has any data, or data loss is not allowed.
+   */
+  private @Nullable Node lateSuccessor(Node primary, Topology topology, long nowNanos) {
+    return rules.mayLose && isSilent(primary.id(), nowNanos, LOSS_LEASES)
+        ? longest(
+            primary,
+            topology,
+            nowNanos,
+            replica -> offset(replica.id()) > 0 && !replica.info().refusesFailover())
+        : null;
+  }
+
+  private @Nullable Node longest(
+      Node primary, Topology topology, long nowNanos, Predicate<Node> among) {
+    return topology.replicas(primary.id()).stream()
+        .filter(
+            replica ->
+                among.test(replica)
+                    && !isSilent(replica.id(), nowNanos, 1)
+                    && !seen(replica.id()).isRestarted)
+        .max(
+            Comparator.<Node>comparingLong(replica -> offset(replica.id()))
+                .thenComparing(Node::id, Comparator.reverseOrder()))
+        .orElse(null);
+  }
+
+  private long offset(String id) {
+    Heartbeat report = seen(id).report;
+    return report == null ? -1 : report.offset();
+  }
+
+  /** Gives a new cluster its slots, and nodes without slots to primaries that lack replicas. */
+  private void place(Topology topology, long nowNanos, List<TopologyChange> changes) {
+    if (!rules.places || nowNanos - joinedNanos < rules.leaseNanos / QUIET) {
+      return;
+    }
+    Collection<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
+    if (topology.nodes().stream().noneMatch(node -> topology.hasSlots(node.id()))) {
+      Map<String, BitSet> slots =
+          Placement.slots(topology, Placement.primaries(alive, rules.replicas));
+      if (slots.values().stream().anyMatch(share -> !share.isEmpty())) {
+        changes.add(new TopologyChange.Place(slots));
+      }
+      return;
+    }
+    List<Node> primaries = new ArrayList<>();
+    List<Node> idle = new ArrayList<>();
+    for (Node node : alive) {
+      if (node.isPrimary() && !isLeaving(node, topology, nowNanos)) {
+        boolean isUsed = topology.hasSlots(node.id()) || !topology.replicas(node.id()).isEmpty();
+        (isUsed ? primaries : idle).add(node);
+      }
+    }
+    if (rules.rebalances) {
+      int missing = Placement.primaryCount(alive.size(), rules.replicas) - primaries.size();
+      List<Node> next =
+          idle.stream()
+              .filter(node -> node.info().weight() > 0)
+              .limit(Math.max(0, missing))
+              .toList();
+      primaries.addAll(next); // the others will give them slots
+      idle.removeAll(next);
+    }
+    // If too few nodes remain to form a primary with replicas, use them as extra replicas.
+    boolean areFew = rules.rebalances || idle.size() <= rules.replicas;
+    for (Node node : idle) {
+      int enough = areFew || node.info().weight() == 0 ? Integer.MAX_VALUE : rules.replicas;
+      Node primary = Placement.primaryFor(node, topology, primaries, enough);
+      if (primary != null) {
+        changes.add(new TopologyChange.Replicate(node.id(), primary.id()));
+        return; // the next choice depends on it
+      }
+    }
+    if (rules.rebalances) {
+      long shards =
+          topology.nodes().stream()
+              .filter(node -> primaries.contains(node) || topology.hasSlots(node.id()))
+              .count();
+      // With cluster-replicas 0, only an operator can have added a replica.
+      boolean lacksPrimary =
+          rules.replicas > 0 && shards < Placement.primaryCount(alive.size(), rules.replicas);
+      evenOut(topology, primaries, lacksPrimary, changes);
+    }
+  }
+
+  private boolean isLeaving(Node node, Topology topology, long nowNanos) {
+    Long owned = seen(node.id()).ownedNanos;
+    return node.info().weight() == 0
+        && !topology.hasSlots(node.id())
+        && owned != null
+        && nowNanos - owned < LEAVE_LEASES * rules.leaseNanos;
+  }
+
+  /** Moves a surplus replica to a primary that lacks one, or else makes it a new primary. */
+  private void evenOut(
+      Topology topology, List<Node> primaries, boolean lacksPrimary, List<TopologyChange> changes) {
+    for (Node primary : primaries) {
+      List<Node> replicas =
+          topology.replicas(primary.id()).stream().filter(node -> !node.hasFailed()).toList();
+      if (replicas.size() <= rules.replicas) {
+        continue;
+      }
+      for (Node spare : replicas.reversed()) {
+        Node needy = Placement.primaryFor(spare, topology, primaries, rules.replicas);
+        boolean mayLead =
+            lacksPrimary && spare.info().weight() > 0 && !spare.info().refusesFailover();
+        if (topology.isSpare(spare) && (needy != null || mayLead)) {
+          changes.add(new TopologyChange.Reassign(spare.id(), needy == null ? null : needy.id()));
+          return;
+        }
+      }
+    }
+  }
+
+  /**
+   * Chooses the voters.
+   *
+   * @return differs from the current voters by one node at most
+   */
+  public Set<String> voters(Topology topology, Set<String> current, String self, long nowNanos) {
+    List<Node> able =
+        topology.nodes().stream()
+            .filter(
+                node ->
+                    current.contains(node.id())
+                        ? !isSilent(node.id(), nowNanos, VOTER_LEASES)
+                        : !node.hasFailed() && !isSilent(node.id(), nowNanos, 1))
+            .toList();
+    int count = Placement.voterCount(topology.nodes().size());
+    Set<String> wanted = Placement.voters(able, current, self, count);
+    Set<String> next = new HashSet<>(current);
+    for (String id : wanted) {
+      if (!current.contains(id)) {
+        next.add(id);
+        return next;
+      }
+    }
+    current.stream()
+        .filter(id -> !wanted.contains(id))
+        .filter(id -> current.size() > count || topology.node(id) == null)
+        .filter(id -> hasMajorityWithout(id, current, nowNanos))
+        // A node that has left may be stopped at any moment, so it must not outlast a member.
+        .min(
+            Comparator.<String, Boolean>comparing(id -> topology.node(id) != null)
+                .thenComparing(self::equals))
+        .ifPresent(next::remove);
+    return next;
+  }
+
+  private boolean hasMajorityWithout(String voter, Set<String> voters, long nowNanos) {
+    long alive =
+        voters.stream().filter(id -> !id.equals(voter) && !isSilent(id, nowNanos, 1)).count();
+    return alive > (voters.size() - 1) / 2;
+  }
+
+  /** The voter that has reported last. */
+  public String nextLeader(Set<String> voters, long nowNanos) {
+    return Collections.min(voters, Comparator.comparingLong(id -> nowNanos - seen(id).heardNanos));
+  }
+}

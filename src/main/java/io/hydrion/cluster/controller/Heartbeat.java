@@ -1,0 +1,24 @@
+package io.hydrion.cluster.controller;
+
+import io.hydrion.cluster.topology.NodeInfo;
+import java.util.Set;
+
+/**
+ * What a node tells the leader, several times in each lease.
+ *
+ * @param epoch of the newest topology that it has applied
+ * @param hasLease whether it still serves its slots
+ * @param offset how much of the replication stream it has, in bytes
+ * @param inSync the ids of its replicas that have all acknowledged writes
+ * @param isLeaving whether it is about to stop, and no longer serves
+ * @param isRestarted whether it has had no lease since it started, and so may have lost keys
+ */
+public record Heartbeat(
+    String id,
+    NodeInfo info,
+    long epoch,
+    boolean hasLease,
+    long offset,
+    Set<String> inSync,
+    boolean isLeaving,
+    boolean isRestarted) {}

@@ -1,0 +1,36 @@
+package io.hydrion.cluster.controller;
+
+/**
+ * The right of a node to serve its slots, which expires unless it is renewed. The node counts it
+ * from an earlier moment than the leader does, so that a slow message only makes it shorter.
+ * Renewed by one thread, read by all.
+ */
+public final class Lease {
+  private static final long NONE = Long.MIN_VALUE;
+
+  private volatile long untilNanos = NONE;
+
+  /**
+   * Applies the leader's answer.
+   *
+   * @param askedNanos when the node asked, on its monotonic clock
+   * @param nanos how long the lease holds from then on, unless it holds longer already; {@link
+   *     Controller#STOP}: it ends now
+   */
+  public void renew(long askedNanos, long nanos) {
+    if (nanos == Controller.STOP) {
+      end();
+    } else if (nanos > 0 && !isHeld(askedNanos + nanos)) {
+      untilNanos = askedNanos + nanos;
+    }
+  }
+
+  public void end() {
+    untilNanos = NONE;
+  }
+
+  public boolean isHeld(long nowNanos) {
+    long until = untilNanos;
+    return until != NONE && until - nowNanos > 0;
+  }
+}

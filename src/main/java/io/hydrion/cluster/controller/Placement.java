@@ -1,0 +1,275 @@
+package io.hydrion.cluster.controller;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.util.Slots;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which node should have which slots and replicas.
+ *
+ * <p>Slots are placed by consistent hashing with bounded loads: each primary has virtual nodes on
+ * the ring of slots, as many as its weight demands, and a slot belongs to the next one whose
+ * primary has not got its share yet. An assigned slot stays put while its owner has no more than
+ * its share, so no more slots move than the shares require.
+ */
+public final class Placement {
+  /** How many virtual nodes a node of average weight has, and so roughly how many slot ranges. */
+  private static final int VIRTUAL_NODES = 8;
+
+  private Placement() {}
+
+  /**
+   * Where all slots should be.
+   *
+   * @param primaries the nodes to place slots on, with a weight above 0
+   * @return the slots of each of them by id; pinned slots stay with them
+   */
+  public static Map<String, BitSet> slots(Topology topology, Collection<Node> primaries) {
+    Map<String, BitSet> placed = new TreeMap<>();
+    primaries.forEach(node -> placed.put(node.id(), new BitSet(Slots.COUNT)));
+    if (placed.isEmpty()) {
+      return placed;
+    }
+    BitSet open = new BitSet(Slots.COUNT);
+    open.set(0, Slots.COUNT);
+    for (int slot = 0; slot < Slots.COUNT; slot++) {
+      Node owner = topology.owner(slot);
+      BitSet own = owner == null ? null : placed.get(owner.id());
+      if (own != null && topology.isPinned(slot)) {
+        open.clear(slot);
+        own.set(slot);
+      }
+    }
+    Map<String, Integer> room = room(topology, primaries, placed, open.cardinality());
+    String[] ring = ring(primaries);
+    keep(topology, open, placed, room, ring, true);
+    keep(topology, open, placed, room, ring, false);
+    int at = 0; // earlier nodes are full, and stay so
+    for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
+      at = Math.max(at, slot);
+      while (room.getOrDefault(ring[at % Slots.COUNT], 0) == 0) {
+        at++;
+      }
+      take(slot, ring[at % Slots.COUNT], placed, room);
+    }
+    return placed;
+  }
+
+  /** Slots that one node is to give to another. */
+  public record Transfer(BitSet slots, String to) {}
+
+  /**
+   * A primary's surplus slots.
+   *
+   * @param slotsMax how many slots at most
+   * @return a transfer to one other node; null if there is no surplus
+   */
+  public static @Nullable Transfer surplus(Topology topology, String id, int slotsMax) {
+    BitSet own = topology.slots(id);
+    topology.moves().keySet().forEach(own::clear); // an operator moves these
+    List<Node> primaries =
+        topology.nodes().stream()
+            .filter(node -> node.isPrimary() && node.info().weight() > 0)
+            .filter(node -> !node.hasFailed() || topology.hasSlots(node.id()))
+            .toList();
+    for (Map.Entry<String, BitSet> entry : slots(topology, primaries).entrySet()) {
+      BitSet slots = entry.getValue();
+      slots.and(own);
+      Node to = requireNonNull(topology.node(entry.getKey()));
+      if (!to.id().equals(id) && !to.hasFailed() && !slots.isEmpty()) {
+        while (slots.cardinality() > slotsMax) {
+          slots.clear(slots.length() - 1);
+        }
+        return new Transfer(slots, to.id());
+      }
+    }
+    return null;
+  }
+
+  /** Leaves slots with their owners, up to the owners' capacity. */
+  private static void keep(
+      Topology topology,
+      BitSet open,
+      Map<String, BitSet> placed,
+      Map<String, Integer> room,
+      String[] ring,
+      boolean onlyFirstChoice) {
+    for (int slot = open.nextSetBit(0); slot >= 0; slot = open.nextSetBit(slot + 1)) {
+      Node owner = topology.owner(slot);
+      if (owner != null
+          && room.getOrDefault(owner.id(), 0) > 0
+          && (!onlyFirstChoice || owner.id().equals(ring[slot]))) {
+        take(slot, owner.id(), placed, room);
+        open.clear(slot);
+      }
+    }
+  }
+
+  private static void take(
+      int slot, String id, Map<String, BitSet> placed, Map<String, Integer> room) {
+    requireNonNull(placed.get(id)).set(slot);
+    room.merge(id, -1, Integer::sum);
+  }
+
+  /** How many open slots each node gets, so that its load is like that of the others. */
+  private static Map<String, Integer> room(
+      Topology topology, Collection<Node> primaries, Map<String, BitSet> placed, int open) {
+    record Share(String id, int weight, int slots) {
+      double loadWithNext() {
+        return (slots + 1.0) / weight;
+      }
+    }
+    Map<String, Integer> owned = new HashMap<>();
+    primaries.forEach(node -> owned.put(node.id(), topology.slots(node.id()).cardinality()));
+    var shares =
+        new PriorityQueue<Share>(
+            Comparator.comparingDouble(Share::loadWithNext)
+                // An odd slot stays where it is, also when a failover changes the order of ids.
+                .thenComparing(share -> share.slots >= owned.getOrDefault(share.id, 0))
+                .thenComparing(Share::id));
+    for (Node node : primaries) {
+      shares.add(
+          new Share(
+              node.id(),
+              node.info().weight(),
+              requireNonNull(placed.get(node.id())).cardinality()));
+    }
+    Map<String, Integer> room = new HashMap<>();
+    for (int i = 0; i < open; i++) {
+      Share least = shares.remove();
+      room.merge(least.id, 1, Integer::sum);
+      shares.add(new Share(least.id, least.weight, least.slots + 1));
+    }
+    return room;
+  }
+
+  /** For each slot the first choice: the primary whose virtual node is next. */
+  private static String[] ring(Collection<Node> primaries) {
+    double average = primaries.stream().mapToInt(node -> node.info().weight()).average().orElse(1);
+    @Nullable String[] points = new String[Slots.COUNT];
+    for (Node node : primaries) {
+      long count = Math.max(1, Math.round(VIRTUAL_NODES * node.info().weight() / average));
+      for (int i = 0; i < Math.min(count, Slots.COUNT / 4); i++) {
+        byte[] name = (node.id() + '/' + i).getBytes(UTF_8);
+        int at = Slots.of(name, 0, name.length);
+        String there = points[at];
+        if (there == null || there.compareTo(node.id()) > 0) {
+          points[at] = node.id();
+        }
+      }
+    }
+    String[] ring = new String[Slots.COUNT];
+    String next = "";
+    for (int i = 2 * Slots.COUNT - 1; i >= 0; i--) { // two passes, to wrap around the ring
+      String point = points[i % Slots.COUNT];
+      next = point == null ? next : point;
+      ring[i % Slots.COUNT] = next;
+    }
+    return ring;
+  }
+
+  /** How many primaries can have enough replicas. */
+  public static int primaryCount(int nodes, int replicas) {
+    return Math.max(1, nodes / (replicas + 1));
+  }
+
+  /**
+   * Which nodes of a new cluster become primaries: as many as can have enough replicas, spread
+   * evenly across zones.
+   */
+  public static List<Node> primaries(Collection<Node> nodes, int replicas) {
+    List<Node> able = nodes.stream().filter(node -> node.info().weight() > 0).toList();
+    int count = Math.min(able.size(), primaryCount(nodes.size(), replicas));
+    List<Node> chosen = new ArrayList<>();
+    Map<String, Integer> perZone = new HashMap<>();
+    while (chosen.size() < count) {
+      Node next = null;
+      for (Node node : able) {
+        if (!chosen.contains(node)
+            && (next == null
+                || perZone.getOrDefault(node.info().zone(), 0)
+                    < perZone.getOrDefault(next.info().zone(), 0))) {
+          next = node;
+        }
+      }
+      assert next != null;
+      chosen.add(next);
+      perZone.merge(next.info().zone(), 1, Integer::sum);
+    }
+    return chosen;
+  }
+
+  /**
+   * The primary that most needs a node as a replica: the one with the fewest, then one whose zones
+   * do not include the node's.
+   *
+   * @param replicas how many are enough
+   * @return null when all have enough
+   */
+  public static @Nullable Node primaryFor(
+      Node node, Topology topology, Collection<Node> primaries, int replicas) {
+    Node neediest = null;
+    int fewest = replicas;
+    boolean isElsewhere = false;
+    for (Node primary : primaries) {
+      List<Node> others = topology.replicas(primary.id());
+      int count = (int) others.stream().filter(other -> !other.hasFailed()).count();
+      Set<String> zones = new HashSet<>(Set.of(primary.info().zone()));
+      others.forEach(other -> zones.add(other.info().zone()));
+      boolean spreads = !zones.contains(node.info().zone());
+      if (!primary.id().equals(node.id())
+          && (count < fewest || (count == fewest && neediest != null && spreads && !isElsewhere))) {
+        neediest = primary;
+        fewest = count;
+        isElsewhere = spreads;
+      }
+    }
+    return neediest;
+  }
+
+  /** How many nodes of a cluster vote on its topology. */
+  static int voterCount(int nodes) {
+    return nodes < 3 ? 1 : nodes < 5 ? 3 : nodes < 50 ? 5 : 7;
+  }
+
+  /**
+   * Chooses the voters: the leader, then nodes spread evenly across zones, preferring current
+   * voters.
+   *
+   * @param able the nodes that answer
+   */
+  static Set<String> voters(Collection<Node> able, Set<String> current, String leader, int count) {
+    Set<String> chosen = new HashSet<>();
+    Map<String, Integer> perZone = new HashMap<>();
+    while (chosen.size() < Math.min(count, able.size())) {
+      Node next =
+          able.stream()
+              .filter(node -> !chosen.contains(node.id()))
+              .min(
+                  Comparator.<Node, Boolean>comparing(node -> !node.id().equals(leader))
+                      .thenComparing(node -> perZone.getOrDefault(node.info().zone(), 0))
+                      .thenComparing(node -> node.info().weight() == 0) // it may be leaving
+                      .thenComparing(node -> !current.contains(node.id()))
+                      .thenComparing(Node::id))
+              .orElseThrow();
+      chosen.add(next.id());
+      perZone.merge(next.info().zone(), 1, Integer::sum);
+    }
+    return chosen;
+  }
+}

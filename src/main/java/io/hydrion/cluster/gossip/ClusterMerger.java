@@ -1,0 +1,143 @@
+package io.hydrion.cluster.gossip;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** When two clusters meet, the nodes of the smaller one join the larger. Confined to the loop. */
+public final class ClusterMerger {
+  private static final long ANSWER_MILLIS = 5000;
+  private static final long POLL_MILLIS = 100;
+
+  /**
+   * Where a node belongs.
+   *
+   * @param cluster null: it is looking for one, or moving into one
+   */
+  public record Home(@Nullable String cluster, Topology topology, boolean isDetached) {}
+
+  private final String id;
+  private final ClusterBus bus;
+  private final Gossip gossip;
+  private final RandomGenerator random;
+  private final SerialExecutor loop;
+  private final Supplier<Home> home;
+  private final Consumer<Home> mover;
+  private boolean isAsking;
+
+  /**
+   * @param mover moves this node into a larger cluster
+   */
+  public ClusterMerger(
+      String id,
+      ClusterBus bus,
+      Gossip gossip,
+      RandomGenerator random,
+      SerialExecutor loop,
+      Supplier<Home> home,
+      Consumer<Home> mover) {
+    this.id = id;
+    this.bus = bus;
+    this.gossip = gossip;
+    this.random = random;
+    this.loop = loop;
+    this.home = home;
+    this.mover = mover;
+    bus.serve(Kind.HOME, question -> loop.call(() -> ClusterJson.write(home.get())));
+  }
+
+  /** Compares this node's cluster with another one, if gossip knows of any. */
+  public void compare(String own, boolean isVoter) {
+    Node self = home.get().topology.node(id);
+    String primary = self == null ? null : self.primary();
+    if (isAsking
+        || (primary != null && stays(primary, own))
+        || (self == null && (isVoter || isThere(own)))) { // it will get its topology
+      return;
+    }
+    List<MemberMetadata> strangers =
+        gossip.others().stream()
+            .filter(card -> card.cluster() != null && !own.equals(card.cluster()))
+            .toList();
+    if (!strangers.isEmpty()) {
+      isAsking = true;
+      ask(
+          strangers.get(random.nextInt(strangers.size())).address(),
+          theirs -> {
+            isAsking = false;
+            if (isLarger(theirs, own)) {
+              mover.accept(theirs);
+            }
+          });
+    }
+  }
+
+  private boolean isThere(String cluster) {
+    return gossip.others().stream().anyMatch(card -> cluster.equals(card.cluster()));
+  }
+
+  /** Whether a node appears to belong to a cluster. */
+  private boolean stays(String node, String cluster) {
+    MemberMetadata card = gossip.find(node);
+    return card == null || cluster.equals(card.cluster());
+  }
+
+  private boolean isLarger(Home theirs, String own) {
+    int size = theirs.topology.nodes().size();
+    int ownSize = home.get().topology.nodes().size();
+    if (theirs.cluster == null || own.equals(theirs.cluster) || size == 0) {
+      return false;
+    } else if (size != ownSize) {
+      return size > ownSize;
+    } else if (size == 1 && theirs.isDetached != home.get().isDetached) {
+      return !theirs.isDetached; // the node that was removed comes back
+    }
+    return own.compareTo(theirs.cluster) > 0;
+  }
+
+  /** Completes when this node and another one are in one cluster, or after some seconds. */
+  public CompletableFuture<Void> awaitUnion(String other, String address) {
+    CompletableFuture<Boolean> united = new CompletableFuture<>();
+    poll(other, address, united);
+    return united.completeOnTimeout(false, ANSWER_MILLIS, TimeUnit.MILLISECONDS).thenRun(() -> {});
+  }
+
+  private void poll(String other, String address, CompletableFuture<Boolean> united) {
+    gossip.greet(other, address); // a node that has just started may miss a greeting
+    ask(
+        address,
+        theirs -> {
+          if (includes(theirs, id) && includes(home.get(), other)) {
+            united.complete(true);
+          } else if (!united.isDone()) {
+            var unused =
+                loop.schedule(
+                    () -> poll(other, address, united), POLL_MILLIS, TimeUnit.MILLISECONDS);
+          }
+        });
+  }
+
+  private static boolean includes(Home home, String node) {
+    return home.cluster != null && home.topology.node(node) != null;
+  }
+
+  /** A node that does not answer counts as one without a cluster. */
+  private void ask(String address, Consumer<Home> then) {
+    var unused =
+        bus.ask(address, Kind.HOME, new byte[0], ANSWER_MILLIS)
+            .thenApply(json -> ClusterJson.readUnchecked(json, Home.class))
+            .exceptionally(failure -> new Home(null, Topology.EMPTY, false))
+            .thenAcceptAsync(then, loop);
+  }
+}

@@ -1,0 +1,155 @@
+package io.hydrion.cluster.gossip;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.config.ClusterFile;
+import io.hydrion.config.ConfigException;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Finds a cluster for a node that has none, or decides to found one. Belongs to one thread. */
+public final class Discovery {
+  private static final Logger LOG = LogManager.getLogger(Discovery.class);
+
+  private static final long ANSWER_MILLIS = 5000;
+
+  /** How long discovery must find no new nodes before a cluster is founded. */
+  private static final long QUIET_NANOS = 1_000_000_000;
+
+  /** For how long a new cluster waits for the nodes that were there when it was founded. */
+  private static final long FOUNDERS_NANOS = 20_000_000_000L;
+
+  /** Makes this node a member of a cluster. */
+  public interface Joiner {
+    void join(String cluster) throws IOException;
+  }
+
+  private final String id;
+  private final @Nullable ClusterFile file;
+  private final Membership membership;
+  private final ClusterBus bus;
+  private final Gossip gossip;
+  private final Seeds seeds;
+  private final Executor loop;
+  private final Joiner joiner;
+  private final Runnable founder;
+  private @Nullable Set<String> known;
+  private long knownSinceNanos;
+  private Set<String> founders = Set.of();
+  private long foundedNanos;
+  private boolean isFounding;
+  private boolean isComparing;
+  private boolean hasRefused;
+
+  public Discovery(
+      String id,
+      @Nullable ClusterFile file,
+      Membership membership,
+      ClusterBus bus,
+      Gossip gossip,
+      Seeds seeds,
+      Executor loop,
+      Joiner joiner,
+      Runnable founder) {
+    this.id = id;
+    this.file = file;
+    this.membership = membership;
+    this.bus = bus;
+    this.gossip = gossip;
+    this.seeds = seeds;
+    this.loop = loop;
+    this.joiner = joiner;
+    this.founder = founder;
+  }
+
+  /** Takes the next step; called until the node has a cluster. */
+  public void search(long now) throws IOException {
+    if (isFounding) {
+      return;
+    }
+    Map<String, MemberMetadata> there = new HashMap<>();
+    gossip.others().forEach(card -> there.put(card.id(), card));
+    seeds.reached().forEach(card -> there.put(card.id(), card));
+    there.remove(id);
+    boolean isFirst = true;
+    for (MemberMetadata other : there.values()) {
+      if (other.cluster() != null) {
+        join(other);
+        return;
+      }
+      isFirst &= !other.founds() || id.compareTo(other.id()) < 0;
+    }
+    if (!there.keySet().equals(known)) {
+      known = there.keySet();
+      knownSinceNanos = now;
+    }
+    boolean isQuiet = now - knownSinceNanos > QUIET_NANOS || seeds.areAllListedReached();
+    boolean mayFound = !membership.usesSeeds() || (isFirst && isQuiet && seeds.areMostReached());
+    if (mayFound) {
+      isFounding = true;
+      foundedNanos = now;
+      founders = Set.copyOf(there.keySet());
+      Thread.startVirtualThread(
+          () -> {
+            founder.run();
+            loop.execute(() -> isFounding = false);
+          });
+    }
+  }
+
+  /** Whether nodes are about to join, so that slots that are placed now would have to move. */
+  public boolean awaitsFounders(Topology topology, long now) {
+    return now - foundedNanos < FOUNDERS_NANOS
+        && founders.stream().anyMatch(node -> topology.node(node) == null);
+  }
+
+  /** Joins another node's cluster, unless this node's cluster file differs from the shared one. */
+  private void join(MemberMetadata other) throws IOException {
+    String theirs = Objects.requireNonNull(other.cluster());
+    if (file == null) {
+      joiner.join(theirs);
+    } else if (!isComparing) {
+      isComparing = true;
+      bus.ask(other.address(), Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
+          .whenComplete((json, failure) -> loop.execute(() -> compare(theirs, json)));
+    }
+  }
+
+  private void compare(String with, byte @Nullable [] json) {
+    isComparing = false;
+    ClusterFile own = file;
+    if (json == null || own == null || isFounding) {
+      return;
+    }
+    try {
+      Topology there = ClusterJson.read(json, Topology.class);
+      String theirs = there.file();
+      if (theirs == null && there.nodes().stream().noneMatch(node -> there.hasSlots(node.id()))) {
+        return; // it has just been founded, and may get a file before it serves anything
+      }
+      List<String> differences =
+          theirs == null ? List.of() : own.differences(ClusterFile.parse(theirs.getBytes(UTF_8)));
+      if (differences.isEmpty()) {
+        joiner.join(with);
+      } else if (!hasRefused) {
+        hasRefused = true;
+        LOG.error("This node does not join: its cluster-file differs: {}", differences);
+      }
+    } catch (IOException | ConfigException e) {
+      LOG.error("Cannot join cluster {}: {}", with, e.getMessage());
+    }
+  }
+}

@@ -1,0 +1,331 @@
+package io.hydrion.cluster.gossip;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.scalecube.cluster.Cluster;
+import io.scalecube.cluster.ClusterImpl;
+import io.scalecube.cluster.ClusterMessageHandler;
+import io.scalecube.cluster.membership.MembershipEvent;
+import io.scalecube.cluster.metadata.MetadataCodec;
+import io.scalecube.cluster.transport.api.Message;
+import io.scalecube.cluster.transport.api.Transport;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.ObjectInputFilter;
+import java.io.ObjectInputStream;
+import java.io.ObjectOutputStream;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
+
+/**
+ * Tracks membership with the SWIM protocol (scalecube-cluster) over the {@link ClusterBus}.
+ * Thread-safe.
+ */
+public final class Gossip implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(Gossip.class);
+
+  /** How often a node compares its whole list of members with that of another one. */
+  static final int SYNC_MILLIS = 15_000;
+
+  /** How often a node checks another one. Failovers do not depend on it, but on leases. */
+  private static final int PING_MILLIS = 500;
+
+  /** A placeholder address for the seeds, because the library periodically contacts one. */
+  private static final String SEEDS = "seeds:1";
+
+  private static final String GREETING = "sc/membership/sync";
+  private static final String WELCOME = "sc/membership/syncAck";
+
+  /** The messages are serialized objects of the library, and of few other classes. */
+  private static final ObjectInputFilter FILTER =
+      ObjectInputFilter.Config.createFilter(
+          "maxdepth=20;maxarray=1000000;io.scalecube.cluster.**;java.util.*;java.lang.*;!*");
+
+  /**
+   * What a node says about itself. It must change rarely: all nodes fetch each new version.
+   *
+   * @param cluster the id of its cluster; null: it looks for one
+   * @param founds whether it may found a cluster together with others
+   * @param isDetached see {@link Membership#isDetached}
+   */
+  public record MemberMetadata(
+      String id, NodeInfo info, @Nullable String cluster, boolean founds, boolean isDetached) {
+    public String address() {
+      return info.busAddress();
+    }
+  }
+
+  /**
+   * A live node.
+   *
+   * @param member its process: a node that has restarted is another member
+   */
+  private record Known(String member, MemberMetadata card) {}
+
+  private final BiConsumer<String, byte[]> network;
+  private final BusTransport transport = new BusTransport();
+  private final Map<String, Known> others = new ConcurrentHashMap<>();
+  private final ClusterImpl members;
+  private volatile MemberMetadata own;
+  private volatile boolean hasJoined;
+  private volatile byte @Nullable [] greeting;
+
+  /**
+   * @param network sends a message to an address, where {@link #receive} gets it unless it is lost
+   */
+  public Gossip(BiConsumer<String, byte[]> network, MemberMetadata own) {
+    this.network = network;
+    this.own = own;
+    members =
+        new ClusterImpl()
+            .config(
+                config ->
+                    config
+                        .externalHost(own.info().host())
+                        .externalPort(own.info().busPort())
+                        .memberAlias(own.id())
+                        .metadata(ClusterJson.write(own))
+                        .metadataTimeout(1000)
+                        .metadataCodec(new Bytes()))
+            .transportFactory(() -> config -> transport)
+            .membership(
+                config ->
+                    config
+                        .seedMembers(SEEDS)
+                        .syncInterval(SYNC_MILLIS)
+                        .syncTimeout(Integer.MAX_VALUE)
+                        .suspicionMult(3))
+            .failureDetector(
+                config -> config.pingInterval(PING_MILLIS).pingTimeout(PING_MILLIS / 2))
+            .gossip(config -> config.gossipInterval(200).gossipFanout(2).gossipRepeatMult(2))
+            .handler(cluster -> new Listener());
+  }
+
+  public void start() {
+    Mono<Cluster> started = members.start();
+    started.subscribe(
+        done -> hasJoined = true, failure -> LOG.error("Gossip has not started", failure));
+  }
+
+  /** Takes a message from another node, on one thread at a time; the answer is empty. */
+  public CompletableFuture<byte[]> receive(byte[] bytes) {
+    try {
+      transport.receive(read(bytes));
+    } catch (IOException | ClassNotFoundException | RuntimeException e) {
+      LOG.warn("Ignoring a message between nodes: {}", e.toString());
+    }
+    return CompletableFuture.completedFuture(new byte[0]);
+  }
+
+  /** The other live nodes. */
+  public List<MemberMetadata> others() {
+    return others.values().stream().map(Known::card).toList();
+  }
+
+  /** Another node, as it describes itself; null when it is not there. */
+  public @Nullable MemberMetadata find(String id) {
+    Known known = others.get(id);
+    return known == null ? null : known.card;
+  }
+
+  /** Tells all nodes something new about this one. */
+  public void update(MemberMetadata card) {
+    if (!card.equals(own)) {
+      own = card;
+      members
+          .updateMetadata(ClusterJson.write(card))
+          .subscribe(done -> {}, failure -> LOG.debug("Not told yet", failure));
+    }
+  }
+
+  /**
+   * Introduces this node to another one, unless it is already known there. The other node replies
+   * with everything it knows.
+   *
+   * @return whether a greeting was sent
+   */
+  public boolean greet(String id, String address) {
+    byte[] message = greeting;
+    if (message != null && !id.equals(own.id()) && find(id) == null) {
+      network.accept(address, message);
+      return true;
+    }
+    return false;
+  }
+
+  private final class Listener implements ClusterMessageHandler {
+    @Override
+    public void onMembershipEvent(MembershipEvent event) {
+      String member = event.member().id();
+      ByteBuffer card = event.newMetadata();
+      if (event.isRemoved() || event.isLeaving()) {
+        others.computeIfPresent(
+            event.member().alias(), (id, known) -> known.member.equals(member) ? null : known);
+      } else if (card != null) {
+        try {
+          others.put(
+              event.member().alias(),
+              new Known(member, ClusterJson.read(bytes(card), MemberMetadata.class)));
+        } catch (IOException e) {
+          LOG.warn("Cannot read the metadata of node {}: {}", event.member(), e.getMessage());
+        }
+      }
+    }
+  }
+
+  private static byte[] bytes(ByteBuffer buffer) {
+    byte[] bytes = new byte[buffer.remaining()];
+    buffer.duplicate().get(bytes);
+    return bytes;
+  }
+
+  /** Node metadata is already encoded as bytes. */
+  private static final class Bytes implements MetadataCodec {
+    @Override
+    public Object deserialize(ByteBuffer buffer) {
+      return bytes(buffer);
+    }
+
+    @Override
+    public ByteBuffer serialize(Object metadata) {
+      return ByteBuffer.wrap((byte[]) metadata);
+    }
+  }
+
+  private static byte[] write(Message message) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
+      message.writeExternal(out);
+    }
+    return bytes.toByteArray();
+  }
+
+  private static Message read(byte[] bytes) throws IOException, ClassNotFoundException {
+    try (ObjectInputStream in = new ObjectInputStream(new ByteArrayInputStream(bytes))) {
+      in.setObjectInputFilter(FILTER);
+      Message message = new Message();
+      message.readExternal(in);
+      return message;
+    }
+  }
+
+  /** The library's messages over the bus. An answer is a message, too, with the same number. */
+  private final class BusTransport implements Transport {
+    private final Sinks.Many<Message> received = Sinks.many().multicast().directBestEffort();
+    private final Map<String, Sinks.One<Message>> asked = new ConcurrentHashMap<>();
+
+    /**
+     * The answer of the seeds. The library takes only this list of members silently. It would tell
+     * all nodes about each new entry of any other list.
+     */
+    private final Sinks.One<Message> firstList = Sinks.one();
+
+    private volatile boolean isStopped;
+
+    @Override
+    public String address() {
+      return own.address();
+    }
+
+    @Override
+    public Mono<Transport> start() {
+      return Mono.just(this);
+    }
+
+    void receive(Message message) {
+      if (!hasJoined && WELCOME.equals(message.qualifier())) {
+        firstList.tryEmitValue(message);
+        return;
+      } else if (GREETING.equals(message.qualifier())) {
+        firstList.tryEmitEmpty(); // this node is a seed itself
+      }
+      String number = message.correlationId();
+      Sinks.One<Message> waiting = number == null ? null : asked.remove(number);
+      if (waiting != null) {
+        waiting.tryEmitValue(message);
+      } else {
+        received.emitNext(message, Sinks.EmitFailureHandler.busyLooping(Duration.ofSeconds(1)));
+      }
+    }
+
+    @Override
+    public Mono<Void> stop() {
+      return Mono.fromRunnable(
+          () -> {
+            isStopped = true;
+            received.tryEmitComplete();
+          });
+    }
+
+    @Override
+    public boolean isStopped() {
+      return isStopped;
+    }
+
+    @Override
+    public Mono<Void> send(String address, Message message) {
+      return Mono.fromRunnable(
+          () -> {
+            try {
+              if (GREETING.equals(message.qualifier())) {
+                Map<String, String> headers = new HashMap<>(message.headers());
+                headers.remove(Message.HEADER_CORRELATION_ID); // nobody waits for this answer
+                greeting = write(Message.withHeaders(headers).data(message.data()).build());
+              }
+              if (!address.equals(SEEDS)) {
+                network.accept(address, write(message));
+              }
+            } catch (IOException e) {
+              throw new java.io.UncheckedIOException(e);
+            }
+          });
+    }
+
+    @Override
+    public Mono<Message> requestResponse(String address, Message request) {
+      if (address.equals(SEEDS)) {
+        return send(address, request).then(firstList.asMono());
+      }
+      String number = request.correlationId();
+      return Mono.defer(
+          () -> {
+            // The requests of an indirect ping share their number, and the first answer.
+            Sinks.One<Message> answer = asked.computeIfAbsent(number, any -> Sinks.one());
+            return send(address, request)
+                .then(answer.asMono())
+                .doFinally(end -> asked.remove(number, answer));
+          });
+    }
+
+    @Override
+    public Flux<Message> listen() {
+      return received.asFlux();
+    }
+  }
+
+  /** Tells the other nodes that this one is leaving. */
+  @Override
+  public void close() {
+    transport.firstList.tryEmitEmpty(); // a lone node is still starting
+    members.shutdown();
+    try {
+      members.onShutdown().block(Duration.ofSeconds(1));
+    } catch (IllegalStateException e) {
+      LOG.debug("Left without taking leave", e);
+    }
+  }
+}

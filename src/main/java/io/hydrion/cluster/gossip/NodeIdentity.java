@@ -1,0 +1,71 @@
+package io.hydrion.cluster.gossip;
+
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.util.io.Disk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A node's identity, which persists across restarts.
+ *
+ * @param id 40 hexadecimal digits
+ * @param cluster the id of the cluster that it belongs to; null: it has not found one yet
+ * @param returns whether it joins that cluster again if it finds itself removed
+ * @param former the clusters that it has been removed from, oldest first
+ */
+public record NodeIdentity(
+    String id, @Nullable String cluster, boolean returns, List<String> former) {
+  private static final String NAME = "node.json";
+  private static final int BYTES_MAX = 4096;
+
+  public NodeIdentity {
+    former = former == null ? List.of() : List.copyOf(former); // a file may omit it
+  }
+
+  /** Reads it from a directory, or saves a new one there. */
+  public static NodeIdentity loadOrCreate(Disk disk, Path directory, RandomGenerator random)
+      throws IOException {
+    NodeIdentity identity = load(disk, directory);
+    if (identity == null) {
+      identity = new NodeIdentity(Node.randomId(random), null, false, List.of());
+      identity.save(disk, directory);
+    }
+    return identity;
+  }
+
+  /** Reads it from a directory; null when none is there. */
+  static @Nullable NodeIdentity load(Disk disk, Path directory) throws IOException {
+    Path file = directory.resolve(NAME);
+    if (!disk.exists(file)) {
+      return null;
+    }
+    ByteArrayOutputStream json = new ByteArrayOutputStream();
+    byte[] buffer = new byte[BYTES_MAX];
+    try (Disk.Input in = disk.open(file)) {
+      for (int n = in.read(buffer, 0, BYTES_MAX);
+          n >= 0 && json.size() < BYTES_MAX;
+          n = in.read(buffer, 0, BYTES_MAX)) {
+        json.write(buffer, 0, n);
+      }
+    }
+    return ClusterJson.read(json.toByteArray(), NodeIdentity.class);
+  }
+
+  void save(Disk disk, Path directory) throws IOException {
+    Path next = directory.resolve(NAME + ".new");
+    disk.createDirectory(directory);
+    disk.delete(next);
+    byte[] json = ClusterJson.write(this);
+    try (Disk.Output out = disk.create(next)) {
+      out.write(json, 0, json.length);
+      out.sync();
+    }
+    disk.rename(next, directory.resolve(NAME));
+    disk.syncDirectory(directory);
+  }
+}

@@ -1,0 +1,28 @@
+package io.hydrion.cluster.migration;
+
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.concurrent.CompletableFuture;
+
+/** The event streams of this node, which move with the slots of their names. Thread-safe. */
+public interface MigratingStreams {
+  /** Takes records of events. */
+  interface Sink {
+    void accept(byte[] records) throws IOException;
+  }
+
+  /** Waits for the appends that have been admitted. */
+  void awaitAppends();
+
+  /** Writes the records of some slots starting at a position, and returns the next position. */
+  long export(BitSet slots, long from, Sink to) throws IOException;
+
+  /** Appends what another node has exported. */
+  void receive(byte[] records) throws IOException;
+
+  /** Answers {@link SlotMigrations#askStreams}; does not block. */
+  CompletableFuture<byte[]> answer(byte[] question);
+
+  /** Whether a slot has any stream; blocks. */
+  boolean hasAny(int slot) throws IOException;
+}

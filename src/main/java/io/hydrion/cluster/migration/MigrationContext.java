@@ -1,0 +1,28 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Transactions;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.persistence.lifecycle.SnapshotService;
+import io.hydrion.replication.Replication;
+import io.hydrion.util.Scheduler;
+
+/** The parts of this server that moves of slots need. */
+public record MigrationContext(
+    Cluster cluster,
+    MetadataQuorum authority,
+    ServerContext environment,
+    CommandExecutor execution,
+    Transactions transactions,
+    Eviction eviction,
+    ActiveExpiry expiry,
+    SnapshotService snapshots,
+    AppendLogService durability,
+    Replication replication,
+    MigratingStreams streams,
+    Scheduler timers) {}

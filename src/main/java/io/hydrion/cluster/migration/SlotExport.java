@@ -1,0 +1,337 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.cluster.migration.MigrationMessage.Kind;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.replication.BacklogReader;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An outgoing slot migration. One thread runs it; others may inspect it.
+ *
+ * <p>The target node receives a snapshot of the keys, followed by all later changes. When it has
+ * nearly caught up, commands on the slots pause briefly while it receives the last changes and then
+ * the slots. If anything fails before that, the slots stay here and clients notice nothing.
+ */
+public final class SlotExport {
+  private static final Logger LOG = LogManager.getLogger(SlotExport.class);
+
+  /** How much is sent at once. The other node answers before it gets more. */
+  private static final int PIECE = 256 * 1024;
+
+  /** Commands pause once the target node lags by less than this. */
+  private static final int CLOSE_BYTES = 64 * 1024;
+
+  private static final long ANSWER_MILLIS = 30_000;
+
+  /** Clients wait meanwhile. */
+  private static final long TAKE_MILLIS = 1000;
+
+  private static final long CATCH_UP_NANOS_MAX = 600_000_000_000L;
+  private static final long WAIT_NANOS = 200_000;
+
+  /** The stage of a move. */
+  public enum State {
+    COPYING,
+    CATCHING_UP,
+    HANDING_OVER,
+    CLEANING
+  }
+
+  private final MigrationContext server;
+  private final long number;
+  private final BitSet slots;
+  private final String to;
+  private final boolean isPinned;
+  private final Sender sender = new Sender();
+  private volatile State state = State.COPYING;
+  private volatile boolean isAborted;
+  private volatile long sent;
+  private @Nullable BacklogReader tail;
+
+  /** The position in the event store up to which the new node has the events. */
+  private long eventPosition;
+
+  /** Whether the new node has received something that its log or its replicas may lack. */
+  private boolean isUnsettled = true;
+
+  /**
+   * @param number differs from those of other moves
+   * @param to the id of the new node
+   * @param isPinned whether an operator wants the slots there
+   */
+  SlotExport(MigrationContext server, long number, BitSet slots, String to, boolean isPinned) {
+    this.server = server;
+    this.number = number;
+    this.slots = slots;
+    this.to = to;
+    this.isPinned = isPinned;
+  }
+
+  public BitSet slots() {
+    return slots;
+  }
+
+  /** The id of the new node. */
+  public String to() {
+    return to;
+  }
+
+  public State state() {
+    return state;
+  }
+
+  /** How many bytes of commands the new node has received. */
+  public long sent() {
+    return sent;
+  }
+
+  void abort() {
+    isAborted = true;
+  }
+
+  /**
+   * Moves the slots.
+   *
+   * @param isFirst whether this node has not handed over any slots since it started
+   * @throws IOException when they stay here
+   */
+  void run(boolean isFirst) throws IOException {
+    boolean worked = false;
+    try {
+      ask(MigrationMessage.begin(number, server.cluster().id(), slots), ANSWER_MILLIS);
+      if (isFirst) {
+        rehearse();
+      }
+      copy();
+      worked = true;
+    } catch (CancellationException e) {
+      worked = true; // perhaps: the other node will learn it from the topology
+      throw new IOException(e.getMessage(), e);
+    } finally {
+      BacklogReader opened = tail;
+      if (opened != null) {
+        opened.close();
+      }
+      if (!worked) {
+        var unused =
+            server
+                .authority()
+                .ask(
+                    to,
+                    new MigrationMessage(Kind.DROP, number, new byte[0]).toBytes(),
+                    ANSWER_MILLIS);
+      }
+    }
+    state = State.CLEANING;
+    try {
+      OrphanKeyCleaner.remove(server, slots);
+    } finally {
+      server.environment().keyspace().hide(slots, false);
+    }
+  }
+
+  /** Hands over no slots, so that clients do not wait while all nodes load the code for it. */
+  private void rehearse() throws IOException {
+    String id = server.cluster().id();
+    String error =
+        server.cluster().change(new TopologyChange.HandOver(new BitSet(), id, to, false));
+    if (error != null) {
+      throw new IOException(error);
+    }
+    ask(MigrationMessage.of(Kind.LEARN, id), ANSWER_MILLIS);
+  }
+
+  private void copy() throws IOException {
+    if (server.cluster().view().topology().slots(to).isEmpty()) {
+      server.snapshots().writeFunctions(sender); // a new node has none
+    }
+    sendEvents();
+    server
+        .snapshots()
+        .writeSlots(
+            slots, () -> tail = server.replication().history().tail(), sender, () -> isAborted);
+    BacklogReader changes = tail;
+    assert changes != null;
+    state = State.CATCHING_UP;
+    SlotFilter filter = new SlotFilter(server.environment(), slots, sender);
+    try {
+      catchUp(changes, filter);
+      settle();
+      catchUp(changes, filter);
+      state = State.HANDING_OVER;
+      handOver(changes, filter);
+    } finally {
+      filter.close();
+    }
+  }
+
+  /** Sends changes until hardly any are left. */
+  private void catchUp(BacklogReader changes, SlotFilter filter) throws IOException {
+    long began = server.environment().clock().nanos();
+    do {
+      send(changes, filter, changes.behind());
+      if (server.environment().clock().nanos() - began > CATCH_UP_NANOS_MAX) {
+        throw new IOException("the slots change faster than the other node can follow");
+      }
+    } while (changes.behind() > CLOSE_BYTES);
+  }
+
+  /** Reads the given number of stream bytes, and sends the changes that affect the slots. */
+  private void send(BacklogReader changes, SlotFilter filter, long bytes) throws IOException {
+    for (long left = bytes; left > 0; ) {
+      if (isAborted) {
+        throw new IOException("aborted");
+      }
+      byte[] piece = changes.read();
+      if (piece == null) {
+        LockSupport.parkNanos(WAIT_NANOS); // it is read from disk
+      } else {
+        filter.take(piece);
+        left -= piece.length;
+      }
+    }
+    sender.flush();
+    sendEvents();
+  }
+
+  private void sendEvents() throws IOException {
+    eventPosition =
+        server
+            .streams()
+            .export(
+                slots,
+                eventPosition,
+                records -> {
+                  if (isAborted) {
+                    throw new IOException("aborted");
+                  }
+                  transfer(Kind.EVENTS, records);
+                });
+  }
+
+  @SuppressWarnings("NonAtomicVolatileUpdate") // only this thread counts
+  private void transfer(Kind kind, byte[] body) throws IOException {
+    isUnsettled = true;
+    ask(new MigrationMessage(kind, number, body), timeoutMillis());
+    sent += body.length;
+  }
+
+  /** Waits until a crash of the new node would not lose what it has received. */
+  private void settle() throws IOException {
+    if (isUnsettled) {
+      ask(new MigrationMessage(Kind.SETTLE, number, new byte[0]), timeoutMillis());
+      isUnsettled = false;
+    }
+  }
+
+  private long timeoutMillis() {
+    return state == State.HANDING_OVER ? TAKE_MILLIS : ANSWER_MILLIS;
+  }
+
+  private void handOver(BacklogReader changes, SlotFilter filter) throws IOException {
+    TopologyChange change = new TopologyChange.HandOver(slots, server.cluster().id(), to, isPinned);
+    long began = server.environment().clock().nanos();
+    server.cluster().beginHandOver(slots);
+    try {
+      send(changes, filter, changes.behind());
+      settle(); // the last changes were acknowledged to clients too
+      String refusal = server.cluster().handOver(change);
+      if (refusal != null) {
+        throw new IOException(refusal);
+      }
+      server.environment().keyspace().hide(slots, true);
+      take();
+    } finally {
+      server.cluster().endHandOver();
+    }
+    long took = server.environment().clock().nanos() - began;
+    LOG.info(
+        "{} slots belong to node {} now; their clients have waited {} ms",
+        slots.cardinality(),
+        to,
+        TimeUnit.NANOSECONDS.toMillis(took));
+  }
+
+  /** Notifies the new node, so that it knows before its clients arrive. */
+  private void take() {
+    try {
+      ask(new MigrationMessage(Kind.TAKE, number, new byte[0]), TAKE_MILLIS);
+    } catch (IOException e) {
+      LOG.warn("Node {} has not confirmed its new slots: {}", to, e.getMessage());
+    }
+  }
+
+  private void ask(MigrationMessage message, long timeoutMillis) throws IOException {
+    try {
+      server
+          .authority()
+          .ask(to, message.toBytes(), timeoutMillis)
+          .get(timeoutMillis, TimeUnit.MILLISECONDS);
+    } catch (ExecutionException e) {
+      throw new IOException("node " + to + " does not take the slots: " + e.getCause(), e);
+    } catch (TimeoutException e) {
+      throw new IOException("node " + to + " does not answer", e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException("interrupted", e);
+    }
+  }
+
+  /** Sends what is written to it, piece by piece. */
+  private final class Sender implements Disk.Output {
+    private final byte[] buffer = new byte[PIECE];
+    private int used;
+
+    @Override
+    public void write(byte[] a, int off, int len, int kept) throws IOException {
+      for (int done = 0; done < kept; ) {
+        int n = Math.min(kept - done, PIECE - used);
+        System.arraycopy(a, off + done, buffer, used, n);
+        used += n;
+        done += n;
+        if (used == PIECE) {
+          flush();
+        }
+      }
+    }
+
+    void flush() throws IOException {
+      if (used > 0) {
+        byte[] body = Arrays.copyOf(buffer, used);
+        used = 0;
+        transfer(Kind.COMMANDS, body);
+      }
+    }
+
+    @Override
+    public void sync() throws IOException {
+      flush();
+    }
+
+    @Override
+    public void truncate(long size) {
+      throw new UnsupportedOperationException("what has been sent is gone");
+    }
+
+    @Override
+    public long size() {
+      return sent + used;
+    }
+
+    @Override
+    public void close() throws IOException {
+      flush();
+    }
+  }
+}

@@ -1,0 +1,96 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.session.NoOutput;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Set;
+
+/**
+ * Forwards the commands in the replication stream that affect the given slots. Transactions become
+ * single commands: nobody sees the slots before all have arrived. Belongs to one thread.
+ */
+final class SlotFilter implements RecordedCommands.Target {
+  private static final int KEPT_MAX = 1 << 20;
+
+  /** Commands that flush or swap databases, after which the keys must be copied again. */
+  private static final Set<String> UPHEAVALS = Set.of("flushall", "flushdb", "swapdb");
+
+  private final BitSet slots;
+  private final Disk.Output out;
+  private final Worker worker;
+  private final Session session;
+  private final RecordedCommands commands;
+  private byte[] buffer = new byte[64 * 1024];
+  private int end;
+
+  /** Where the next command begins. */
+  private int next;
+
+  SlotFilter(ServerContext environment, BitSet slots, Disk.Output out) {
+    this.slots = slots;
+    this.out = out;
+    worker = Worker.replaying(environment);
+    session =
+        new Session(0, new NoOutput(), "?:0", "?:0", true, false, environment.clock().millis());
+    session.decoder().setAuthenticated(true);
+    session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
+    commands = new RecordedCommands(environment, worker, session);
+  }
+
+  /**
+   * Takes the next bytes of the stream.
+   *
+   * @throws IOException when they cannot be passed on, or when all keys have been deleted
+   */
+  void take(byte[] bytes) throws IOException {
+    if (buffer.length - end < bytes.length) {
+      long wanted = Math.max((long) end + bytes.length, 2L * end);
+      buffer = Arrays.copyOf(buffer, (int) Math.min(wanted, Integer.MAX_VALUE - 64));
+    }
+    System.arraycopy(bytes, 0, buffer, end, bytes.length);
+    end += bytes.length;
+    next = 0;
+    int rest = commands.read(buffer, 0, end, this);
+    String error = session.decoder().error();
+    if (error != null) {
+      throw new IOException("the stream of changes has what is no command: " + error);
+    }
+    System.arraycopy(buffer, rest, buffer, 0, end - rest);
+    end -= rest;
+    if (end == 0 && buffer.length > KEPT_MAX) {
+      buffer = Bytes.EMPTY;
+    }
+  }
+
+  @Override
+  public void run(Request request, int after) throws IOException {
+    int from = next;
+    next = after;
+    if (UPHEAVALS.contains(request.command().name())) {
+      throw new IOException("all keys have been replaced or deleted");
+    }
+    boolean[] isWanted = {false};
+    request.route((each, i) -> isWanted[0] |= slots.get(each.slot(i)));
+    if (isWanted[0] && !request.command().has(CommandFlags.PUBSUB)) {
+      out.write(buffer, from, after - from);
+    }
+  }
+
+  @Override
+  public void refuse(String why) throws IOException {
+    throw new IOException(why);
+  }
+
+  void close() {
+    worker.retire();
+  }
+}

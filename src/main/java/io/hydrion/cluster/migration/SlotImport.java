@@ -1,0 +1,204 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.replay.ReplicationApplier;
+import io.hydrion.persistence.log.AppendLog;
+import io.hydrion.session.NoOutput;
+import io.hydrion.session.Session;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * An incoming slot migration. Clients cannot access the keys until this node owns the slots.
+ * Messages are handled in order on a dedicated thread, which alone uses the non-final fields.
+ */
+final class SlotImport {
+  private static final Logger LOG = LogManager.getLogger(SlotImport.class);
+
+  /** The other node waits for each answer, so there is rarely more than one. */
+  private static final int WAITING_MAX = 8;
+
+  private static final long REPLICAS_MILLIS_MAX = 10_000;
+
+  /** Much longer than any snapshot takes, or any agreement on who has the slots. */
+  private static final long SILENCE_MILLIS_MAX = 600_000;
+
+  private final MigrationContext server;
+  private final String from;
+  private final BitSet slots;
+  private final Worker worker;
+  private final ReplicationApplier follower;
+  private final ThreadPoolExecutor thread;
+  private volatile long heardMillis;
+  private boolean isOver;
+  private volatile boolean hasEnded;
+
+  /** Starts by removing any keys left by an earlier attempt. */
+  SlotImport(MigrationContext server, String from, BitSet slots) {
+    this.server = server;
+    this.from = from;
+    this.slots = slots;
+    heardMillis = now();
+    worker = new Worker(server.environment());
+    Session session =
+        new Session(
+            0, new NoOutput(), "?:0", "?:0", true, false, server.environment().clock().millis());
+    session.decoder().setAuthenticated(true);
+    follower =
+        new ReplicationApplier(
+            server.environment(), server.execution(), server.transactions(), session, false);
+    thread =
+        new ThreadPoolExecutor(
+            1,
+            1,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(WAITING_MAX),
+            task -> {
+              Thread made = new Thread(task, "hydrion-arrival");
+              made.setDaemon(true);
+              return made;
+            });
+    server.environment().keyspace().hide(slots, true);
+    server.expiry().suspend(); // the other node decides when keys expire
+  }
+
+  private long now() {
+    return server.environment().clock().monotonicMillis();
+  }
+
+  String from() {
+    return from;
+  }
+
+  BitSet slots() {
+    return slots;
+  }
+
+  boolean hasEnded() {
+    return hasEnded;
+  }
+
+  /** Handles a message from the other node, after all earlier ones. */
+  CompletableFuture<byte[]> answer(MigrationMessage message) {
+    heardMillis = now();
+    CompletableFuture<byte[]> answer = new CompletableFuture<>();
+    try {
+      thread.execute(
+          () -> {
+            try {
+              run(message);
+              answer.complete(new byte[0]);
+            } catch (IOException | RuntimeException | AssertionError e) {
+              LOG.warn("Slots from node {} do not arrive: {}", from, e.toString());
+              answer.completeExceptionally(e);
+              end(false);
+            }
+          });
+    } catch (RejectedExecutionException e) {
+      answer.completeExceptionally(new IOException("the move has ended", e));
+    }
+    return answer;
+  }
+
+  private void run(MigrationMessage message) throws IOException {
+    if (isOver) {
+      throw new IOException("the move has ended");
+    }
+    switch (message.kind()) {
+      case BEGIN -> begin();
+      case EVENTS -> server.streams().receive(message.body());
+      case COMMANDS -> receive(message.body());
+      case SETTLE -> settle();
+      case TAKE -> {
+        end(true);
+        if (!server.cluster().owns(server.cluster().id(), slots)) { // a voter may know already
+          server.cluster().learn(from).join();
+        }
+      }
+      case DROP -> end(false);
+      case CEDE, LEARN, STREAM -> throw new IOException("not about a move");
+    }
+  }
+
+  private void receive(byte[] commands) throws IOException {
+    String error = server.environment().conditions().writeError();
+    if (error != null) {
+      throw new IOException(error);
+    } else if (!server.eviction().makeRoom(worker)) {
+      throw new IOException("used memory is above maxmemory");
+    }
+    follower.receive(commands, 0, commands.length);
+    if (follower.hasFailed()) {
+      throw new IOException("a command has failed here");
+    }
+  }
+
+  /** Waits until the append log and the replicas have what has arrived. */
+  private void settle() throws IOException {
+    AppendLog log = server.environment().journal().log();
+    if (log != null) {
+      server.durability().await(log.appendedPosition());
+    }
+    if (!server.replication().replicas().awaitNow(REPLICAS_MILLIS_MAX)) {
+      throw new IOException("the replicas are too far behind");
+    }
+    if (!server.cluster().confirmInSync().join()) {
+      throw new IOException("a replica that may take over is not connected");
+    }
+  }
+
+  /**
+   * Ends the move when the other node will not: it is silent, or has lost the slots. As long as it
+   * has them, it may just be handing them over.
+   */
+  void check() {
+    boolean isSilent = now() - heardMillis > SILENCE_MILLIS_MAX;
+    if (isSilent || !server.cluster().owns(from, slots)) {
+      try {
+        thread.execute(() -> end(server.cluster().owns(server.cluster().id(), slots)));
+      } catch (RejectedExecutionException e) {
+        LOG.debug("It has ended");
+      }
+    }
+  }
+
+  private void end(boolean worked) {
+    if (isOver) {
+      return;
+    }
+    isOver = true;
+    try {
+      if (!worked) {
+        OrphanKeyCleaner.abandon(server, slots);
+      }
+    } finally {
+      server.environment().keyspace().hide(slots, false);
+      server.expiry().resume();
+      follower.close();
+      worker.retire();
+      thread.shutdown();
+      hasEnded = true; // the slots may come again
+    }
+  }
+
+  private void begin() throws IOException {
+    Cluster cluster = server.cluster();
+    String error = cluster.change(new TopologyChange.Receive(slots, cluster.id()));
+    if (error != null || !cluster.owns(from, slots)) {
+      throw new IOException(error == null ? "the slots belong to another node" : error);
+    }
+    SlotRemoval removal = new SlotRemoval(server.environment(), server.execution());
+    removal.removeAll(slots, slot -> true);
+    removal.close();
+  }
+}

@@ -1,0 +1,490 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.controller.Placement;
+import io.hydrion.cluster.migration.MigrationMessage.Kind;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Settings;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Manages slot moves to and from this node. It automatically gives away the slots that {@link
+ * Placement} assigns elsewhere. Thread-safe.
+ */
+public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseable {
+  /*
+   * Each node decides independently which slots to give away; all reach the same result because
+   * they share the topology. Only the two nodes involved know about a move, and the cluster log
+   * records only slot ownership. A node sends a bounded number of slots to one node at a time, and
+   * receives from only a few.
+   */
+  private static final Logger LOG = LogManager.getLogger(SlotMigrations.class);
+
+  private static final long CHECK_MILLIS = 500;
+
+  /** How many slots are moved together, so that clients wait once for all of them. */
+  private static final int SLOTS_MAX = 256;
+
+  private static final int ARRIVALS_MAX = 3;
+  private static final int REQUESTED_MAX = 1000;
+
+  /** How long to back off from a node that failed to take slots. */
+  private static final long RETRY_MILLIS = 2000;
+
+  private static final long LEAVE_MILLIS_MAX = 600_000;
+  private static final long WAIT_NANOS = 20_000_000;
+
+  /** More than a primary takes to hand over, or to give up. */
+  private static final long TAKE_OVER_MILLIS = 15_000;
+
+  private final MigrationContext server;
+  private final Cluster cluster;
+  private final Settings settings;
+  private final Map<Long, SlotImport> arrivals = new HashMap<>();
+  private final AtomicLong done = new AtomicLong();
+  private final AtomicLong failed = new AtomicLong();
+
+  /** Explicitly requested transfers. */
+  private final Queue<Placement.Transfer> requested = new ArrayDeque<>();
+
+  private volatile @Nullable SlotExport departure;
+  private @Nullable Thread thread;
+  private boolean isClosed;
+
+  /** The slots whose {@link OrphanKeyCleaner} are being deleted. */
+  private BitSet sweeping = new BitSet();
+
+  private volatile boolean isLeaving;
+
+  /** Which primaries there are, and since when; moves wait until that has settled. */
+  private List<String> primaries = List.of();
+
+  private long settledMillis;
+  private long notBeforeMillis = Long.MIN_VALUE;
+
+  /** The epoch of the topology in which this node has nothing to give away. */
+  private long idleEpoch = -1;
+
+  public SlotMigrations(MigrationContext server) {
+    this.server = server;
+    cluster = server.cluster();
+    settings = server.environment().settings();
+  }
+
+  /** Begins to take slots, and to give them away. */
+  public void start() {
+    server.authority().serve(cluster.id(), this);
+    server.timers().every(CHECK_MILLIS, this::check);
+  }
+
+  private long now() {
+    return server.environment().clock().monotonicMillis();
+  }
+
+  /** The slots that are leaving; null: none. */
+  public @Nullable SlotExport departure() {
+    return departure;
+  }
+
+  /** How many moves to other nodes have succeeded. */
+  public long done() {
+    return done.get();
+  }
+
+  /** How many outgoing moves have failed, leaving their slots in place. */
+  public long failed() {
+    return failed.get();
+  }
+
+  /** How many slots are on their way to this node. */
+  public synchronized int arriving() {
+    return arrivals.values().stream()
+        .filter(arrival -> !arrival.hasEnded())
+        .mapToInt(arrival -> arrival.slots().cardinality())
+        .sum();
+  }
+
+  /** Why a slot cannot move key by key, as an error reply; null: it can. Blocks. */
+  public @Nullable String refuseMoveByKeys(int slot) {
+    try {
+      return server.streams().hasAny(slot)
+          ? "ERR Slot " + slot + " has event streams, use CLUSTER MIGRATESLOTS"
+          : null;
+    } catch (IOException e) {
+      return "IOERR " + e.getMessage();
+    }
+  }
+
+  /** Asks the event store of a node. */
+  public CompletableFuture<byte[]> askStreams(String node, byte[] question, long timeoutMillis) {
+    return server
+        .authority()
+        .ask(node, new MigrationMessage(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
+  }
+
+  @Override
+  public long offset() {
+    return server.replication().history().offset();
+  }
+
+  // ---- incoming slots
+
+  @Override
+  public CompletableFuture<byte[]> answer(byte[] question) {
+    try {
+      MigrationMessage message = MigrationMessage.read(question);
+      if (message.kind() == Kind.CEDE) {
+        return cede(message.from());
+      } else if (message.kind() == Kind.STREAM) {
+        return server.streams().answer(message.body());
+      } else if (message.kind() == Kind.LEARN) {
+        return cluster.learn(message.from()).thenApply(done -> new byte[0]);
+      }
+      return arrival(message).answer(message);
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  private CompletableFuture<byte[]> cede(String replica) {
+    CompletableFuture<byte[]> done = new CompletableFuture<>();
+    Thread thread =
+        new Thread(
+            () -> {
+              try {
+                new Switchover(server).cede(replica);
+                done.complete(new byte[0]);
+              } catch (IOException | RuntimeException | AssertionError e) {
+                LOG.warn("Node {} does not take over: {}", replica, e.getMessage());
+                done.completeExceptionally(e);
+              }
+            },
+            "hydrion-succession");
+    thread.setDaemon(true);
+    thread.start();
+    return done;
+  }
+
+  /**
+   * Takes over from this replica's primary, which hands over all writes.
+   *
+   * @return the error reply; null when this node is the primary
+   */
+  public @Nullable String takeOver() {
+    Node self = cluster.view().self();
+    String primary = self == null ? null : self.primary();
+    if (primary == null) {
+      return "ERR You should send CLUSTER FAILOVER to a replica";
+    }
+    MigrationMessage message = MigrationMessage.of(Kind.CEDE, cluster.id());
+    try {
+      server
+          .authority()
+          .ask(primary, message.toBytes(), TAKE_OVER_MILLIS)
+          .thenCompose(done -> cluster.learn(primary)) // unless it has already
+          .join();
+      return null;
+    } catch (CompletionException e) {
+      LOG.warn("The primary has not handed over: {}", String.valueOf(e.getCause()));
+      return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE";
+    }
+  }
+
+  private synchronized SlotImport arrival(MigrationMessage message) throws IOException {
+    SlotImport known = arrivals.get(message.move());
+    if (known != null) {
+      return known;
+    } else if (message.kind() != Kind.BEGIN) {
+      throw new IOException("this move has ended, or never begun");
+    }
+    arrivals.values().removeIf(SlotImport::hasEnded);
+    BitSet slots = message.slots();
+    Node self = cluster.view().self();
+    if (isClosed || self == null || !self.isPrimary() || !cluster.hasMajority()) {
+      throw new IOException("this node takes no slots now");
+    } else if (!cluster.owns(message.from(), slots)) {
+      throw new IOException("the slots belong to another node");
+    }
+    SlotExport leaving = departure;
+    if ((leaving != null && leaving.slots().intersects(slots))
+        || sweeping.intersects(slots)
+        || arrivals.size() >= ARRIVALS_MAX
+        || arrivals.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
+      throw new IOException("too many slots are on their way");
+    }
+    SlotImport arrival = new SlotImport(server, message.from(), slots);
+    arrivals.put(message.move(), arrival);
+    return arrival;
+  }
+
+  // ---- outgoing slots
+
+  private synchronized void check() {
+    arrivals.values().removeIf(SlotImport::hasEnded);
+    arrivals.values().forEach(SlotImport::check);
+    sweep();
+    Topology topology = cluster.view().topology();
+    List<String> now =
+        topology.nodes().stream()
+            .filter(Node::isPrimary)
+            .map(node -> node.id() + node.info().weight())
+            .toList();
+    if (!now.equals(primaries)) {
+      primaries = now;
+      settledMillis = now() + 2 * settings.number("cluster-node-timeout");
+    }
+    if (cluster.isDismissed() && !isLeaving && !isClosed && cluster.view().self() != null) {
+      isLeaving = true;
+      Thread.startVirtualThread(this::leaveAsDismissed);
+    }
+    if (thread == null && plan() != null) {
+      begin();
+    }
+  }
+
+  /** Deletes the keys that a crash or a failover in the middle of a move has left here. */
+  private synchronized void sweep() {
+    Node self = cluster.view().self();
+    if (isClosed
+        || !sweeping.isEmpty()
+        || self == null
+        || !self.isPrimary()
+        || !cluster.hasMajority()) {
+      return;
+    }
+    BitSet slots = OrphanKeyCleaner.find(server);
+    arrivals.values().forEach(arrival -> slots.andNot(arrival.slots()));
+    SlotExport leaving = departure;
+    if (leaving != null) {
+      slots.andNot(leaving.slots());
+    }
+    if (!slots.isEmpty()) {
+      sweeping = slots;
+      Thread.ofPlatform()
+          .daemon()
+          .name("hydrion-leftovers")
+          .start(
+              () -> {
+                try {
+                  OrphanKeyCleaner.abandon(server, slots);
+                } finally {
+                  synchronized (this) {
+                    sweeping = new BitSet();
+                  }
+                }
+              });
+    }
+  }
+
+  /** What to give away next; null: nothing now. */
+  private synchronized Placement.@Nullable Transfer plan() {
+    Node self = cluster.view().self();
+    boolean isLeaving = self != null && self.info().weight() == 0;
+    if (self == null
+        || isClosed
+        || !self.isPrimary()
+        || !cluster.isUp()
+        || (!isLeaving && (!settings.flag("cluster-rebalance") || now() < settledMillis))
+        || now() < notBeforeMillis
+        || cluster.view().topology().epoch() == idleEpoch) {
+      return null;
+    }
+    Topology topology = cluster.view().topology();
+    Placement.Transfer next = Placement.surplus(topology, self.id(), SLOTS_MAX);
+    idleEpoch = next == null ? topology.epoch() : -1;
+    return next;
+  }
+
+  /**
+   * Moves slots of this node to another one, where they then stay, as soon as earlier moves have
+   * ended.
+   *
+   * @return the error reply; null when that is planned
+   */
+  public synchronized @Nullable String request(BitSet slots, String to) {
+    Node target = cluster.view().topology().node(to);
+    if (target == null || !target.isPrimary()) {
+      return "ERR " + to + " is no primary";
+    } else if (!cluster.owns(cluster.id(), slots)) {
+      return "ERR Some of the slots do not belong to this node";
+    } else if (to.equals(cluster.id()) || requested.size() >= REQUESTED_MAX) {
+      return "ERR " + (to.equals(cluster.id()) ? "This node has them" : "Too many moves");
+    }
+    requested.add(new Placement.Transfer(slots, to));
+    begin();
+    return null;
+  }
+
+  private synchronized void begin() {
+    if (thread == null && !isClosed) {
+      Thread started = new Thread(this::giveAway, "hydrion-departure");
+      started.setDaemon(true);
+      thread = started;
+      started.start();
+    }
+  }
+
+  private void giveAway() {
+    while (true) {
+      Placement.Transfer wanted;
+      Placement.Transfer next;
+      synchronized (this) {
+        wanted = isClosed ? null : requested.poll();
+        next = wanted == null ? plan() : wanted;
+        if (next == null) {
+          thread = null;
+          return;
+        }
+      }
+      if (!run(next.slots(), next.to(), wanted != null)) {
+        synchronized (this) {
+          notBeforeMillis = now() + RETRY_MILLIS;
+        }
+      }
+    }
+  }
+
+  /** Moves slots; false when they are still here. */
+  private boolean run(BitSet slots, String to, boolean isPinned) {
+    long number = server.environment().random().nextLong();
+    SlotExport next = new SlotExport(server, number, slots, to, isPinned);
+    departure = next;
+    try {
+      next.run(done.get() == 0);
+      done.incrementAndGet();
+      return true;
+    } catch (IOException | RuntimeException | AssertionError e) {
+      failed.incrementAndGet();
+      LOG.warn("{} slots stay here: {}", slots.cardinality(), e.toString());
+      return false;
+    } finally {
+      departure = null;
+    }
+  }
+
+  private void leaveAsDismissed() {
+    String error = leave(LEAVE_MILLIS_MAX, true);
+    if (error != null) {
+      LOG.error("This node has been removed from the cluster's file, and cannot leave: {}", error);
+    }
+    isLeaving = error == null;
+  }
+
+  /**
+   * Gives all slots to other nodes, and leaves the cluster.
+   *
+   * @param millisMax how long that may take
+   * @param returns whether the node joins again at its next start
+   * @return the error reply; null on success
+   */
+  public @Nullable String leave(long millisMax, boolean returns) {
+    if (cluster.view().hasLeft()) {
+      return cluster.awaitRelease();
+    }
+    try {
+      server.authority().planReturn(returns);
+    } catch (IOException e) {
+      return "ERR " + e.getMessage();
+    }
+    Node successor = successor();
+    if (successor != null) {
+      try {
+        new Switchover(server).cede(successor.id());
+      } catch (IOException e) {
+        LOG.warn("Node {} does not take over: {}", successor.id(), e.getMessage());
+      }
+    }
+    boolean hasHeirs =
+        cluster.view().topology().nodes().stream()
+            .anyMatch(
+                node ->
+                    node.isPrimary()
+                        && !node.id().equals(cluster.id())
+                        && node.info().weight() > 0);
+    if (!hasHeirs) {
+      return "ERR No other node can take the slots";
+    }
+    long until = now() + millisMax;
+    int weight = (int) settings.number("cluster-weight");
+    String error = cluster.setWeight(0);
+    while (error == null
+        && (cluster.view().topology().hasSlots(cluster.id()) || departure != null)) {
+      if (now() >= until || Thread.currentThread().isInterrupted()) {
+        error = "ERR Some slots are still here: no other node has taken them in time";
+      }
+      LockSupport.parkNanos(WAIT_NANOS);
+    }
+    if (error == null) {
+      error = releaseReplicas();
+    }
+    if (error == null) {
+      error = cluster.change(new TopologyChange.Forget(cluster.id()));
+    }
+    if (error == null) {
+      settings.update("cluster-weight", Integer.toString(weight)); // it may be added again
+      return cluster.awaitRelease();
+    } else if (weight > 0) {
+      String unused = cluster.setWeight(weight); // it stays
+    }
+    return error;
+  }
+
+  /** The replica that keeps this shard alive; null if the remaining nodes make fewer shards. */
+  private @Nullable Node successor() {
+    Topology topology = cluster.view().topology();
+    List<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
+    long shards = alive.stream().filter(node -> topology.hasSlots(node.id())).count();
+    int wanted =
+        Placement.primaryCount(alive.size() - 1, (int) settings.number("cluster-replicas"));
+    return topology.replicas(cluster.id()).stream()
+        .filter(node -> shards <= wanted && !node.hasFailed() && node.info().weight() > 0)
+        .filter(node -> !node.info().refusesFailover())
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** Gives the replicas of this node to those primaries that need them most. */
+  private @Nullable String releaseReplicas() {
+    for (Node replica : new ArrayList<>(cluster.view().topology().replicas(cluster.id()))) {
+      Topology topology = cluster.view().topology();
+      List<Node> others =
+          topology.nodes().stream().filter(node -> topology.hasSlots(node.id())).toList();
+      Node primary = Placement.primaryFor(replica, topology, others, Integer.MAX_VALUE);
+      String error =
+          cluster.change(
+              new TopologyChange.Replicate(replica.id(), primary == null ? null : primary.id()));
+      if (error != null) {
+        return error;
+      }
+    }
+    return null;
+  }
+
+  @Override
+  public void close() {
+    synchronized (this) {
+      isClosed = true;
+    }
+    SlotExport leaving = departure;
+    if (leaving != null) {
+      leaving.abort(); // an interrupt would close the append log
+    }
+  }
+}

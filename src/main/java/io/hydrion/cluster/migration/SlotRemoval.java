@@ -1,0 +1,84 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.IntPredicate;
+
+/**
+ * Removes the keys of slots that another node of the cluster has, in steps that hold a shard's lock
+ * for a few dozen keys. Belongs to one thread.
+ */
+public final class SlotRemoval {
+  private static final int KEYS_PER_STEP = 64;
+
+  private final CommandExecutor execution;
+  private final Keyspace keyspace;
+  private final Worker worker;
+
+  public SlotRemoval(ServerContext environment, CommandExecutor execution) {
+    this.execution = execution;
+    keyspace = environment.keyspace();
+    worker = new Worker(environment);
+  }
+
+  /** Removes all keys of some slots, as long as a condition holds for the slot. */
+  public void removeAll(BitSet slots, IntPredicate isUnwanted) {
+    for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
+      long cursor = 0;
+      while (hasKeys(slot) && isUnwanted.test(slot)) {
+        cursor = removeSome(slot, cursor);
+        // On a single core, clients would otherwise wait for the end of a time slice.
+        Thread.yield();
+      }
+    }
+  }
+
+  private boolean hasKeys(int slot) {
+    Partition partition = keyspace.shardOfSlot(slot).partition(0);
+    return partition != null && partition.slotSize(slot) > 0;
+  }
+
+  /** Returns the cursor for the next step, which must not search the emptied buckets again. */
+  private long removeSome(int slot, long cursor) {
+    Shard shard = keyspace.shardOfSlot(slot);
+    List<byte[]> keys = new ArrayList<>();
+    worker.readClock();
+    execution.begin(worker, shard.index());
+    try {
+      Partition partition = shard.partition(0);
+      if (partition == null || partition.slotSize(slot) == 0) {
+        return 0;
+      }
+      Entry entry = new Entry();
+      do {
+        cursor = partition.scan(slot, cursor, entry, found -> keys.add(found.copyKey()));
+      } while (cursor != 0 && keys.size() < KEYS_PER_STEP);
+      Database db = worker.request().db();
+      db.select(0);
+      for (byte[] key : keys) {
+        if (partition.find(entry.key(key, 0, key.length, keyspace.seed()))) {
+          db.noteMoved(entry);
+          partition.delete(entry);
+        }
+      }
+    } finally {
+      execution.end(worker);
+    }
+    execution.settle(worker);
+    return cursor;
+  }
+
+  /** Ends the use; its counts are kept. */
+  public void close() {
+    worker.retire();
+  }
+}

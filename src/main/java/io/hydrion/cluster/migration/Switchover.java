@@ -1,0 +1,102 @@
+package io.hydrion.cluster.migration;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.MigrationMessage.Kind;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.replication.Replica;
+import io.hydrion.replication.Replicas;
+import java.io.IOException;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Hands the role of this primary over to one of its replicas. Clients wait while the replica
+ * receives the last writes, so none is lost.
+ */
+final class Switchover {
+  private static final Logger LOG = LogManager.getLogger(Switchover.class);
+
+  /** As in Redis. Clients wait meanwhile. */
+  private static final long REPLICA_MILLIS_MAX = 5000;
+
+  private static final long TELL_MILLIS = 1000;
+  private static final long WAIT_NANOS = 200_000;
+
+  private final MigrationContext server;
+
+  Switchover(MigrationContext server) {
+    this.server = server;
+  }
+
+  /**
+   * Hands over.
+   *
+   * @param id of the replica
+   * @throws IOException when this node stays the primary
+   */
+  void cede(String id) throws IOException {
+    Cluster cluster = server.cluster();
+    Topology topology = cluster.view().topology();
+    Node next = topology.node(id);
+    if (next == null || !cluster.id().equals(next.primary())) {
+      throw new IOException("it is no replica of this node");
+    }
+    Replicas replicas = server.replication().replicas();
+    if (find(replicas, next.info()) == null) {
+      throw new IOException("it is not connected");
+    }
+    cluster.beginHandOver(topology.slots(cluster.id()));
+    try {
+      server.streams().awaitAppends();
+      await(replicas, next.info());
+      String refusal = cluster.handOver(new TopologyChange.Cede(cluster.id(), id));
+      if (refusal != null) {
+        throw new IOException(refusal);
+      }
+      tell(id);
+    } finally {
+      cluster.endHandOver();
+    }
+  }
+
+  /** Notifies the new primary, so that it knows before its clients arrive. */
+  private void tell(String id) {
+    try {
+      server
+          .authority()
+          .ask(id, MigrationMessage.of(Kind.LEARN, server.cluster().id()).toBytes(), TELL_MILLIS)
+          .join();
+    } catch (CompletionException e) {
+      LOG.warn("Node {} has not confirmed its new role: {}", id, String.valueOf(e.getCause()));
+    }
+  }
+
+  /** Waits until a replica has all changes. */
+  private void await(Replicas replicas, NodeInfo at) throws IOException {
+    long offset = server.replication().history().offset();
+    long until = server.environment().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
+    replicas.askAll();
+    for (Replica replica = find(replicas, at);
+        replica == null || replica.acknowledged() < offset;
+        replica = find(replicas, at)) {
+      if (server.environment().clock().monotonicMillis() >= until) {
+        throw new IOException("it does not catch up");
+      }
+      LockSupport.parkNanos(WAIT_NANOS);
+    }
+  }
+
+  private static @Nullable Replica find(Replicas replicas, NodeInfo at) {
+    return replicas.connected().stream()
+        .filter(replica -> replica.isOnline() && replica.port() == at.port())
+        .filter(replica -> replica.address().equals(at.host()))
+        .findFirst()
+        .orElse(null);
+  }
+}

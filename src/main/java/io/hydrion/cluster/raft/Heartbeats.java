@@ -1,0 +1,198 @@
+package io.hydrion.cluster.raft;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.topology.Topology;
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the leader, and carries reports to it and its answers back. Confined to the loop. */
+public final class Heartbeats {
+  private static final Logger LOG = LogManager.getLogger(Heartbeats.class);
+
+  /** How often a node asks for the offsets of all nodes. */
+  private static final long OFFSETS_NANOS = 1_000_000_000;
+
+  /**
+   * How many such lists the leader sends in that time; in larger clusters, nodes ask less often.
+   */
+  private static final int OFFSET_LISTS_MAX = 50;
+
+  private record Question(String cluster, Heartbeat report, boolean wantsOffsets) {}
+
+  /**
+   * The response to a report.
+   *
+   * @param leader the id of the leader; null: unknown
+   * @param address its bus address, which gossip may not have spread yet; null from the leader
+   *     itself
+   * @param verdict null unless the leader itself answers
+   */
+  private record Answer(
+      @Nullable String leader, @Nullable String address, @Nullable Verdict verdict) {}
+
+  /**
+   * What the leader tells a node.
+   *
+   * @param topology null: the node has the newest one
+   * @param isReleased see {@link Leader#hasReleased}
+   * @param offsets null unless the node has asked for them
+   */
+  public record Verdict(
+      @Nullable Topology topology,
+      long leaseNanos,
+      boolean isReleased,
+      @Nullable Map<String, Long> offsets) {}
+
+  private final String id;
+  private final ClusterBus bus;
+  private final Executor loop;
+  private final Membership membership;
+  private final Voters voting;
+  private final Supplier<@Nullable Leader> leadership;
+  private final Supplier<Topology> topology;
+  private final Function<String, @Nullable String> addresses;
+  private final Supplier<@Nullable String> anybody;
+  private volatile Map<String, Long> offsets = Map.of();
+  private long offsetsNanos;
+  private boolean isReporting;
+  private @Nullable String leader;
+  private @Nullable String toldAddress;
+
+  /**
+   * @param anybody the address of any node of this cluster, which may know the leader
+   */
+  public Heartbeats(
+      String id,
+      ClusterBus bus,
+      Executor loop,
+      Membership membership,
+      Voters voting,
+      Supplier<@Nullable Leader> leadership,
+      Supplier<Topology> topology,
+      Function<String, @Nullable String> addresses,
+      Supplier<@Nullable String> anybody) {
+    this.id = id;
+    this.bus = bus;
+    this.loop = loop;
+    this.membership = membership;
+    this.voting = voting;
+    this.leadership = leadership;
+    this.topology = topology;
+    this.addresses = addresses;
+    this.anybody = anybody;
+  }
+
+  /** The id of the leader, according to this node's voter or to other nodes; null: unknown. */
+  public @Nullable String leader() {
+    Voter current = voting.voter();
+    String voted = current == null ? null : current.leader();
+    return voted != null ? voted : leader;
+  }
+
+  /** The bus address of the leader; null when it is unknown, or this node. */
+  public @Nullable String leaderAddress() {
+    String to = leader();
+    if (to == null || to.equals(id)) {
+      return null;
+    }
+    return to.equals(leader) && toldAddress != null ? toldAddress : addresses.apply(to);
+  }
+
+  public void forgetLeader() {
+    leader = null;
+  }
+
+  /** A node's recent replication offset; 0: unknown. Any thread may ask. */
+  public long offset(String node) {
+    return offsets.getOrDefault(node, 0L);
+  }
+
+  /** Sends a report, unless one is on its way. */
+  public void send(
+      Supplier<Heartbeat> report, long now, long timeoutMillis, Consumer<Verdict> then) {
+    String own = membership.cluster();
+    if (isReporting || own == null) {
+      return;
+    }
+    long period = OFFSETS_NANOS * (1 + offsets.size() / OFFSET_LISTS_MAX);
+    boolean wantsOffsets = offsets.isEmpty() || now - offsetsNanos > period;
+    Consumer<Verdict> take =
+        verdict -> {
+          if (verdict.offsets != null) {
+            offsets = verdict.offsets;
+            offsetsNanos = now;
+          }
+          then.accept(verdict);
+        };
+    Leader leading = leadership.get();
+    if (leading != null) {
+      take.accept(judge(leading, new Question(own, report.get(), wantsOffsets)));
+      return;
+    }
+    String known = leaderAddress();
+    if (known == null) {
+      leader = null;
+    }
+    String to = known == null ? anybody.get() : known;
+    if (to != null) {
+      byte[] question = ClusterJson.write(new Question(own, report.get(), wantsOffsets));
+      isReporting = true;
+      bus.ask(to, Kind.REPORT, question, timeoutMillis)
+          .whenComplete((json, failure) -> loop.execute(() -> answered(own, to, json, take)));
+    }
+  }
+
+  private void answered(
+      String cluster, String address, byte @Nullable [] json, Consumer<Verdict> then) {
+    isReporting = false;
+    if (json == null || !cluster.equals(membership.cluster())) {
+      leader = null;
+      return;
+    }
+    try {
+      Answer answer = ClusterJson.read(json, Answer.class);
+      leader = answer.leader;
+      toldAddress = answer.verdict != null ? address : answer.address;
+      if (answer.verdict != null) {
+        then.accept(answer.verdict);
+      }
+    } catch (IOException e) {
+      LOG.warn("Cannot read the answer of node {}: {}", leader, e.getMessage());
+    }
+  }
+
+  /** Answers the report of another node. */
+  public byte[] answer(byte[] json) throws IOException {
+    Question question = ClusterJson.read(json, Question.class);
+    if (!question.cluster.equals(membership.cluster())) {
+      throw new IOException("another cluster");
+    }
+    Leader leading = leadership.get();
+    return ClusterJson.write(
+        leading == null
+            ? new Answer(leader(), leaderAddress(), null)
+            : new Answer(id, null, judge(leading, question)));
+  }
+
+  private Verdict judge(Leader leading, Question question) {
+    long leaseNanos = leading.hear(question.report);
+    boolean isReleased = leading.hasReleased(question.report.id());
+    Topology newest = topology.get();
+    return new Verdict(
+        question.report.epoch() < newest.epoch() ? newest : null,
+        leaseNanos,
+        isReleased,
+        question.wantsOffsets ? leading.offsets() : null);
+  }
+}

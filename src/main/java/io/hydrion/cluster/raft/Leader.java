@@ -1,0 +1,257 @@
+package io.hydrion.cluster.raft;
+
+import io.hydrion.cluster.controller.Controller;
+import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.time.Clock;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The leader's role: appends the decisions of its {@link Controller} to the log. Used for one term,
+ * by one thread.
+ */
+public final class Leader {
+  private static final Logger LOG = LogManager.getLogger(Leader.class);
+
+  /** How long a promotion waits for the old primary to stop serving. */
+  private static final long PROMOTION_MILLIS = 5000;
+
+  private static final long RETRY_MILLIS = 20;
+  private static final long STALL_NANOS = 500_000_000;
+  private static final long VOTERS_SECONDS_MAX = 30;
+
+  /** Longer than any lease. */
+  private static final long AGE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
+
+  /** Starts and stops voters on other nodes. */
+  interface Ballots {
+    /** Completed when a node can be added. */
+    CompletableFuture<Void> begin(String node);
+
+    void end(String node);
+  }
+
+  private final String id;
+  private final Voter voter;
+  private final long term;
+  private final Supplier<Topology> topology;
+  private final Supplier<Controller.Rules> rules;
+  private final Ballots ballots;
+  private final Clock clock;
+  private final ScheduledExecutorService loop;
+  private final Controller controller;
+  private long progressNanos;
+  private boolean isChanging;
+  private boolean isChangingVoters;
+  private boolean hasEnded;
+
+  /**
+   * @param id this node's id
+   * @param loop the thread
+   */
+  public Leader(
+      String id,
+      Voter voter,
+      Supplier<Topology> topology,
+      Supplier<Controller.Rules> rules,
+      Ballots ballots,
+      Clock clock,
+      ScheduledExecutorService loop) {
+    this.id = id;
+    this.voter = voter;
+    this.topology = topology;
+    this.rules = rules;
+    this.ballots = ballots;
+    this.clock = clock;
+    this.loop = loop;
+    term = voter.term();
+    controller = new Controller(rules.get(), clock.nanos());
+    LOG.info("Node {} leads the cluster in term {}", id, term);
+  }
+
+  /** Whether it still leads, in the same term. */
+  public boolean leads(@Nullable Voter current) {
+    return current == voter && voter.isLeader() && voter.term() == term;
+  }
+
+  /** Called when this node loses leadership. */
+  public void end() {
+    hasEnded = true;
+  }
+
+  /** Notes a report, and answers as {@link Controller#hear} does. */
+  long hear(Heartbeat report) {
+    long now = clock.nanos();
+    long age = Math.min(voter.confirmationAgeNanos(term, now), AGE_NANOS_MAX);
+    return controller.hear(report, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
+  }
+
+  /** Whether a node has been removed, and the cluster can do without its vote. */
+  boolean hasReleased(String node) {
+    Topology current = topology.get();
+    if (!current.left().contains(node)
+        || isChangingVoters
+        || !leads(voter)
+        || voter.confirmationAgeNanos(term, clock.nanos()) > rules.get().leaseNanos()) {
+      return false;
+    }
+    Set<String> voters = voter.voters();
+    return !voters.contains(node) || (voters.size() == 1 && current.nodes().isEmpty());
+  }
+
+  Map<String, Long> offsets() {
+    return controller.offsets(topology.get());
+  }
+
+  /** Runs pending work; called several times per lease. */
+  public void work() {
+    long now = clock.nanos();
+    controller.setRules(rules.get());
+    voter.acknowledgements().request();
+    if (!isChanging && !isChangingVoters) {
+      progressNanos = now;
+    } else if (now - progressNanos > STALL_NANOS) {
+      // Ratis checks a voter's progress when the voter acknowledges a new entry.
+      progressNanos = now;
+      var unused = voter.appendNothing();
+    }
+    if (!isChanging) {
+      isChanging = true;
+      change(controller.decide(topology.get(), now), 0);
+    }
+    if (!isChangingVoters
+        && (topology.get().node(id) != null || topology.get().left().contains(id))) {
+      changeVoters(now);
+    }
+  }
+
+  /** Puts changes in the log, one after the other. */
+  private void change(List<TopologyChange> changes, int next) {
+    if (next == changes.size() || hasEnded) {
+      isChanging = false;
+      return;
+    }
+    TopologyChange change = changes.get(next);
+    put(change, false, 0)
+        .whenComplete(
+            (done, failure) ->
+                loop.execute(
+                    () -> {
+                      if (failure != null) {
+                        LOG.debug("{} was not accepted: {}", change, failure.toString());
+                      } else if (change instanceof TopologyChange.Place place) {
+                        LOG.info("The slots belong to {}", place.slots().keySet());
+                      } else if (!(change instanceof TopologyChange.InSync)) {
+                        LOG.info("{}", change);
+                      }
+                      change(changes, next + 1);
+                    }));
+  }
+
+  /** Appends a requested change to the log. */
+  public CompletableFuture<Topology> propose(TopologyChange change) {
+    return put(change, true, 0);
+  }
+
+  /**
+   * Puts a change in the log. A promotion waits until the old primary stops serving.
+   *
+   * @param insists whether the old primary is told to stop
+   */
+  private CompletableFuture<Topology> put(
+      TopologyChange change, boolean insists, long waitedMillis) {
+    if (hasEnded) {
+      return CompletableFuture.failedFuture(new IOException("this node does not lead any more"));
+    }
+    if (!(change instanceof TopologyChange.Promote promote)) {
+      return voter.propose(change);
+    }
+    Node replica = topology.get().node(promote.id());
+    String old = replica == null ? null : replica.primary();
+    if (controller.mayPromote(promote.id(), insists, topology.get(), clock.nanos())) {
+      return voter
+          .propose(change)
+          .whenComplete((done, failure) -> loop.execute(() -> endPromotion(old)));
+    } else if (!insists || waitedMillis > PROMOTION_MILLIS) {
+      endPromotion(old);
+      return CompletableFuture.failedFuture(new IOException("the primary still serves"));
+    }
+    CompletableFuture<Topology> later = new CompletableFuture<>();
+    var unused =
+        loop.schedule(
+            () -> pass(put(change, true, waitedMillis + RETRY_MILLIS), later),
+            RETRY_MILLIS,
+            TimeUnit.MILLISECONDS);
+    return later;
+  }
+
+  private void endPromotion(@Nullable String old) {
+    if (old != null) {
+      controller.endPromotion(old);
+    }
+  }
+
+  /** Completes one future with the outcome of another. */
+  static <T> void pass(CompletableFuture<T> from, CompletableFuture<T> to) {
+    from.whenComplete(
+        (value, failure) -> {
+          if (failure == null) {
+            to.complete(value);
+          } else {
+            to.completeExceptionally(failure);
+          }
+        });
+  }
+
+  private void changeVoters(long now) {
+    Set<String> voters = voter.voters();
+    Set<String> next = controller.voters(topology.get(), voters, id, now);
+    if (next.equals(voters)) {
+      return;
+    }
+    isChangingVoters = true;
+    if (!next.contains(id)) { // the next leader removes this voter
+      voter
+          .transferLeadership(controller.nextLeader(next, now))
+          .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)
+          .whenComplete((done, failure) -> loop.execute(() -> isChangingVoters = false));
+      return;
+    }
+    Set<String> added = new HashSet<>(next);
+    added.removeAll(voters);
+    Set<String> removed = new HashSet<>(voters);
+    removed.removeAll(next);
+    CompletableFuture<Void> ready =
+        CompletableFuture.allOf(
+            added.stream().map(ballots::begin).toArray(CompletableFuture<?>[]::new));
+    ready
+        .thenCompose(begun -> voter.setVoters(next))
+        .orTimeout(VOTERS_SECONDS_MAX, TimeUnit.SECONDS)
+        .whenComplete(
+            (done, failure) ->
+                loop.execute(
+                    () -> {
+                      isChangingVoters = false;
+                      if (failure != null) {
+                        LOG.warn("The voters stay the same: {}", failure.toString());
+                      } else {
+                        LOG.info("The cluster has {} voters", next.size());
+                        removed.forEach(ballots::end);
+                        removed.forEach(voter.acknowledgements()::remove);
+                      }
+                    }));
+  }
+}

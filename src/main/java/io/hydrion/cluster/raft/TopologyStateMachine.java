@@ -1,0 +1,115 @@
+package io.hydrion.cluster.raft;
+
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.topology.ChangeRefusedException;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.apache.ratis.io.MD5Hash;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.TransactionContext;
+import org.apache.ratis.statemachine.impl.BaseStateMachine;
+import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.util.LifeCycle;
+import org.apache.ratis.util.MD5FileUtil;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the log's changes to the topology, in its order. The reply to a change is empty, or the
+ * reason why it is refused.
+ */
+final class TopologyStateMachine extends BaseStateMachine {
+  private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
+  private final Consumer<Topology> listener;
+  private volatile Topology topology = Topology.EMPTY;
+
+  TopologyStateMachine(Consumer<Topology> listener) {
+    this.listener = listener;
+  }
+
+  Topology topology() {
+    return topology;
+  }
+
+  static Message message(TopologyChange change) {
+    return Message.valueOf(ByteString.copyFrom(ClusterJson.write(change)));
+  }
+
+  @Override
+  public void initialize(RaftServer server, RaftGroupId group, RaftStorage files)
+      throws IOException {
+    super.initialize(server, group, files);
+    storage.init(files);
+    getLifeCycle().startAndTransition(() -> load(storage.getLatestSnapshot()), IOException.class);
+  }
+
+  @Override
+  public void pause() {
+    getLifeCycle().transition(LifeCycle.State.PAUSING);
+    getLifeCycle().transition(LifeCycle.State.PAUSED);
+  }
+
+  @Override
+  public void reinitialize() throws IOException {
+    getLifeCycle().startAndTransition(() -> load(storage.loadLatestSnapshot()), IOException.class);
+  }
+
+  private void load(@Nullable SingleFileSnapshotInfo snapshot) throws IOException {
+    if (snapshot != null) {
+      byte[] json = Files.readAllBytes(snapshot.getFile().getPath());
+      set(ClusterJson.read(json, Topology.class));
+      setLastAppliedTermIndex(snapshot.getTermIndex());
+    }
+  }
+
+  private void set(Topology next) {
+    topology = next;
+    listener.accept(next);
+  }
+
+  @Override
+  public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
+    LogEntryProto entry = transaction.getLogEntry();
+    byte[] json = entry.getStateMachineLogEntry().getLogData().toByteArray();
+    String refusal = "";
+    try {
+      if (json.length > 0) {
+        set(topology.with(ClusterJson.read(json, TopologyChange.class)));
+      }
+    } catch (ChangeRefusedException e) {
+      refusal = String.valueOf(e.getMessage());
+    } catch (IOException e) {
+      refusal = "ERR " + e.getMessage(); // all nodes refuse it
+    }
+    updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());
+    return CompletableFuture.completedFuture(Message.valueOf(refusal));
+  }
+
+  @Override
+  public long takeSnapshot() throws IOException {
+    TermIndex last = getLastAppliedTermIndex();
+    File file = storage.getSnapshotFile(last.getTerm(), last.getIndex());
+    Files.write(file.toPath(), ClusterJson.write(topology));
+    MD5Hash sum = MD5FileUtil.computeAndSaveMd5ForFile(file);
+    storage.updateLatestSnapshot(
+        new SingleFileSnapshotInfo(new FileInfo(file.toPath(), sum), last));
+    return last.getIndex();
+  }
+
+  @Override
+  public SimpleStateMachineStorage getStateMachineStorage() {
+    return storage;
+  }
+}

@@ -1,0 +1,331 @@
+package io.hydrion.cluster.raft;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.cluster.topology.ChangeRefusedException;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.apache.ratis.RaftConfigKeys;
+import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftConfiguration;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.server.storage.RaftStorage.StartupOption;
+import org.apache.ratis.util.FileUtils;
+import org.apache.ratis.util.SizeInBytes;
+import org.apache.ratis.util.TimeDuration;
+import org.jspecify.annotations.Nullable;
+
+/** One of the few nodes that agree on the topology, by Raft. Thread-safe. */
+public final class Voter implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(Voter.class);
+
+  private static final SizeInBytes SEGMENT = SizeInBytes.valueOf("1MB");
+  private static final SizeInBytes BUFFER = SizeInBytes.valueOf("256KB");
+
+  /** After how many changes a snapshot replaces them. */
+  private static final long CHANGES_MAX = 1000;
+
+  private static final long TRANSFER_MILLIS = 2000;
+
+  private final RaftPeerId id;
+  private final RaftGroupId group;
+  private final TopologyStateMachine machine;
+  private final RaftServer server;
+  private final FollowerAcks acknowledgements;
+  private final ClientId client = ClientId.randomId();
+  private final AtomicLong calls = new AtomicLong();
+
+  /** How a node becomes a voter. */
+  public enum Start {
+    /** It is the first one. */
+    FOUND,
+    /** It waits until the leader adds it. */
+    JOIN,
+    /** It was one before it restarted. */
+    CONTINUE
+  }
+
+  /**
+   * Begins to vote.
+   *
+   * @param directory the parent directory for the logs of all clusters
+   * @param timeoutMillis how long a leader may be silent, at least; up to twice as long
+   * @param listener gets each topology
+   */
+  Voter(
+      String node,
+      UUID cluster,
+      Path directory,
+      Start start,
+      long timeoutMillis,
+      RaftTransport.Link link,
+      Consumer<Topology> listener)
+      throws IOException {
+    id = RaftPeerId.valueOf(node);
+    group = RaftGroupId.valueOf(cluster);
+    acknowledgements = link.acknowledgements();
+    machine = new TopologyStateMachine(listener);
+    Path files = directory.resolve(cluster.toString());
+    if (start != Start.CONTINUE) {
+      delete(directory, cluster); // left by a removed voter
+    }
+    server =
+        RaftServer.newBuilder()
+            .setServerId(id)
+            .setStateMachine(machine)
+            .setProperties(properties(files, timeoutMillis))
+            .setParameters(link.parameters())
+            .setGroup(
+                start == Start.FOUND
+                    ? RaftGroup.valueOf(group, peers(List.of(node)))
+                    : RaftGroup.valueOf(group))
+            .setOption(start == Start.CONTINUE ? StartupOption.RECOVER : StartupOption.FORMAT)
+            .build();
+    server.start();
+  }
+
+  /** Whether a directory has the log of a voter of this cluster. */
+  public static boolean isIn(Path directory, UUID cluster) {
+    return Files.isDirectory(directory.resolve(cluster.toString()));
+  }
+
+  /** Deletes the log of a voter that has been closed. */
+  public static void delete(Path directory, UUID cluster) {
+    try {
+      FileUtils.deleteFully(directory.resolve(cluster.toString()));
+    } catch (IOException e) {
+      LOG.warn("Cannot delete the log of a former voter: {}", e.toString());
+    }
+  }
+
+  private static RaftProperties properties(Path directory, long timeoutMillis) {
+    RaftProperties properties = new RaftProperties();
+    RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
+    RaftServerConfigKeys.setStorageDir(properties, List.of(directory.toFile()));
+    RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SEGMENT);
+    RaftServerConfigKeys.Log.setPreallocatedSize(properties, BUFFER);
+    RaftServerConfigKeys.Log.setWriteBufferSize(properties, SEGMENT);
+    RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, BUFFER);
+    RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(properties, true);
+    RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
+    RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, CHANGES_MAX);
+    RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
+    RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(
+        properties, true); // the second voter is one
+    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(timeoutMillis));
+    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(timeoutMillis));
+    // By default, a voter that has lost its majority does not stand for election for ten seconds.
+    RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
+        properties, millis(timeoutMillis));
+    // By default, a voter shuts down permanently when its process has been paused for a minute.
+    RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(365, TimeUnit.DAYS));
+    return properties;
+  }
+
+  private static TimeDuration millis(long value) {
+    return TimeDuration.valueOf(value, TimeUnit.MILLISECONDS);
+  }
+
+  private static List<RaftPeer> peers(Collection<String> nodes) {
+    return nodes.stream().map(node -> RaftPeer.newBuilder().setId(node).build()).toList();
+  }
+
+  /** The id of the cluster that it votes in. */
+  String cluster() {
+    return group.getUuid().toString();
+  }
+
+  private @Nullable DivisionInfo info() {
+    try {
+      return server.getDivision(group).getInfo();
+    } catch (IOException e) {
+      LOG.debug("No state of the voter", e); // it is starting or ending
+      return null;
+    }
+  }
+
+  /** Whether it leads, and has applied all earlier changes. */
+  public boolean isLeader() {
+    DivisionInfo info = info();
+    return info != null && info.isLeader() && info.isLeaderReady();
+  }
+
+  /** The id of the leader as far as it is known. */
+  @Nullable String leader() {
+    DivisionInfo info = info();
+    RaftPeerId leader = info == null || !info.isAlive() ? null : info.getLeaderId();
+    return leader == null ? null : leader.toString();
+  }
+
+  long term() {
+    DivisionInfo info = info();
+    return info == null ? 0 : info.getCurrentTerm();
+  }
+
+  /** The ids of all voters; empty before this one is added. */
+  Set<String> voters() {
+    RaftConfiguration voters = configuration();
+    return voters == null ? Set.of() : ids(voters.getAllPeers());
+  }
+
+  /** The index in the log at which the voters last changed; -1 before this one is added. */
+  long votersIndex() {
+    RaftConfiguration voters = configuration();
+    return voters == null ? -1 : voters.getLogEntryIndex();
+  }
+
+  /** False once it has found out that it was removed: Ratis then shuts it down. */
+  boolean isAlive() {
+    DivisionInfo info = info();
+    return info != null && info.isAlive();
+  }
+
+  private static Set<String> ids(Collection<RaftPeer> peers) {
+    Set<String> ids = new TreeSet<>();
+    peers.forEach(peer -> ids.add(peer.getId().toString()));
+    return ids;
+  }
+
+  private @Nullable RaftConfiguration configuration() {
+    try {
+      return server.getDivision(group).getRaftConf();
+    } catch (IOException e) {
+      LOG.debug("No configuration of the voter", e);
+      return null;
+    }
+  }
+
+  /**
+   * Proposes a change, on the leader.
+   *
+   * @return fails with a {@link ChangeRefusedException} or an IOException
+   */
+  CompletableFuture<Topology> propose(TopologyChange change) {
+    return submit(TopologyStateMachine.message(change))
+        .thenCompose(
+            reply -> {
+              String refusal = reply.getContent().toString(UTF_8);
+              return refusal.isEmpty()
+                  ? CompletableFuture.completedFuture(machine.topology())
+                  : CompletableFuture.failedFuture(new ChangeRefusedException(refusal));
+            });
+  }
+
+  /** Appends a no-op entry, on the leader. */
+  CompletableFuture<Void> appendNothing() {
+    return submit(Message.EMPTY).thenAccept(reply -> {});
+  }
+
+  FollowerAcks acknowledgements() {
+    return acknowledgements;
+  }
+
+  /** See {@link FollowerAcks#ageNanos}. While voters change, both sets need a majority. */
+  long confirmationAgeNanos(long term, long nowNanos) {
+    RaftConfiguration voters = configuration();
+    return voters == null
+        ? FollowerAcks.NEVER
+        : Stream.of(voters.getCurrentPeers(), voters.getPreviousPeers())
+            .filter(peers -> !peers.isEmpty())
+            .mapToLong(
+                peers -> acknowledgements.ageNanos(id.toString(), term, ids(peers), nowNanos))
+            .max()
+            .orElse(FollowerAcks.NEVER);
+  }
+
+  private CompletableFuture<Message> submit(Message message) {
+    RaftClientRequest request =
+        RaftClientRequest.newBuilder()
+            .setClientId(client)
+            .setServerId(id)
+            .setGroupId(group)
+            .setCallId(calls.incrementAndGet())
+            .setMessage(message)
+            .setType(RaftClientRequest.writeRequestType())
+            .build();
+    try {
+      return server.submitClientRequestAsync(request).thenCompose(Voter::content);
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  private static CompletableFuture<Message> content(RaftClientReply reply) {
+    Message message = reply.getMessage();
+    return reply.isSuccess()
+        ? CompletableFuture.completedFuture(message == null ? Message.EMPTY : message)
+        : CompletableFuture.failedFuture(reply.getException());
+  }
+
+  /** Replaces the set of voters, on the leader. */
+  CompletableFuture<Void> setVoters(Set<String> nodes) {
+    SetConfigurationRequest.Arguments arguments =
+        SetConfigurationRequest.Arguments.newBuilder().setServersInNewConf(peers(nodes)).build();
+    try {
+      return server
+          .setConfigurationAsync(
+              new SetConfigurationRequest(client, id, group, calls.incrementAndGet(), arguments))
+          .thenCompose(Voter::content)
+          .thenAccept(reply -> {});
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /** Lets another voter lead, without the pause of an election timeout. */
+  CompletableFuture<Void> transferLeadership(String node) {
+    try {
+      return server
+          .transferLeadershipAsync(
+              new TransferLeadershipRequest(
+                  client,
+                  id,
+                  group,
+                  calls.incrementAndGet(),
+                  RaftPeerId.valueOf(node),
+                  TRANSFER_MILLIS))
+          .thenCompose(Voter::content)
+          .thenAccept(reply -> {});
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  @Override
+  public void close() {
+    try {
+      server.close();
+    } catch (IOException e) {
+      LOG.warn("The voter did not end properly", e);
+    }
+  }
+}

@@ -1,0 +1,37 @@
+package io.hydrion.cluster.topology;
+
+import io.hydrion.config.ConfigView;
+
+/** How clients are told to reach a node, by {@code cluster-preferred-endpoint-type}. */
+public enum Endpoint {
+  IP,
+  HOSTNAME,
+
+  /** Clients should keep their current host and use only the port. */
+  UNKNOWN;
+
+  /** The placeholder sent when a hostname is preferred but the node has none. */
+  private static final String NO_HOSTNAME = "?";
+
+  public static Endpoint of(ConfigView settings) {
+    return switch (settings.text("cluster-preferred-endpoint-type")) {
+      case "hostname" -> HOSTNAME;
+      case "unknown-endpoint" -> UNKNOWN;
+      default -> IP;
+    };
+  }
+
+  /** The host that clients are told; empty: the one that they know. */
+  public String host(NodeInfo node) {
+    return switch (this) {
+      case IP -> node.host();
+      case HOSTNAME -> node.hostname().isEmpty() ? NO_HOSTNAME : node.hostname();
+      case UNKNOWN -> "";
+    };
+  }
+
+  /** The host and port in a redirection. */
+  public String address(NodeInfo node) {
+    return host(node) + ":" + node.port();
+  }
+}

@@ -1,0 +1,100 @@
+package io.hydrion.cluster.topology;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/** The authority over nodes within one process: a cluster of one, or a test. */
+public final class LocalQuorum implements MetadataQuorum {
+  private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
+  private final Map<String, Service> services = new ConcurrentHashMap<>();
+  private volatile Topology topology = Topology.EMPTY;
+
+  @Override
+  public Topology topology() {
+    return topology;
+  }
+
+  @Override
+  public synchronized CompletableFuture<Topology> propose(TopologyChange change) {
+    try {
+      topology = topology.with(change);
+      listeners.forEach(listener -> listener.accept(topology));
+      return CompletableFuture.completedFuture(topology);
+    } catch (ChangeRefusedException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  @Override
+  public CompletableFuture<Topology> learn(String node) {
+    return CompletableFuture.completedFuture(topology);
+  }
+
+  @Override
+  public void serve(String self, Service service) {
+    services.put(self, service);
+  }
+
+  @Override
+  public CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis) {
+    Service service = services.get(node);
+    return service == null
+        ? CompletableFuture.failedFuture(new IOException(node + " is not there"))
+        : service.answer(question).orTimeout(timeoutMillis, TimeUnit.MILLISECONDS);
+  }
+
+  /** Does nothing: all nodes that can be met are here already. */
+  @Override
+  public CompletableFuture<Void> meet(String host, int port, int busPort) {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  @Override
+  public void onChange(Consumer<Topology> listener) {
+    listeners.add(listener);
+  }
+
+  @Override
+  public boolean hasMajority() {
+    return true;
+  }
+
+  @Override
+  public long offset(String node) {
+    Service service = services.get(node);
+    return service == null ? 0 : service.offset();
+  }
+
+  /** Empty: the nodes call each other directly. */
+  @Override
+  public List<Link> links() {
+    return List.of();
+  }
+
+  /** Does nothing: every node joins when it starts. */
+  @Override
+  public void planReturn(boolean returns) {}
+
+  @Override
+  public CompletableFuture<Void> released() {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  /** Only renames the node: it has no other cluster to go to. */
+  @Override
+  public void reset(String id, String nextId) {
+    Service service = services.remove(id);
+    if (service != null) {
+      services.put(nextId, service);
+    }
+  }
+
+  @Override
+  public void close() {}
+}

@@ -1,0 +1,89 @@
+package io.hydrion.cluster.topology;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * Totally orders the changes from all nodes, holds the topology, and carries messages from node to
+ * node. Thread-safe.
+ */
+public interface MetadataQuorum extends AutoCloseable {
+  /** The newest topology that this node knows. */
+  Topology topology();
+
+  /**
+   * Proposes a change.
+   *
+   * @return a future that completes with the resulting topology as soon as this node has applied
+   *     it; fails with {@link ChangeRefusedException}, or with an {@link IOException} when no
+   *     majority answers in time
+   */
+  CompletableFuture<Topology> propose(TopologyChange change);
+
+  /**
+   * Merges this node's cluster with that of the node at an address (CLUSTER MEET).
+   *
+   * @param busPort the port for other nodes
+   * @return completed when they are merged, or when that takes more than a few seconds
+   */
+  CompletableFuture<Void> meet(String host, int port, int busPort);
+
+  /** Completed with the topology that another node has, or with a newer one. */
+  CompletableFuture<Topology> learn(String node);
+
+  /** Handles requests from other nodes; must not block. */
+  interface Service {
+    CompletableFuture<byte[]> answer(byte[] question);
+
+    /** The replication offset of this node. */
+    long offset();
+  }
+
+  /** Sets the handler for requests from other nodes. */
+  void serve(String self, Service service);
+
+  /**
+   * Asks another node.
+   *
+   * @return fails with an {@link IOException} when it cannot answer, or not in time
+   */
+  CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis);
+
+  /** Calls a listener with each new topology, in order, on one thread. */
+  void onChange(Consumer<Topology> listener);
+
+  /** Whether a majority has confirmed recently that this node may serve its slots. */
+  boolean hasMajority();
+
+  /** The replication offset that another node had recently; 0: unknown. */
+  long offset(String node);
+
+  /**
+   * An open connection to another node.
+   *
+   * @param isOutgoing whether this node has opened it
+   * @param createdMillis when it was opened, in ms since the epoch
+   * @param unsentBytes how much waits to be sent
+   */
+  record Link(String node, boolean isOutgoing, long createdMillis, long unsentBytes) {}
+
+  List<Link> links();
+
+  /** Sets whether this node, which is about to leave, joins again at its next start. */
+  void planReturn(boolean returns) throws IOException;
+
+  /** Completes when the cluster no longer needs this node, which it has removed. */
+  CompletableFuture<Void> released();
+
+  /**
+   * Forgets the cluster and starts over. Blocks.
+   *
+   * @param nextId may be the current id only if the node has been {@link #released}
+   */
+  void reset(String id, String nextId) throws IOException;
+
+  @Override
+  void close();
+}

@@ -1,0 +1,510 @@
+package io.hydrion.cluster.topology;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.util.Slots;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** The nodes of a cluster, and which of them serves each slot. Immutable. */
+public final class Topology {
+  /** No nodes, and no slots served. */
+  public static final Topology EMPTY =
+      new Topology(
+          0, Map.of(), Map.of(), new BitSet(), Map.of(), List.of(), null, Map.of(), Map.of());
+
+  /** How many nodes that have left are remembered. */
+  private static final int LEFT_MAX = 1000;
+
+  /** How many characters the shared users and settings may have. */
+  private static final int SHARED_MAX = 1 << 20;
+
+  private final long epoch;
+  private final Map<String, Node> nodes;
+
+  /** By owner; no set is empty. Changes work on these, as cold code is slow to visit every slot. */
+  private final Map<String, BitSet> slots;
+
+  private final @Nullable String[] owners = new String[Slots.COUNT];
+  private final BitSet pinned;
+  private final Map<Integer, String> moves;
+  private final List<String> left;
+  private final @Nullable String file;
+  private final Map<String, UnownedSlots> copies;
+  private final Map<String, String> shared;
+
+  private Topology(
+      long epoch,
+      Map<String, Node> nodes,
+      Map<String, BitSet> slots,
+      BitSet pinned,
+      Map<Integer, String> moves,
+      List<String> left,
+      @Nullable String file,
+      Map<String, UnownedSlots> copies,
+      Map<String, String> shared) {
+    this.epoch = epoch;
+    this.nodes = Collections.unmodifiableMap(nodes);
+    this.slots = copy(slots);
+    this.slots.forEach(this::index);
+    this.pinned = pinned;
+    this.moves = Collections.unmodifiableMap(moves);
+    this.left = left;
+    this.file = file;
+    this.copies = Map.copyOf(copies);
+    this.shared = Map.copyOf(shared);
+  }
+
+  private static Map<String, BitSet> copy(Map<String, BitSet> slots) {
+    Map<String, BitSet> copy = new TreeMap<>();
+    slots.forEach(
+        (id, own) -> {
+          if (!own.isEmpty()) {
+            copy.put(id, (BitSet) own.clone());
+          }
+        });
+    return copy;
+  }
+
+  private void index(String id, BitSet own) {
+    for (int first = own.nextSetBit(0); first >= 0; ) {
+      int end = own.nextClearBit(first);
+      Arrays.fill(owners, first, end, id);
+      first = own.nextSetBit(end);
+    }
+  }
+
+  /**
+   * Restores a topology, such as one read from a file.
+   *
+   * @param slots by the id of their primary
+   * @param moves the ids of the nodes that slots are moved to
+   * @param left see {@link #left}
+   * @param file see {@link #file}
+   */
+  public static Topology of(
+      long epoch,
+      Collection<Node> nodes,
+      Map<String, BitSet> slots,
+      BitSet pinned,
+      Map<Integer, String> moves,
+      List<String> left,
+      @Nullable String file,
+      Map<String, UnownedSlots> copies,
+      Map<String, String> shared) {
+    Map<String, Node> byId = new TreeMap<>();
+    nodes.forEach(node -> byId.put(node.id(), node));
+    return new Topology(
+        epoch,
+        byId,
+        slots,
+        (BitSet) pinned.clone(),
+        new TreeMap<>(moves),
+        List.copyOf(left),
+        file,
+        copies,
+        shared);
+  }
+
+  /** Grows with each change. */
+  public long epoch() {
+    return epoch;
+  }
+
+  /** All nodes, sorted by id. */
+  public Collection<Node> nodes() {
+    return nodes.values();
+  }
+
+  public @Nullable Node node(String id) {
+    return nodes.get(id);
+  }
+
+  /** The primary that serves a slot; null: nobody does. */
+  public @Nullable Node owner(int slot) {
+    String id = owners[slot];
+    return id == null ? null : nodes.get(id);
+  }
+
+  /** Where a slot is being moved to; null: it stays. */
+  public @Nullable Node target(int slot) {
+    String id = moves.get(slot);
+    return id == null ? null : nodes.get(id);
+  }
+
+  /** The slots that are being moved, and the ids of the nodes that get them. */
+  public Map<Integer, String> moves() {
+    return moves;
+  }
+
+  /** The ids of nodes that have been removed, and may still run; oldest first. */
+  public List<String> left() {
+    return left;
+  }
+
+  /** The {@link io.hydrion.config.ClusterFile} of all nodes; null: there is none. */
+  public @Nullable String file() {
+    return file;
+  }
+
+  /** The keys that primaries may have beyond their slots, by the id of the primary. */
+  public Map<String, UnownedSlots> copies() {
+    return copies;
+  }
+
+  public UnownedSlots copies(String id) {
+    return copies.getOrDefault(id, UnownedSlots.NONE);
+  }
+
+  /** The users and settings of all nodes, see {@code SharedState}. */
+  public Map<String, String> shared() {
+    return shared;
+  }
+
+  /** A hash of the owners of all slots, which is the same on all nodes. */
+  public int ownersHash() {
+    return Arrays.hashCode(owners);
+  }
+
+  public boolean isPinned(int slot) {
+    return pinned.get(slot);
+  }
+
+  /** Whether a node serves any slot. */
+  public boolean hasSlots(String id) {
+    return slots.containsKey(id);
+  }
+
+  /** The slots of a primary. */
+  public BitSet slots(String id) {
+    BitSet own = slots.get(id);
+    return own == null ? new BitSet() : (BitSet) own.clone();
+  }
+
+  /** The slots of all primaries that have any, by id. */
+  public Map<String, BitSet> slots() {
+    return copy(slots);
+  }
+
+  public BitSet pinned() {
+    return (BitSet) pinned.clone();
+  }
+
+  public List<Node> replicas(String id) {
+    return nodes.values().stream().filter(node -> id.equals(node.primary())).toList();
+  }
+
+  /** Whether a replica's primary works, and would be as able to fail over without it. */
+  public boolean isSpare(Node replica) {
+    Node primary = replica.primary() == null ? null : nodes.get(replica.primary());
+    return primary != null
+        && !primary.hasFailed()
+        && replicas(primary.id()).stream()
+            .filter(other -> !other.id().equals(replica.id()) && !other.hasFailed())
+            .filter(other -> !other.info().refusesFailover() || replica.info().refusesFailover())
+            .anyMatch(other -> other.isInSync() || !replica.isInSync());
+  }
+
+  /** Whether another node has the address of a failed one, whose data the cluster does not need. */
+  public boolean isReplaced(String id) {
+    Node old = nodes.get(id);
+    if (old == null
+        || !old.hasFailed()
+        || hasSlots(id)
+        || moves.containsValue(id)
+        || !replicas(id).isEmpty()) {
+      return false;
+    }
+    Node primary = old.primary() == null ? null : nodes.get(old.primary());
+    if (primary != null && primary.hasFailed()) {
+      return false;
+    }
+    // A primary knows its replicas by address, so the new one can make the old one seem in sync.
+    return nodes.values().stream()
+        .filter(node -> !node.hasFailed() && node.info().port() == old.info().port())
+        .filter(node -> node.info().host().equals(old.info().host()))
+        .anyMatch(
+            node ->
+                !old.isInSync()
+                    || (node.isInSync() && Objects.equals(node.primary(), old.primary())));
+  }
+
+  /**
+   * The topology after a change.
+   *
+   * @throws ChangeRefusedException when it conflicts with this topology
+   */
+  public Topology with(TopologyChange change) throws ChangeRefusedException {
+    return new Draft(this).apply(change);
+  }
+
+  /** The next topology, under construction. */
+  private static final class Draft {
+    private final Topology before;
+    private final long epoch;
+    private final Map<String, Node> nodes;
+    private final Map<String, BitSet> owned;
+    private final BitSet pinned;
+    private final Map<Integer, String> moves;
+    private final List<String> left;
+    private final Map<String, UnownedSlots> copies;
+    private final Map<String, String> shared;
+    private @Nullable String file;
+
+    Draft(Topology from) {
+      before = from;
+      epoch = from.epoch + 1;
+      nodes = new TreeMap<>(from.nodes);
+      owned = from.slots();
+      pinned = (BitSet) from.pinned.clone();
+      moves = new TreeMap<>(from.moves);
+      left = new ArrayList<>(from.left);
+      file = from.file;
+      copies = new TreeMap<>(from.copies);
+      shared = new TreeMap<>(from.shared);
+    }
+
+    Topology apply(TopologyChange change) throws ChangeRefusedException {
+      switch (change) {
+        case TopologyChange.Join join -> join(join.id(), join.info());
+        case TopologyChange.Forget forget -> {
+          if (!left.contains(forget.id())) { // tools tell every node, and some have not heard yet
+            forget(known(forget.id()));
+          }
+        }
+        case TopologyChange.Withdraw withdraw -> withdraw(withdraw.id(), withdraw.slots());
+        case TopologyChange.Prune prune -> prune(prune.id());
+        case TopologyChange.Assign assign -> assign(assign);
+        case TopologyChange.Place place -> {
+          for (Map.Entry<String, BitSet> each : place.slots().entrySet()) {
+            assign(new TopologyChange.Assign(each.getValue(), each.getKey(), false));
+          }
+        }
+        case TopologyChange.Move move -> move(move);
+        case TopologyChange.HandOver handOver -> handOver(handOver);
+        case TopologyChange.Replicate replicate ->
+            replicate(known(replicate.id()), replicate.primary());
+        case TopologyChange.Reassign reassign -> reassign(known(reassign.id()), reassign.primary());
+        case TopologyChange.Promote promote -> promote(known(promote.id()), promote.isForced());
+        case TopologyChange.Configure configure -> file = configure.file();
+        case TopologyChange.Receive receive ->
+            copies.put(
+                knownPrimary(receive.id()).id(),
+                copies(receive.id()).withIncoming(receive.slots()));
+        case TopologyChange.Abandon abandon ->
+            abandon(knownPrimary(abandon.id()).id(), abandon.slots());
+        case TopologyChange.Share share -> share(share);
+        case TopologyChange.Cede cede -> cede(cede.primary(), known(cede.replica()));
+        case TopologyChange.Failed failed -> put(known(failed.id()).withFailed(failed.hasFailed()));
+        case TopologyChange.InSync inSync -> {
+          for (Node node : List.copyOf(nodes.values())) {
+            if (inSync.primary().equals(node.primary())) {
+              put(node.asReplica(inSync.primary(), inSync.replicas().contains(node.id())));
+            }
+          }
+        }
+      }
+      return new Topology(
+          epoch, nodes, owned, pinned, moves, List.copyOf(left), file, copies, shared);
+    }
+
+    private UnownedSlots copies(String id) {
+      return copies.getOrDefault(id, UnownedSlots.NONE);
+    }
+
+    private void abandon(String id, BitSet slots) {
+      BitSet incoming = (BitSet) slots.clone();
+      incoming.and(copies(id).incoming());
+      incoming.andNot(before.slots(id));
+      copies.put(id, copies(id).withStale(incoming));
+    }
+
+    private void share(TopologyChange.Share change) throws ChangeRefusedException {
+      for (Map.Entry<String, String> entry : change.expected().entrySet()) {
+        if (!shared.getOrDefault(entry.getKey(), "").equals(entry.getValue())) {
+          throw new ChangeRefusedException(TopologyChange.Share.CONFLICT);
+        }
+      }
+      shared.putAll(change.values());
+      if (sharedBytes(shared) > SHARED_MAX) {
+        throw new ChangeRefusedException("ERR The cluster has too many users");
+      }
+    }
+
+    private Node known(@Nullable String id) throws ChangeRefusedException {
+      Node node = id == null ? null : nodes.get(id);
+      if (node == null) {
+        throw new ChangeRefusedException("ERR Unknown node " + id);
+      }
+      return node;
+    }
+
+    private Node knownPrimary(String id) throws ChangeRefusedException {
+      Node node = known(id);
+      if (!node.isPrimary()) {
+        throw new ChangeRefusedException("ERR Target node is not a master");
+      }
+      return node;
+    }
+
+    private void put(Node node) {
+      nodes.put(node.id(), node);
+    }
+
+    private BitSet slotsOf(String id) {
+      return owned.computeIfAbsent(id, any -> new BitSet());
+    }
+
+    private boolean hasSlots(Node node) {
+      return !slotsOf(node.id()).isEmpty();
+    }
+
+    private void join(String id, NodeInfo info) {
+      Node old = nodes.get(id);
+      left.remove(id);
+      put(
+          old == null
+              ? new Node(id, info, null, false, false, epoch)
+              : new Node(id, info, old.primary(), old.isInSync(), false, old.configEpoch()));
+    }
+
+    private void forget(Node node) throws ChangeRefusedException {
+      boolean hasReplicas = nodes.values().stream().anyMatch(n -> node.id().equals(n.primary()));
+      if (hasReplicas || hasSlots(node)) {
+        throw new ChangeRefusedException("ERR Node " + node.id() + " has slots or replicas");
+      }
+      nodes.remove(node.id());
+      copies.remove(node.id());
+      left.add(node.id());
+      if (left.size() > LEFT_MAX) {
+        left.removeFirst();
+      }
+      moves.values().removeIf(node.id()::equals);
+    }
+
+    private void withdraw(String id, BitSet slots) throws ChangeRefusedException {
+      if (!left.contains(id)) {
+        BitSet own = before.slots(id);
+        own.and(slots);
+        assign(new TopologyChange.Assign(own, null, false));
+        before.replicas(id).forEach(replica -> put(replica.asPrimary(epoch)));
+        forget(knownPrimary(id));
+      }
+    }
+
+    private void prune(String id) throws ChangeRefusedException {
+      if (!before.isReplaced(id)) {
+        throw new ChangeRefusedException("ERR Node " + id + " has not been replaced");
+      }
+      nodes.remove(id);
+      copies.remove(id);
+    }
+
+    private void assign(TopologyChange.Assign change) throws ChangeRefusedException {
+      String to = change.to() == null ? null : knownPrimary(change.to()).id();
+      owned.values().forEach(own -> own.andNot(change.slots()));
+      moves.keySet().removeIf(change.slots()::get);
+      if (to != null) {
+        slotsOf(to).or(change.slots());
+        copies.computeIfPresent(to, (id, old) -> old.without(change.slots()));
+      }
+      pinned.andNot(change.slots());
+      if (change.isPinned() && to != null) {
+        pinned.or(change.slots());
+      }
+    }
+
+    private void move(TopologyChange.Move change) throws ChangeRefusedException {
+      if (change.to() == null) {
+        moves.remove(change.slot());
+      } else {
+        moves.put(change.slot(), knownPrimary(change.to()).id());
+        BitSet slot = new BitSet();
+        slot.set(change.slot());
+        copies.computeIfPresent(change.to(), (id, old) -> old.without(slot));
+      }
+    }
+
+    private void handOver(TopologyChange.HandOver change) throws ChangeRefusedException {
+      String to = knownPrimary(change.to()).id();
+      for (int slot : change.slots().stream().toArray()) {
+        String owner = before.owners[slot];
+        if (!change.from().equals(owner) && !to.equals(owner)) {
+          throw new ChangeRefusedException("ERR Slot " + slot + " belongs to another node");
+        } else if (!to.equals(owner) && !copies(to).incoming().get(slot)) {
+          throw new ChangeRefusedException("ERR Node " + to + " has given up slot " + slot);
+        }
+      }
+      copies.put(change.from(), copies(change.from()).withStale(change.slots()));
+      assign(new TopologyChange.Assign(change.slots(), to, change.isPinned()));
+    }
+
+    private void replicate(Node node, @Nullable String primary) throws ChangeRefusedException {
+      if (primary != null) {
+        if (knownPrimary(primary).id().equals(node.id())) {
+          throw new ChangeRefusedException("ERR Can't replicate myself");
+        }
+        boolean hasReplicas = nodes.values().stream().anyMatch(n -> node.id().equals(n.primary()));
+        if (hasReplicas || hasSlots(node)) {
+          throw new ChangeRefusedException(
+              "ERR To set a master the node must be empty and without assigned slots.");
+        }
+      }
+      put(primary == null ? node.asPrimary(epoch) : node.asReplica(primary, false));
+    }
+
+    private void reassign(Node node, @Nullable String primary) throws ChangeRefusedException {
+      if (!before.isSpare(node)) {
+        throw new ChangeRefusedException("ERR Node " + node.id() + " is not a spare replica");
+      }
+      replicate(node, primary);
+      if (primary == null) {
+        BitSet all = new BitSet();
+        all.set(0, Slots.COUNT);
+        copies.put(node.id(), UnownedSlots.NONE.withStale(all));
+      }
+    }
+
+    private void cede(String primary, Node replica) throws ChangeRefusedException {
+      if (primary.equals(replica.primary())) {
+        promote(replica, true);
+      } else if (!replica.isPrimary() || !replica.id().equals(known(primary).primary())) {
+        throw new ChangeRefusedException("ERR Node " + replica.id() + " is not its replica");
+      }
+    }
+
+    private void promote(Node node, boolean isForced) throws ChangeRefusedException {
+      if (node.isPrimary()) {
+        throw new ChangeRefusedException("ERR You should send CLUSTER FAILOVER to a replica");
+      } else if (!node.isInSync() && !isForced) {
+        throw new ChangeRefusedException("ERR Node " + node.id() + " may lack acknowledged writes");
+      }
+      String old = requireNonNull(node.primary());
+      for (Node other : List.copyOf(nodes.values())) {
+        if (other.id().equals(old) || old.equals(other.primary())) {
+          put(other.asReplica(node.id(), false));
+        }
+      }
+      copies.put(node.id(), copies(old));
+      copies.remove(old);
+      put(node.asPrimary(epoch));
+      slotsOf(node.id()).or(slotsOf(old));
+      owned.remove(old);
+      moves.replaceAll((slot, to) -> to.equals(old) ? node.id() : to);
+    }
+  }
+
+  public static long sharedBytes(Map<String, String> entries) {
+    return entries.entrySet().stream()
+        .mapToLong(e -> e.getKey().length() + e.getValue().length())
+        .sum();
+  }
+}

@@ -1,0 +1,104 @@
+package io.hydrion.cluster.topology;
+
+import java.util.BitSet;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** A change of the {@link Topology}, proposed by any node and applied by all in the same order. */
+public sealed interface TopologyChange {
+  /** Adds a node, or updates its details: addresses, names, zone, weight. */
+  record Join(String id, NodeInfo info) implements TopologyChange {}
+
+  /** Removes a node that has no slots and no replicas. It stays out until it rejoins. */
+  record Forget(String id) implements TopologyChange {}
+
+  /**
+   * Like {@link Forget}, for an empty primary: the given slots lose their owner, and its replicas
+   * become primaries.
+   */
+  record Withdraw(String id, BitSet slots) implements TopologyChange {}
+
+  /** Removes a node that {@link Topology#isReplaced}. If it turns up after all, it joins again. */
+  record Prune(String id) implements TopologyChange {}
+
+  /**
+   * Takes a replica away from its primary, provided that it is {@link Topology#isSpare spare}.
+   *
+   * @param primary its next primary; null: it becomes a primary itself, and deletes its keys
+   */
+  record Reassign(String id, @Nullable String primary) implements TopologyChange {}
+
+  /**
+   * Gives slots to a primary.
+   *
+   * @param to null: nobody serves them
+   * @param isPinned whether an operator chose this assignment; unpinned slots may be rebalanced
+   */
+  record Assign(BitSet slots, @Nullable String to, boolean isPinned) implements TopologyChange {}
+
+  /**
+   * Begins to move a slot: its owner serves the keys that it still has, and redirects for others.
+   *
+   * @param to null: the slot stays where it is
+   */
+  record Move(int slot, @Nullable String to) implements TopologyChange {}
+
+  /**
+   * Transfers slots to a primary that has already received their keys. Idempotent.
+   *
+   * @param isPinned as in {@link Assign}
+   */
+  record HandOver(BitSet slots, String from, String to, boolean isPinned)
+      implements TopologyChange {}
+
+  /**
+   * Makes a node without slots a replica.
+   *
+   * @param primary null: it becomes a primary without slots
+   */
+  record Replicate(String id, @Nullable String primary) implements TopologyChange {}
+
+  /**
+   * A replica takes over all slots and the other replicas of its primary, which becomes its
+   * replica.
+   *
+   * @param isForced whether to promote a replica that is not known to have all writes
+   */
+  record Promote(String id, boolean isForced) implements TopologyChange {}
+
+  /**
+   * Like {@link Promote}, but requested by the old primary: it has stopped serving, and the replica
+   * has all writes.
+   */
+  record Cede(String primary, String replica) implements TopologyChange {}
+
+  /** Replaces the file shared by all nodes, see {@link Topology#file}. */
+  record Configure(String file) implements TopologyChange {}
+
+  /** A primary begins to receive the keys of slots, see {@link UnownedSlots}. */
+  record Receive(BitSet slots, String id) implements TopologyChange {}
+
+  /**
+   * A primary gives up those of the slots that it is still receiving: they cannot be handed over.
+   */
+  record Abandon(BitSet slots, String id) implements TopologyChange {}
+
+  /**
+   * Sets entries of {@link Topology#shared}.
+   *
+   * @param expected the values that entries must have, or the change is refused; empty for none
+   */
+  record Share(Map<String, String> values, Map<String, String> expected) implements TopologyChange {
+    /** The refusal when an entry is not as expected. */
+    public static final String CONFLICT = "ERR Another node has changed the same user, try again";
+  }
+
+  /** Gives the primaries of a new cluster their slots, all in one step. */
+  record Place(Map<String, BitSet> slots) implements TopologyChange {}
+
+  record Failed(String id, boolean hasFailed) implements TopologyChange {}
+
+  /** States which replicas of a primary have all acknowledged writes. */
+  record InSync(String primary, Set<String> replicas) implements TopologyChange {}
+}

@@ -1,0 +1,105 @@
+package io.hydrion.cluster.topology;
+
+import io.hydrion.config.Settings;
+import io.hydrion.util.Slots;
+import java.util.BitSet;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** What a topology means for one of its nodes. Immutable. */
+public final class TopologyView {
+  private final Topology topology;
+  private final @Nullable Node self;
+  private final BitSet served;
+  private final boolean isUp;
+  private final boolean hasAllSlots;
+  private final boolean hasLeft;
+  private final Set<String> replicasInSync;
+
+  /** Slots that are being handed over: commands wait until it is clear who serves them. */
+  private final BitSet held;
+
+  public TopologyView(Topology topology, String id, Settings settings, BitSet held) {
+    this.topology = topology;
+    this.held = held;
+    self = topology.node(id);
+    hasLeft = self == null && topology.left().contains(id);
+    replicasInSync =
+        topology.replicas(id).stream()
+            .filter(Node::isInSync)
+            .map(replica -> replica.info().host() + ':' + replica.info().port())
+            .collect(Collectors.toUnmodifiableSet());
+    int covered = 0;
+    int others = 0;
+    for (Node node : topology.nodes()) {
+      int count = topology.slots(node.id()).cardinality();
+      covered += node.hasFailed() ? 0 : count;
+      others += node.id().equals(id) ? 0 : count;
+    }
+    hasAllSlots = others == 0;
+    isUp =
+        (self != null || hasLeft)
+            && covered > 0
+            && (covered == Slots.COUNT || !settings.flag("cluster-require-full-coverage"));
+    served = isUp ? topology.slots(id) : new BitSet();
+    served.andNot(held);
+    topology.moves().keySet().forEach(served::clear);
+  }
+
+  public Topology topology() {
+    return topology;
+  }
+
+  /** The node itself; null when the cluster does not know it. */
+  public @Nullable Node self() {
+    return self;
+  }
+
+  /** Whether the node has left the cluster. It may still tell clients where to go. */
+  public boolean hasLeft() {
+    return hasLeft;
+  }
+
+  /** The node's replicas that may take over, as {@code host:port}. */
+  public Set<String> replicasInSync() {
+    return replicasInSync;
+  }
+
+  /** Whether the node runs all commands on a slot: it owns it, and the slot stays. */
+  public boolean serves(int slot) {
+    return served.get(slot);
+  }
+
+  /** Whether there are slots whose commands have to wait. */
+  public boolean isHolding() {
+    return !held.isEmpty();
+  }
+
+  /** Whether commands on a slot have to wait. */
+  public boolean isHeld(int slot) {
+    return slot >= 0 && held.get(slot) && isSelf(topology.owner(slot));
+  }
+
+  /** Whether the node served slots that it no longer serves. */
+  public boolean lacksSlotsOf(TopologyView before) {
+    BitSet lost = (BitSet) before.served.clone();
+    lost.andNot(served);
+    return !lost.isEmpty();
+  }
+
+  /** Whether no other node has slots. */
+  public boolean hasAllSlots() {
+    return hasAllSlots;
+  }
+
+  /** Whether enough slots are served for the cluster to be of use. */
+  public boolean isUp() {
+    return isUp;
+  }
+
+  /** Whether a node is this one. */
+  public boolean isSelf(@Nullable Node node) {
+    return self != null && node != null && self.id().equals(node.id());
+  }
+}

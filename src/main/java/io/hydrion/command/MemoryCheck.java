@@ -1,0 +1,44 @@
+package io.hydrion.command;
+
+import io.hydrion.execution.Request;
+import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.StoreFullException;
+
+/** Checks for free memory before a command that could otherwise run out of it half-way. */
+public final class MemoryCheck {
+  /** Requests smaller than this, in bytes, are not checked. */
+  private static final int LARGE = 256 * 1024;
+
+  /**
+   * The maximum length of a string that fits into a record with its key, whatever the settings say.
+   */
+  private static final long LENGTH_MAX = Integer.MAX_VALUE - (1 << 20);
+
+  private MemoryCheck() {}
+
+  /**
+   * Checks for memory to store the arguments.
+   *
+   * @throws StoreFullException when there is none
+   */
+  public static void forArguments(Request request) {
+    forBytes(2L * request.byteCount());
+  }
+
+  /**
+   * Checks for this many bytes, needed until the command ends.
+   *
+   * @throws StoreFullException when there is none
+   */
+  public static void forBytes(long bytes) {
+    if (bytes > 2 * LARGE && !Heap.hasRoomFor(bytes)) {
+      throw new StoreFullException(bytes);
+    }
+  }
+
+  /** Whether the sum of two lengths exceeds the maximum length of strings. */
+  public static boolean isTooLong(Request request, long length, long more) {
+    long max = Math.min(request.settings().protoMaxBulkLen(), LENGTH_MAX);
+    return length > max || more > max - length;
+  }
+}

@@ -1,0 +1,413 @@
+package io.hydrion.command.array;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.array.ArrayValue;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Commands that access the elements of arrays by their indexes. {@link ArrayInsertion}, {@link
+ * ArraySearch} and {@link ArrayAggregation} contain the others.
+ */
+public final class ArrayCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("ARCOUNT", 2, "array", "8.8.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(1)")
+              .summary("Counts the elements of an array.")
+              .run(ArrayCommands::count),
+          row("ARDEL", -3, "array", "8.8.0", WRITE | FAST, "key index:integer [index:integer ...]")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("array")
+              .complexity("O(N), N = indexes given")
+              .summary("Removes the elements at given indexes of an array.")
+              .event("ardel")
+              .run(ArrayCommands::remove),
+          row(
+                  "ARDELRANGE",
+                  -4,
+                  "array",
+                  "8.8.0",
+                  WRITE,
+                  "key range=<start:integer end:integer> [...]")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("array")
+              .complexity("O(N), N = elements in the ranges")
+              .summary("Removes the elements in given ranges of an array.")
+              .event("ardelrange")
+              .run(ArrayCommands::removeRanges),
+          row("ARGET", 3, "array", "8.8.0", READONLY | FAST, "key index:integer")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(1)")
+              .summary("Returns the element at an index of an array.")
+              .run(ArrayCommands::get),
+          row("ARGETRANGE", 4, "array", "8.8.0", READONLY, "key start:integer end:integer")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(N), N = indexes in the range")
+              .summary("Returns the elements at all indexes of a range of an array.")
+              .run(ArrayCommands::getRange),
+          row("ARINFO", -2, "array", "8.8.0", READONLY, "key [FULL]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(1)")
+              .summary("Describes how an array is stored.")
+              .run(ArrayCommands::info),
+          row("ARLEN", 2, "array", "8.8.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(1)")
+              .summary("Returns the highest index of an array, plus 1.")
+              .run(ArrayCommands::span),
+          row(
+                  "ARMGET",
+                  -3,
+                  "array",
+                  "8.8.0",
+                  READONLY | FAST,
+                  "key index:integer [index:integer ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(N), N = indexes given")
+              .summary("Returns the elements at given indexes of an array.")
+              .run(ArrayCommands::getMany),
+          row(
+                  "ARMSET",
+                  -4,
+                  "array",
+                  "8.8.0",
+                  WRITE | DENYOOM | FAST,
+                  "key data=<index:integer value> [...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("array")
+              .complexity("O(N), N = elements given")
+              .summary("Sets the elements at given indexes of an array.")
+              .event("armset")
+              .run(ArrayCommands::setMany),
+          row(
+                  "ARSCAN",
+                  -4,
+                  "array",
+                  "8.8.0",
+                  READONLY,
+                  "key start:integer end:integer [LIMIT limit:integer]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(N), N = elements in the range")
+              .summary("Returns the elements in a range of an array with their indexes.")
+              .run(ArrayCommands::scan),
+          row(
+                  "ARSET",
+                  -4,
+                  "array",
+                  "8.8.0",
+                  WRITE | DENYOOM | FAST,
+                  "key index:integer value [value ...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("array")
+              .complexity("O(N), N = elements given")
+              .summary("Sets elements of an array from an index on.")
+              .event("arset")
+              .run(ArrayCommands::set));
+
+  /** The maximum number of indexes in a reply that also shows missing elements. */
+  static final int INDEXES_MAX = 1_000_000;
+
+  private ArrayCommands() {}
+
+  private static void count(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(array.size());
+    }
+  }
+
+  private static void span(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.unsigned(array.span());
+    }
+  }
+
+  /** Writes the element at an index, or nil. */
+  static void reply(RespWriter out, ArrayValue array, long index) {
+    if (array.find(index)) {
+      out.bulk(array.bytes(), array.offset(), array.length());
+    } else {
+      out.nil();
+    }
+  }
+
+  private static void get(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (ArrayIndex.check(request, out, 2)) {
+      reply(out, array, ArrayIndex.get(request, 2));
+    }
+  }
+
+  private static void getMany(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (ArrayIndex.checkAll(request, out, 2, 1)) {
+      out.array(request.argc() - 2);
+      for (int i = 2; i < request.argc(); i++) {
+        reply(out, array, ArrayIndex.get(request, i));
+      }
+    }
+  }
+
+  private static void getRange(Request request, RespWriter out) {
+    if (!ArrayIndex.checkAll(request, out, 2, 1)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long start = ArrayIndex.get(request, 2);
+    long end = ArrayIndex.get(request, 3);
+    boolean forward = Long.compareUnsigned(start, end) <= 0;
+    long distance = forward ? end - start : start - end;
+    if (Long.compareUnsigned(distance, INDEXES_MAX) >= 0) {
+      out.error("ERR range exceeds maximum of " + INDEXES_MAX + " items");
+      return;
+    }
+    out.array(distance + 1);
+    long index = start;
+    for (long i = 0; i <= distance; i++) {
+      reply(out, array, index);
+      index += forward ? 1 : -1;
+    }
+  }
+
+  private static void scan(Request request, RespWriter out) {
+    if (!ArrayIndex.check(request, out, 2) || !ArrayIndex.check(request, out, 3)) {
+      return;
+    }
+    long most = Long.MAX_VALUE;
+    if (request.argc() == 6) {
+      if (!request.is(4, "limit")) {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+      String error = limitError(request, 5);
+      if (error != null) {
+        out.error(error);
+        return;
+      }
+      most = request.longAt(5);
+    } else if (request.argc() != 4) {
+      out.error(Errors.wrongArity("arscan"));
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    ArrayRange range =
+        new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
+    long n = range.count(most);
+    out.array(n);
+    boolean more = range.first();
+    for (long i = 0; i < n && more; i++) {
+      out.array(2);
+      out.unsigned(array.index());
+      out.bulk(array.bytes(), array.offset(), array.length());
+      more = range.next();
+    }
+  }
+
+  /** What is wrong with the value of LIMIT; null when nothing is. */
+  static @Nullable String limitError(Request request, int i) {
+    return !request.isLong(i)
+        ? Errors.NOT_INTEGER
+        : request.longAt(i) <= 0 ? "ERR LIMIT must be positive" : null;
+  }
+
+  // ---- changes
+
+  private static void set(Request request, RespWriter out) {
+    if (!ArrayIndex.check(request, out, 2)) {
+      return;
+    }
+    long index = ArrayIndex.get(request, 2);
+    int n = request.argc() - 3;
+    if (Long.compareUnsigned(index, -1 - n) > 0) {
+      out.error("ERR array index overflow");
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    MemoryCheck.forArguments(request);
+    long added = 0;
+    int done = 0;
+    try {
+      for (; done < n; done++) {
+        added += put(request, array, index + done, done + 3) ? 1 : 0;
+      }
+    } finally {
+      noteSet(request, entry, array, "arset", done);
+    }
+    out.integer(added);
+  }
+
+  /** Sets an element to an argument; true when it is new. */
+  static boolean put(Request request, ArrayValue array, long index, int i) {
+    return array.put(index, request.bytes(), request.offset(i), request.length(i));
+  }
+
+  /** Elements that have been set are kept and logged even if there is no room for the rest. */
+  static void noteSet(Request request, Entry entry, ArrayValue array, String event, int done) {
+    if (done > 0) {
+      request.db().changedElements(entry, array, event, done);
+    }
+  }
+
+  private static void setMany(Request request, RespWriter out) {
+    if (request.argc() % 2 != 0) {
+      out.error(Errors.wrongArity("armset"));
+      return;
+    }
+    if (!ArrayIndex.checkAll(request, out, 2, 2)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    MemoryCheck.forArguments(request);
+    long added = 0;
+    int done = 0;
+    try {
+      for (int i = 2; i < request.argc(); i += 2) {
+        added += put(request, array, ArrayIndex.get(request, i), i + 1) ? 1 : 0;
+        done++;
+      }
+    } finally {
+      noteSet(request, entry, array, "armset", done);
+    }
+    out.integer(added);
+  }
+
+  private static void remove(Request request, RespWriter out) {
+    removeAll(request, out, "ardel", false);
+  }
+
+  private static void removeRanges(Request request, RespWriter out) {
+    if (request.argc() % 2 != 0) {
+      out.error(Errors.wrongArity("ardelrange"));
+    } else {
+      removeAll(request, out, "ardelrange", true);
+    }
+  }
+
+  private static void removeAll(Request request, RespWriter out, String event, boolean areRanges) {
+    if (!ArrayIndex.checkAll(request, out, 2, 1)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long removed = 0;
+    for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
+      long from = ArrayIndex.get(request, i);
+      long to = areRanges ? ArrayIndex.get(request, i + 1) : from;
+      boolean forward = Long.compareUnsigned(from, to) <= 0;
+      removed += array.remove(forward ? from : to, forward ? to : from);
+    }
+    if (removed > 0) {
+      request.db().changedElements(entry, array, event, removed);
+    }
+    out.integer(removed);
+  }
+
+  // ---- ARINFO
+
+  /** All blocks contain only the elements that exist: in Redis's terms, they are sparse slices. */
+  private static void info(Request request, RespWriter out) {
+    boolean isFull = request.argc() == 3 && request.is(2, "full");
+    if (request.argc() > 2 && !isFull) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean isThere = request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (!isThere) {
+      out.error(Errors.NO_SUCH_KEY);
+      return;
+    }
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long blocks = array.blockCount();
+    out.map(isFull ? 12 : 7);
+    figure(out, "count", array.size());
+    figure(out, "len", array.span());
+    figure(out, "next-insert-index", array.nextIndex() == -1 ? 0 : array.nextIndex());
+    figure(out, "slices", blocks);
+    figure(out, "directory-size", blocks);
+    figure(out, "super-dir-entries", 0);
+    figure(out, "slice-size", ArrayValue.BLOCK_INDEXES);
+    if (isFull) {
+      figure(out, "dense-slices", 0);
+      figure(out, "sparse-slices", blocks);
+      out.bulk("avg-dense-size");
+      out.real(0);
+      out.bulk("avg-dense-fill");
+      out.real(0);
+      out.bulk("avg-sparse-size");
+      out.real((double) array.size() / blocks);
+    }
+  }
+
+  private static void figure(RespWriter out, String name, long value) {
+    out.bulk(name);
+    out.unsigned(value);
+  }
+}

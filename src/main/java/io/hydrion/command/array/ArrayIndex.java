@@ -1,0 +1,47 @@
+package io.hydrion.command.array;
+
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+
+/** Indexes of arrays as arguments: unsigned numbers, of which the highest is no index. */
+final class ArrayIndex {
+  static final String INVALID = "ERR invalid array index";
+
+  private ArrayIndex() {}
+
+  /** Whether an argument is an index; if not, the error has been written. */
+  static boolean check(Request request, RespWriter out, int i) {
+    if (isUnsigned(request, i) && get(request, i) != -1) {
+      return true;
+    }
+    out.error(INVALID);
+    return false;
+  }
+
+  /** As above, for every n-th of the arguments from one to the last. */
+  static boolean checkAll(Request request, RespWriter out, int first, int step) {
+    for (int i = first; i < request.argc(); i += step) {
+      if (!check(request, out, i)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Whether an argument is an unsigned number; as in Redis, a zero byte ends it. */
+  static boolean isUnsigned(Request request, int i) {
+    return Bytes.isUnsigned(request.bytes(), request.offset(i), length(request, i));
+  }
+
+  /** The number of an argument that {@link #isUnsigned}. */
+  static long get(Request request, int i) {
+    return Bytes.parseUnsigned(request.bytes(), request.offset(i), length(request, i));
+  }
+
+  private static int length(Request request, int i) {
+    int off = request.offset(i);
+    int zero = Bytes.indexOf(request.bytes(), off, off + request.length(i), '\0');
+    return zero < 0 ? request.length(i) : zero - off;
+  }
+}

@@ -1,0 +1,241 @@
+package io.hydrion.command.array;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.type.ValueDraft;
+import java.util.List;
+
+/**
+ * Commands that add elements to an array at the index after the last one added, and that read the
+ * latest ones. ARRING starts again at index 0 after a given number of elements.
+ */
+public final class ArrayInsertion {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("ARINSERT", -3, "array", "8.8.0", WRITE | DENYOOM | FAST, "key value [value ...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("array")
+              .complexity("O(N), N = elements given")
+              .summary("Adds elements to an array after the one added last.")
+              .event("arinsert")
+              .run(ArrayInsertion::insert),
+          row("ARLASTITEMS", -3, "array", "8.8.0", READONLY, "key count:integer [REV]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(N), N = elements returned")
+              .summary("Returns the elements of an array that were added last.")
+              .run(ArrayInsertion::last),
+          row("ARNEXT", 2, "array", "8.8.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(1)")
+              .summary("Returns the index at which ARINSERT would add an element.")
+              .run(ArrayInsertion::next),
+          row("ARRING", -4, "array", "8.8.0", WRITE | DENYOOM, "key size:integer value [value ...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("array")
+              .complexity(
+                  "O(M), M = elements given; O(N+M) when the size changes, N = elements kept")
+              .summary("Adds elements to an array that keeps only the latest ones.")
+              .event("arring")
+              .run(ArrayInsertion::ring),
+          row("ARSEEK", 3, "array", "8.8.0", WRITE | FAST, "key index:integer")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("array")
+              .complexity("O(1)")
+              .summary("Sets the index at which ARINSERT adds the next element.")
+              .event("arseek")
+              .run(ArrayInsertion::seek));
+
+  private static final String OVERFLOW = "ERR insert index overflow";
+
+  private ArrayInsertion() {}
+
+  private static void next(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (array.nextIndex() == -1) {
+      out.nil();
+    } else {
+      out.unsigned(array.nextIndex());
+    }
+  }
+
+  private static void seek(Request request, RespWriter out) {
+    if (!ArrayIndex.isUnsigned(request, 2)) {
+      out.error(ArrayIndex.INVALID);
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean isThere = request.db().write(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (isThere) {
+      array.setNextIndex(ArrayIndex.get(request, 2));
+      request.db().changedElements(entry, array, "arseek");
+    }
+    out.integer(isThere ? 1 : 0);
+  }
+
+  private static void insert(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long first = array.nextIndex();
+    int n = request.argc() - 2;
+    if (Long.compareUnsigned(first, -1 - n) > 0) {
+      out.error(OVERFLOW);
+      return;
+    }
+    MemoryCheck.forArguments(request);
+    int done = 0;
+    try {
+      for (; done < n; done++) {
+        ArrayCommands.put(request, array, first + done, done + 2);
+        array.setNextIndex(first + done + 1);
+      }
+    } finally {
+      ArrayCommands.noteSet(request, entry, array, "arinsert", done);
+    }
+    out.unsigned(first + n - 1);
+  }
+
+  // ---- ARRING
+
+  private static void ring(Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error("ERR invalid size");
+      return;
+    }
+    long size = request.longAt(2);
+    if (size <= 0) {
+      out.error("ERR size must be positive");
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    MemoryCheck.forArguments(request);
+    int done = resize(request.db(), entry, array, size) ? 1 : 0;
+    long index = 0;
+    try {
+      for (int i = 3; i < request.argc(); i++) {
+        index = Long.remainderUnsigned(array.nextIndex(), size);
+        ArrayCommands.put(request, array, index, i);
+        array.setNextIndex(index + 1);
+        done = i - 2;
+      }
+    } finally {
+      ArrayCommands.noteSet(request, entry, array, "arring", done);
+    }
+    out.integer(index);
+  }
+
+  /**
+   * Adapts an array to a new ring size, so that it keeps the latest elements, and in order; false
+   * when there is nothing to do.
+   */
+  private static boolean resize(Database db, Entry entry, ArrayValue array, long size) {
+    long span = array.span();
+    long next = array.nextIndex();
+    boolean shrinks = Long.compareUnsigned(size, span) < 0;
+    boolean hasWrapped = size != span && next != 0 && Long.compareUnsigned(next, span) < 0;
+    if (span == 0 || !(shrinks || hasWrapped)) {
+      return false;
+    }
+    long newest = next == 0 ? span - 1 : Long.remainderUnsigned(next - 1, span);
+    long oldest = newest;
+    long kept = 0;
+    while (kept < size && kept != span && array.find(oldest)) {
+      kept++;
+      oldest = before(oldest, span);
+    }
+    if (kept == 0) {
+      array.remove(0, -1);
+      array.setNextIndex(0);
+      return true;
+    }
+    ValueDraft draft = db.draft();
+    ArrayValue ring = draft.array();
+    long from = oldest;
+    for (long to = 0; to < kept; to++) {
+      from = after(from, span);
+      boolean isThere = array.find(from);
+      assert isThere;
+      ring.put(to, array.bytes(), array.offset(), array.length());
+    }
+    ring.setNextIndex(kept);
+    db.storeDraft(entry, draft, entry.expireAt());
+    db.array(entry); // points at the new record
+    return true;
+  }
+
+  private static long before(long index, long span) {
+    return index == 0 ? span - 1 : index - 1;
+  }
+
+  private static long after(long index, long span) {
+    return index == span - 1 ? 0 : index + 1;
+  }
+
+  // ---- ARLASTITEMS
+
+  private static void last(Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error("ERR invalid COUNT");
+      return;
+    }
+    if (request.longAt(2) <= 0) {
+      out.array(0);
+      return;
+    }
+    boolean newestFirst = request.argc() == 4 && request.is(3, "rev");
+    if (request.argc() > 3 && !newestFirst) {
+      out.error(request.argc() == 4 ? Errors.SYNTAX : Errors.wrongArity("arlastitems"));
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    replyLast(array, Math.min(request.longAt(2), array.size()), newestFirst, out);
+  }
+
+  /** Missing elements count too, as in Redis: those before the last index are returned. */
+  private static void replyLast(ArrayValue array, long n, boolean newestFirst, RespWriter out) {
+    long span = array.span();
+    long newest = (array.nextIndex() == 0 ? span : array.nextIndex()) - 1;
+    out.array(n);
+    for (long i = 0; i < n; i++) {
+      long back = newestFirst ? i : n - 1 - i;
+      boolean wraps = Long.compareUnsigned(back, newest) > 0;
+      ArrayCommands.reply(out, array, newest - back + (wraps ? span : 0));
+    }
+  }
+}

@@ -1,0 +1,226 @@
+package io.hydrion.command.array;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.algorithm.regex.Regex;
+import io.hydrion.algorithm.regex.RegexException;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Glob;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** ARGREP: finds elements of an array by their text. */
+public final class ArraySearch {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "ARGREP",
+                  -6,
+                  "array",
+                  "8.8.0",
+                  READONLY,
+                  "key start end"
+                      + " predicate=<EXACT string | MATCH string | GLOB pattern | RE pattern> [...]"
+                      + " [options=<AND | OR | LIMIT limit:integer | WITHVALUES | NOCASE>] [...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("array")
+              .complexity("O(N), N = elements in the range")
+              .summary("Finds elements of an array by their text.")
+              .run((request, out) -> new ArraySearch(request).run(out)));
+
+  private static final int CONDITIONS_MAX = 250;
+  private static final int EXPRESSION_MAX = 2048;
+
+  /** The maximum number of states of all regular expressions together. */
+  private static final int STATES_MAX = 1 << 16;
+
+  /** A search for a text that compares more bytes than this in vain fails: some milliseconds. */
+  private static final long COMPARED_MAX = 10_000_000;
+
+  /** Whether an element meets one of the conditions. */
+  @FunctionalInterface
+  private interface Condition {
+    boolean accepts(byte[] a, int off, int len);
+  }
+
+  private final Request q;
+  private final List<Condition> conditions = new ArrayList<>();
+  private boolean needsAll;
+  private boolean ignoresCase;
+  private boolean hasValues;
+  private long most = Long.MAX_VALUE;
+  private int states;
+
+  private ArraySearch(Request request) {
+    this.q = request;
+  }
+
+  private void run(RespWriter out) {
+    if (!checkBound(out, 2) || !checkBound(out, 3)) {
+      return;
+    }
+    String error = parse();
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    Entry entry = q.key(1);
+    q.db().read(entry);
+    ArrayValue array = q.db().array(entry);
+    if (array == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    LongArrayList found = find(array);
+    out.array(found.size());
+    for (int i = 0; i < found.size(); i++) {
+      long index = found.getLong(i);
+      if (hasValues) {
+        out.array(2);
+      }
+      out.unsigned(index);
+      if (hasValues) {
+        ArrayCommands.reply(out, array, index);
+      }
+    }
+  }
+
+  private LongArrayList find(ArrayValue array) {
+    LongArrayList found = new LongArrayList();
+    long last = array.span() - 1;
+    ArrayRange range = new ArrayRange(array, bound(2, last), bound(3, last));
+    for (boolean more = range.first(); more && found.size() < most; more = range.next()) {
+      if (accepts(array.bytes(), array.offset(), array.length())) {
+        found.add(array.index());
+      }
+    }
+    return found;
+  }
+
+  // ---- arguments
+
+  private boolean isSign(int i, char sign) {
+    return q.length(i) == 1 && q.bytes()[q.offset(i)] == sign;
+  }
+
+  private boolean checkBound(RespWriter out, int i) {
+    return isSign(i, '-') || isSign(i, '+') || ArrayIndex.check(q, out, i);
+  }
+
+  private long bound(int i, long last) {
+    return isSign(i, '-') ? 0 : isSign(i, '+') ? last : ArrayIndex.get(q, i);
+  }
+
+  /** Conditions and options may come in any order, so conditions are compiled at the end. */
+  private @Nullable String parse() {
+    List<Integer> kinds = new ArrayList<>();
+    for (int i = 4; i < q.argc(); i++) {
+      boolean hasOperand = i + 1 < q.argc();
+      if (q.is(i, "exact") || q.is(i, "match") || q.is(i, "glob") || q.is(i, "re")) {
+        if (!hasOperand) {
+          return Errors.SYNTAX;
+        }
+        if (kinds.size() == CONDITIONS_MAX) {
+          return "ERR too many predicates, maximum is " + CONDITIONS_MAX;
+        }
+        if (q.is(i, "re") && q.length(i + 1) > EXPRESSION_MAX) {
+          return "ERR regular expression is too long, maximum is " + EXPRESSION_MAX + " bytes";
+        }
+        kinds.add(i++);
+      } else if (q.is(i, "limit") && hasOperand) {
+        String error = ArrayCommands.limitError(q, ++i);
+        if (error != null) {
+          return error;
+        }
+        most = q.longAt(i);
+      } else if (q.is(i, "withvalues")) {
+        hasValues = true;
+      } else if (q.is(i, "nocase")) {
+        ignoresCase = true;
+      } else if (q.is(i, "and") || q.is(i, "or")) {
+        needsAll = q.is(i, "and");
+      } else {
+        return Errors.SYNTAX;
+      }
+    }
+    if (kinds.isEmpty()) {
+      return Errors.SYNTAX;
+    }
+    try {
+      kinds.forEach(i -> conditions.add(condition(i)));
+      return null;
+    } catch (RegexException e) {
+      return "ERR " + e.getMessage();
+    }
+  }
+
+  private Condition condition(int kind) {
+    byte[] wanted = q.copy(kind + 1);
+    int n = wanted.length;
+    if (q.is(kind, "exact")) {
+      return (a, off, len) -> len == n && common(a, off, wanted) == n;
+    } else if (q.is(kind, "match")) {
+      return (a, off, len) -> isIn(a, off, len, wanted);
+    } else if (q.is(kind, "glob")) {
+      return (a, off, len) -> Glob.matches(wanted, 0, n, a, off, len, ignoresCase);
+    } else if (n == 0) {
+      throw new RegexException("regular expression is empty");
+    }
+    Regex regex = Regex.compile(wanted, 0, n, ignoresCase);
+    states += regex.size();
+    if (states > STATES_MAX) {
+      throw RegexException.tooLarge();
+    }
+    return regex::isIn;
+  }
+
+  // ---- elements
+
+  private boolean accepts(byte[] a, int off, int len) {
+    for (Condition condition : conditions) {
+      if (condition.accepts(a, off, len) != needsAll) {
+        return !needsAll;
+      }
+    }
+    return needsAll;
+  }
+
+  /** How many bytes of a text are found at a position. */
+  private int common(byte[] a, int at, byte[] wanted) {
+    int i = 0;
+    while (i < wanted.length
+        && (a[at + i] == wanted[i]
+            || (ignoresCase && Bytes.lower(a[at + i]) == Bytes.lower(wanted[i])))) {
+      i++;
+    }
+    return i;
+  }
+
+  private boolean isIn(byte[] a, int off, int len, byte[] wanted) {
+    if (wanted.length == 0) {
+      return true;
+    }
+    int first = Bytes.lower(wanted[0]);
+    int end = off + len - wanted.length;
+    long compared = 0;
+    for (int at = off; at <= end && compared <= COMPARED_MAX; at++) {
+      if (Bytes.lower(a[at]) == first) {
+        int same = common(a, at, wanted);
+        if (same == wanted.length) {
+          return true;
+        }
+        compared += same;
+      }
+    }
+    return false;
+  }
+}

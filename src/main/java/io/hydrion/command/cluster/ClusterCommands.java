@@ -1,0 +1,737 @@
+package io.hydrion.command.cluster;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.command.Offload;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.Replication;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** CLUSTER, and what clients of a cluster say about their connection. */
+public final class ClusterCommands {
+  static final String BAD_SLOT = "ERR Invalid or out of range slot";
+  private static final int CHANGES_CLUSTER = ADMIN | STALE | NO_ASYNC_LOADING;
+  private static final int PORT_MAX = 65_535;
+  private static final int BUS_PORT_DISTANCE = 10_000;
+
+  private final Settings settings;
+  private final Replication replication;
+  private final Supplier<@Nullable Cluster> currentCluster;
+  private final Supplier<@Nullable SlotMigrations> migrations;
+  private final ClusterReport report;
+
+  /** Runs a command on a node of a cluster. */
+  private interface Action {
+    void run(Cluster cluster, Request request, RespWriter out);
+  }
+
+  public ClusterCommands(
+      Settings settings,
+      Replication replication,
+      Supplier<@Nullable Cluster> currentCluster,
+      Supplier<@Nullable SlotMigrations> migrations) {
+    this.settings = settings;
+    this.replication = replication;
+    this.currentCluster = currentCluster;
+    this.migrations = migrations;
+    report = new ClusterReport(settings, replication);
+  }
+
+  private CommandHandler onNode(Action action) {
+    return (request, out) -> {
+      Cluster cluster = currentCluster.get();
+      if (cluster == null) {
+        out.error(Errors.CLUSTER_DISABLED);
+      } else {
+        action.run(cluster, request, out);
+      }
+    };
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        connection("ASKING", FAST, "Lets the next command use a slot that is still being moved.")
+            .run(onNode(ClusterCommands::asking)),
+        connection(
+                "READONLY",
+                LOADING | STALE | FAST,
+                "Lets this connection read from a replica of a cluster.")
+            .run(onNode((cluster, request, out) -> readFromReplicas(request, true, out))),
+        connection("READWRITE", LOADING | STALE | FAST, "Ends what READONLY began.")
+            .run(onNode((cluster, request, out) -> readFromReplicas(request, false, out))),
+        cluster());
+  }
+
+  private static CommandDefinition.Builder connection(String name, int flags, String summary) {
+    return row(name, 1, "cluster", "3.0.0", flags, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary(summary);
+  }
+
+  private static void asking(Cluster cluster, Request request, RespWriter out) {
+    request.session().setKnowsCluster(true);
+    request.session().setAsking(true);
+    out.ok();
+  }
+
+  private static void readFromReplicas(Request request, boolean value, RespWriter out) {
+    request.session().setKnowsCluster(true);
+    request.session().setReadsFromReplicas(value);
+    out.ok();
+  }
+
+  private CommandDefinition cluster() {
+    CommandDefinition c =
+        row("CLUSTER", -2, "cluster", "3.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Shows and changes the cluster.")
+            .container();
+    addReports(c);
+    addChanges(c);
+    return c;
+  }
+
+  private void addReports(CommandDefinition c) {
+    c.sub("COUNT-FAILURE-REPORTS", 3, "3.0.0", ADMIN | STALE, "node-id")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Tells whether the cluster has agreed that a node has failed, as 1 or 0.")
+        .run(onNode(this::countFailureReports));
+    c.sub("COUNTKEYSINSLOT", 3, "3.0.0", STALE, "slot")
+        .complexity("O(1)")
+        .summary("Counts the keys of this node in a slot.")
+        .run(onNode(ClusterCommands::countKeysInSlot));
+    c.sub("GETKEYSINSLOT", 4, "3.0.0", STALE, "slot count")
+        .tips("nondeterministic_output")
+        .complexity("O(N), N = keys asked for")
+        .summary("Lists keys of this node in a slot.")
+        .run(onNode(ClusterCommands::getKeysInSlot));
+    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(onNode((cluster, request, out) -> ClusterReport.help(out)));
+    report(c, "INFO", "3.0.0", STALE, "O(N), N = nodes", "Returns the state of the cluster.")
+        .run(onNode(report::info));
+    c.sub("KEYSLOT", 3, "3.0.0", STALE, "key:string")
+        .complexity("O(N), N = length of the key")
+        .summary("Returns the slot of a key.")
+        .run(onNode((cluster, request, out) -> out.integer(request.slot(2))));
+    report(c, "LINKS", "7.0.0", STALE, "O(N), N = nodes", "Lists connections to other nodes.")
+        .run(onNode(report::links));
+    report(
+            c,
+            "MOVES",
+            "8.0.0",
+            STALE,
+            "O(1)",
+            "Tells which slots are on their way from node to node.")
+        .run(onNode((cluster, request, out) -> ClusterReport.moves(moves(), out)));
+    c.sub("MYID", 2, "3.0.0", STALE, "")
+        .complexity("O(1)")
+        .summary("Returns the id of this node.")
+        .run(onNode((cluster, request, out) -> out.bulk(cluster.id())));
+    report(c, "MYSHARDID", "7.2.0", STALE, "O(N), N = nodes", "Returns the id of this shard.")
+        .run(onNode(report::myShardId));
+    report(c, "NODES", "3.0.0", STALE, "O(N), N = nodes", "Describes all nodes, a line each.")
+        .run(onNode(report::nodes));
+    c.sub("REPLICAS", 3, "5.0.0", ADMIN | STALE, "node-id")
+        .tips("nondeterministic_output")
+        .complexity("O(N), N = nodes")
+        .summary("Describes the replicas of a node.")
+        .run(onNode(report::replicas));
+    report(
+            c,
+            "SHARDS",
+            "7.0.0",
+            LOADING | STALE,
+            "O(N), N = nodes",
+            "Describes the slots and nodes of each shard.")
+        .run(onNode(report::shards));
+    c.sub("SLAVES", 3, "3.0.0", ADMIN | STALE, "node-id")
+        .tips("nondeterministic_output")
+        .deprecated("5.0.0", "`CLUSTER REPLICAS`")
+        .complexity("O(N), N = nodes")
+        .summary("Describes the replicas of a node.")
+        .run(onNode(report::replicas));
+    c.sub(
+            "SLOT-STATS",
+            -4,
+            "8.2.0",
+            STALE,
+            "filter=<slotsrange=[SLOTSRANGE start:integer end:integer] | orderby=[ORDERBY metric"
+                + " [LIMIT limit:integer] order=[ASC | DESC]]>")
+        .complexity("O(N), N = slots")
+        .summary("Returns how many keys the slots of this node have.")
+        .run(onNode(SlotStats::reply));
+    report(
+            c,
+            "SLOTS",
+            "3.0.0",
+            LOADING | STALE,
+            "O(N), N = nodes",
+            "Lists ranges of slots, and which nodes have them.")
+        .deprecated("7.0.0", "`CLUSTER SHARDS`")
+        .history("4.0.0", "the ids of the nodes")
+        .history("7.0.0", "further names of the nodes")
+        .run(onNode(report::slots));
+  }
+
+  private static CommandDefinition.Builder report(
+      CommandDefinition c,
+      String name,
+      String since,
+      int flags,
+      String complexity,
+      String summary) {
+    return c.sub(name, 2, since, flags, "")
+        .tips("nondeterministic_output")
+        .complexity(complexity)
+        .summary(summary);
+  }
+
+  private void addChanges(CommandDefinition c) {
+    c.sub("ADDSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
+        .complexity("O(N), N = slots")
+        .summary("Gives free slots to this node.")
+        .run(
+            onNode(
+                (cluster, request, out) ->
+                    assign(cluster, request, slots(request, out), true, out)));
+    c.sub(
+            "ADDSLOTSRANGE",
+            -4,
+            "7.0.0",
+            CHANGES_CLUSTER,
+            "range=<start-slot end-slot> [start-slot end-slot ...]")
+        .complexity("O(N), N = slots")
+        .summary("Gives ranges of free slots to this node.")
+        .run(
+            onNode(
+                (cluster, request, out) ->
+                    assign(cluster, request, ranges(request, out), true, out)));
+    c.sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER, "")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Gives this node the highest epoch. Here it always has one of its own.")
+        .run(
+            onNode((cluster, request, out) -> out.simple("STILL " + ClusterReport.epoch(cluster))));
+    c.sub("CONFIG", -2, "8.0.0", CHANGES_CLUSTER, "json=[json]")
+        .complexity("O(N), N = nodes")
+        .summary("Returns or replaces the file that all nodes have in common.")
+        .run(onNode(ClusterCommands::configure));
+    c.sub("DELSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
+        .complexity("O(N), N = slots")
+        .summary("Takes slots away from their nodes.")
+        .run(
+            onNode(
+                (cluster, request, out) ->
+                    assign(cluster, request, slots(request, out), false, out)));
+    c.sub(
+            "DELSLOTSRANGE",
+            -4,
+            "7.0.0",
+            CHANGES_CLUSTER,
+            "range=<start-slot end-slot> [start-slot end-slot ...]")
+        .complexity("O(N), N = slots")
+        .summary("Takes ranges of slots away from their nodes.")
+        .run(
+            onNode(
+                (cluster, request, out) ->
+                    assign(cluster, request, ranges(request, out), false, out)));
+    c.sub("FAILOVER", -2, "3.0.0", CHANGES_CLUSTER, "options=[FORCE | TAKEOVER]")
+        .complexity("O(1)")
+        .summary("Makes this replica the primary.")
+        .run(onNode(this::failOver));
+    c.sub("FLUSHSLOTS", 2, "3.0.0", CHANGES_CLUSTER, "")
+        .complexity("O(1)")
+        .summary("Takes all slots away from this node, which must be empty.")
+        .run(onNode(ClusterCommands::flushSlots));
+    c.sub("FORGET", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
+        .complexity("O(1)")
+        .summary("Removes a node from the cluster.")
+        .run(onNode(ClusterCommands::forget));
+    c.sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER, "")
+        .complexity("O(N), N = keys")
+        .summary("Gives all slots of this node to others, and removes it from the cluster.")
+        .run(
+            onNode(
+                (cluster, request, out) ->
+                    Offload.replyOk(request, out, () -> moves().leave(Long.MAX_VALUE / 2, false))));
+    c.sub(
+            "MEET",
+            -4,
+            "3.0.0",
+            CHANGES_CLUSTER,
+            "ip port cluster-bus-port=[cluster-bus-port:integer]^4.0.0")
+        .history("4.0.0", "the port for other nodes")
+        .complexity("O(1)")
+        .summary("Unites the cluster with that of another node.")
+        .run(onNode(ClusterCommands::meet));
+    c.sub(
+            "MIGRATESLOTS",
+            -7,
+            "9.0.0",
+            CHANGES_CLUSTER,
+            "slotsrange=SLOTSRANGE range=<start-slot end-slot> [start-slot end-slot ...] node=NODE"
+                + " node-id")
+        .complexity("O(1)")
+        .summary("Begins to move slots of this node, with all their keys, to another one.")
+        .run(onNode(this::migrateSlots));
+    c.sub("REPLICATE", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
+        .complexity("O(1)")
+        .summary("Makes this node a replica of another one.")
+        .run(onNode(ClusterCommands::replicate));
+    c.sub("RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS, "reset-type=[HARD | SOFT]")
+        .complexity("O(N), N = nodes, and keys of a replica")
+        .summary("Takes this node out of its cluster, as a primary without slots or keys.")
+        .run(onNode(this::reset));
+    c.sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER, "")
+        .complexity("O(1)")
+        .summary("Makes sure that the state of the cluster is on disk. Here it always is.")
+        .run(onNode((cluster, request, out) -> out.ok()));
+    c.sub("SET-CONFIG-EPOCH", 3, "3.0.0", CHANGES_CLUSTER, "config-epoch")
+        .complexity("O(1)")
+        .summary("Sets the epoch of a fresh node. Here each has one of its own already.")
+        .run(onNode(ClusterCommands::setConfigEpoch));
+    c.sub(
+            "SETSLOT",
+            -4,
+            "3.0.0",
+            CHANGES_CLUSTER,
+            "slot subcommand=<importing=IMPORTING node-id | migrating=MIGRATING node-id | node=NODE"
+                + " node-id | STABLE>")
+        .complexity("O(1)")
+        .summary("Begins, ends or cancels the move of a slot.")
+        .run(onNode(this::setSlot));
+  }
+
+  // ---- what this node has
+
+  private void countFailureReports(Cluster cluster, Request request, RespWriter out) {
+    Node node = knownNode(cluster, request, 2, out);
+    if (node != null) {
+      out.integer(node.hasFailed() ? 1 : 0);
+    }
+  }
+
+  private static void countKeysInSlot(Cluster cluster, Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+    } else if (!isSlot(request.longAt(2))) {
+      out.error("ERR Invalid slot");
+    } else {
+      int slot = (int) request.longAt(2);
+      Shard shard = request.keyspace().shardOfSlot(slot);
+      request.beginStep(shard.index());
+      try {
+        Partition partition = shard.partition(0);
+        out.integer(partition == null ? 0 : partition.slotSize(slot));
+      } finally {
+        request.endStep(shard.index());
+      }
+    }
+  }
+
+  private static void getKeysInSlot(Cluster cluster, Request request, RespWriter out) {
+    if (!request.isLong(2) || !request.isLong(3)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    } else if (!isSlot(request.longAt(2)) || request.longAt(3) < 0) {
+      out.error("ERR Invalid slot or number of keys");
+      return;
+    }
+    int slot = (int) request.longAt(2);
+    long most = request.longAt(3);
+    List<byte[]> keys = new ArrayList<>();
+    Shard shard = request.keyspace().shardOfSlot(slot);
+    request.beginStep(shard.index());
+    try {
+      Partition partition = shard.partition(0);
+      if (partition != null && most > 0) {
+        long cursor = 0;
+        do {
+          cursor =
+              partition.scan(slot, cursor, request.walker(), entry -> keys.add(entry.copyKey()));
+        } while (cursor != 0 && keys.size() < most);
+      }
+    } finally {
+      request.endStep(shard.index());
+    }
+    int count = (int) Math.min(most, keys.size());
+    out.array(count);
+    keys.subList(0, count).forEach(out::bulk);
+  }
+
+  private static boolean isSlot(long number) {
+    return number >= 0 && number < Slots.COUNT;
+  }
+
+  // ---- arguments
+
+  private static @Nullable Node knownNode(Cluster cluster, Request request, int i, RespWriter out) {
+    Node node = cluster.view().topology().node(request.text(i));
+    if (node == null) {
+      out.error("ERR Unknown node " + request.textOfC(i));
+    }
+    return node;
+  }
+
+  /** The slots that a command names one by one; null: an error has been replied. */
+  private static @Nullable BitSet slots(Request request, RespWriter out) {
+    BitSet slots = new BitSet(Slots.COUNT);
+    for (int i = 2; i < request.argc(); i++) {
+      if (!request.isLong(i) || !isSlot(request.longAt(i))) {
+        out.error(BAD_SLOT);
+        return null;
+      }
+    }
+    for (int i = 2; i < request.argc(); i++) {
+      if (!add(slots, (int) request.longAt(i), out)) {
+        return null;
+      }
+    }
+    return slots;
+  }
+
+  private static boolean add(BitSet slots, int slot, RespWriter out) {
+    if (slots.get(slot)) {
+      out.error("ERR Slot " + slot + " specified multiple times");
+      return false;
+    }
+    slots.set(slot);
+    return true;
+  }
+
+  /** The slots of the ranges that a command names; null: an error has been replied. */
+  private static @Nullable BitSet ranges(Request request, RespWriter out) {
+    return ranges(request, 2, request.argc(), out);
+  }
+
+  private static @Nullable BitSet ranges(Request request, int from, int to, RespWriter out) {
+    if ((to - from) % 2 == 1) {
+      out.error(Errors.wrongArity(request.command().fullName()));
+      return null;
+    }
+    for (int i = from; i < to; i += 2) {
+      if (!request.isLong(i)
+          || !isSlot(request.longAt(i))
+          || !request.isLong(i + 1)
+          || !isSlot(request.longAt(i + 1))) {
+        out.error(BAD_SLOT);
+        return null;
+      } else if (request.longAt(i) > request.longAt(i + 1)) {
+        out.error(
+            "ERR start slot number "
+                + request.longAt(i)
+                + " is greater than end slot number "
+                + request.longAt(i + 1));
+        return null;
+      }
+    }
+    BitSet slots = new BitSet(Slots.COUNT);
+    for (int i = from; i < to; i += 2) {
+      for (int slot = (int) request.longAt(i); slot <= request.longAt(i + 1); slot++) {
+        if (!add(slots, slot, out)) {
+          return null;
+        }
+      }
+    }
+    return slots;
+  }
+
+  // ---- changes
+
+  private static void change(
+      Cluster cluster, Request request, RespWriter out, TopologyChange change) {
+    Offload.replyOk(request, out, () -> cluster.change(change));
+  }
+
+  private void migrateSlots(Cluster cluster, Request request, RespWriter out) {
+    int last = request.argc() - 2;
+    if (!request.is(2, "slotsrange") || !request.is(last, "node")) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    BitSet slots = ranges(request, 3, last, out);
+    if (slots != null) {
+      String error = moves().request(slots, request.text(last + 1));
+      if (error == null) {
+        out.ok();
+      } else {
+        out.error(error);
+      }
+    }
+  }
+
+  private static void configure(Cluster cluster, Request request, RespWriter out) {
+    String file = cluster.view().topology().file();
+    if (request.argc() == 3) {
+      byte[] json = request.copy(2);
+      Offload.replyOk(request, out, () -> cluster.configure(json));
+    } else if (request.argc() > 3) {
+      out.error(Errors.SYNTAX);
+    } else if (file == null) {
+      out.nil();
+    } else {
+      out.bulk(Bytes.utf8(file));
+    }
+  }
+
+  private static void assign(
+      Cluster cluster, Request request, @Nullable BitSet slots, boolean adds, RespWriter out) {
+    if (slots == null) {
+      return;
+    }
+    Topology topology = cluster.view().topology();
+    for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
+      if (adds == (topology.owner(slot) != null)) {
+        out.error("ERR Slot " + slot + (adds ? " is already busy" : " is already unassigned"));
+        return;
+      }
+    }
+    change(
+        cluster, request, out, new TopologyChange.Assign(slots, adds ? cluster.id() : null, true));
+  }
+
+  private static void flushSlots(Cluster cluster, Request request, RespWriter out) {
+    if (request.keyspace().size(0) > 0) {
+      out.error("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
+      return;
+    }
+    BitSet own = cluster.view().topology().slots(cluster.id());
+    change(cluster, request, out, new TopologyChange.Assign(own, null, false));
+  }
+
+  private static void forget(Cluster cluster, Request request, RespWriter out) {
+    String id = request.text(2);
+    Topology topology = cluster.view().topology();
+    Node self = cluster.view().self();
+    if (topology.node(id) == null) {
+      if (cluster.hasForgotten(id)) {
+        out.ok(); // tools tell every node
+      } else {
+        out.error("ERR Unknown node " + request.textOfC(2));
+      }
+    } else if (id.equals(cluster.id())) {
+      out.error("ERR I tried hard but I can't forget myself...");
+    } else if (self != null && id.equals(self.primary())) {
+      out.error("ERR Can't forget my master!");
+    } else {
+      change(cluster, request, out, new TopologyChange.Forget(id));
+    }
+  }
+
+  private static void meet(Cluster cluster, Request request, RespWriter out) {
+    if (!request.isLong(3)) {
+      out.error("ERR Invalid base port specified: " + request.textOfC(3));
+      return;
+    } else if (request.argc() > 4 && !request.isLong(4)) {
+      out.error("ERR Invalid bus port specified: " + request.textOfC(4));
+      return;
+    }
+    long port = request.longAt(3);
+    long busPort = request.argc() > 4 ? request.longAt(4) : port + BUS_PORT_DISTANCE;
+    String host = request.text(2);
+    if (port < 1 || port > PORT_MAX || busPort < 1 || busPort > PORT_MAX || !isAddress(host)) {
+      out.error(
+          "ERR Invalid node address specified: " + request.textOfC(2) + ":" + request.textOfC(3));
+      return;
+    }
+    Offload.replyOk(request, out, () -> cluster.meet(host, (int) port, (int) busPort));
+  }
+
+  /** Whether a text is an IP address, not a name. */
+  private static boolean isAddress(String host) {
+    return host.indexOf(':') >= 0 || host.matches("\\d{1,3}(\\.\\d{1,3}){3}");
+  }
+
+  private static void replicate(Cluster cluster, Request request, RespWriter out) {
+    Node node = knownNode(cluster, request, 2, out);
+    Node self = cluster.view().self();
+    if (node == null) {
+      return;
+    } else if (self != null && self.id().equals(node.id())) {
+      out.error("ERR Can't replicate myself");
+    } else if (!node.isPrimary()) {
+      out.error("ERR I can only replicate a master, not a replica.");
+    } else if (self != null
+        && self.isPrimary()
+        && (!cluster.view().topology().slots(self.id()).isEmpty()
+            || request.keyspace().size(0) > 0)) {
+      out.error("ERR To set a master the node must be empty and without assigned slots.");
+    } else {
+      change(cluster, request, out, new TopologyChange.Replicate(cluster.id(), node.id()));
+    }
+  }
+
+  private void failOver(Cluster cluster, Request request, RespWriter out) {
+    boolean isForced = request.argc() > 2 && (request.is(2, "force") || request.is(2, "takeover"));
+    Node self = cluster.view().self();
+    if (request.argc() > 3 || (request.argc() == 3 && !isForced)) {
+      out.error(Errors.SYNTAX);
+    } else if (self == null || self.isPrimary()) {
+      out.error("ERR You should send CLUSTER FAILOVER to a replica");
+    } else if (isForced) {
+      change(cluster, request, out, new TopologyChange.Promote(cluster.id(), true));
+    } else {
+      Offload.replyOk(request, out, () -> moves().takeOver());
+    }
+  }
+
+  private SlotMigrations moves() {
+    return requireNonNull(migrations.get()); // each node has them
+  }
+
+  private void reset(Cluster cluster, Request request, RespWriter out) {
+    TopologyView view = cluster.view();
+    boolean isHard = request.argc() == 3 && request.is(2, "hard");
+    Node self = view.self();
+    boolean isPrimary = replication.link() == null || (self != null && self.isPrimary());
+    if (request.argc() > 3
+        || (request.argc() == 3 && !request.is(2, "hard") && !request.is(2, "soft"))) {
+      out.error(Errors.SYNTAX);
+    } else if (isPrimary && request.keyspace().size(0) > 0) {
+      out.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
+    } else {
+      CompletableFuture<@Nullable String> error = new CompletableFuture<>();
+      CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
+      if (request.mayBlock()) {
+        request.await(() -> error.complete(cluster.reset(view, isHard)), then);
+      } else {
+        error.complete(cluster.reset(view, isHard));
+        then.handle(request, out);
+      }
+    }
+  }
+
+  private static void endReset(
+      Request request, @Nullable String error, boolean wasPrimary, RespWriter out) {
+    if (error != null) {
+      out.error(error);
+      return;
+    } else if (!wasPrimary) { // its keys were its primary's
+      request.db().flush(false);
+      Effects unused = request.effect(1).word("FLUSHDB");
+    }
+    out.ok();
+  }
+
+  private static void setConfigEpoch(Cluster cluster, Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+    } else if (request.longAt(2) < 0) {
+      out.error("ERR Invalid config epoch specified: " + request.longAt(2));
+    } else if (cluster.view().topology().nodes().size() > 1) {
+      out.error(
+          "ERR The user can assign a config epoch only when the node does not know any other"
+              + " node.");
+    } else {
+      out.ok();
+    }
+  }
+
+  private void setSlot(Cluster cluster, Request request, RespWriter out) {
+    if (!request.isLong(2) || !isSlot(request.longAt(2))) {
+      out.error(BAD_SLOT);
+      return;
+    }
+    int slot = (int) request.longAt(2);
+    if (request.is(3, "stable") && request.argc() == 4) {
+      change(cluster, request, out, new TopologyChange.Move(slot, null));
+    } else if (request.argc() == 5 && (request.is(3, "migrating") || request.is(3, "importing"))) {
+      move(cluster, request, slot, out);
+    } else if (request.argc() == 5 && request.is(3, "node")) {
+      give(cluster, request, slot, out);
+    } else {
+      out.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
+    }
+  }
+
+  /** Begins to move a slot; both nodes are told, and the second one changes nothing. */
+  private void move(Cluster cluster, Request request, int slot, RespWriter out) {
+    boolean leaves = request.is(3, "migrating");
+    Node owner = cluster.view().topology().owner(slot);
+    Node other = cluster.view().topology().node(request.text(4));
+    boolean isOwner = cluster.view().isSelf(owner);
+    if (leaves && !isOwner) {
+      out.error("ERR I'm not the owner of hash slot " + slot);
+    } else if (!leaves && isOwner) {
+      out.error("ERR I'm already the owner of hash slot " + slot);
+    } else if (other == null) {
+      out.error("ERR I don't know about node " + request.textOfC(4));
+    } else if (!other.isPrimary()) {
+      out.error("ERR Target node is not a master");
+    } else {
+      TopologyChange move = new TopologyChange.Move(slot, leaves ? other.id() : cluster.id());
+      Offload.replyOk(
+          request,
+          out,
+          () -> {
+            String refusal = leaves ? moves().refuseMoveByKeys(slot) : null;
+            String error =
+                cluster.change(refusal == null ? move : new TopologyChange.Move(slot, null));
+            return refusal == null ? error : refusal;
+          });
+    }
+  }
+
+  /** Ends the move of a slot; all nodes may be told, and only the first one changes anything. */
+  private static void give(Cluster cluster, Request request, int slot, RespWriter out) {
+    Node to = knownNode(cluster, request, 4, out);
+    if (to == null) {
+      return;
+    }
+    Node owner = cluster.view().topology().owner(slot);
+    Shard shard = request.keyspace().shardOfSlot(slot);
+    request.beginStep(shard.index());
+    Partition partition = shard.partition(0);
+    boolean hasKeys = partition != null && partition.slotSize(slot) > 0;
+    request.endStep(shard.index());
+    if (!to.isPrimary()) {
+      out.error("ERR Target node is not a master");
+    } else if (cluster.view().isSelf(owner) && !cluster.view().isSelf(to) && hasKeys) {
+      out.error(
+          "ERR Can't assign hashslot "
+              + slot
+              + " to a different node while I still hold keys for this hash slot.");
+    } else if (to.equals(owner) && cluster.view().topology().target(slot) == null) {
+      out.ok();
+    } else if (owner != null
+        && !owner.hasFailed()
+        && !to.equals(owner)
+        && !cluster.view().isSelf(owner)
+        && !cluster.view().isSelf(to)) {
+      Offload.replyOk(
+          request, out, () -> cluster.confirmOwner(slot, to.id())); // it may still have keys
+    } else {
+      BitSet slots = new BitSet();
+      slots.set(slot);
+      change(cluster, request, out, new TopologyChange.Assign(slots, to.id(), true));
+    }
+  }
+}

@@ -1,0 +1,392 @@
+package io.hydrion.command.cluster;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.SlotExport;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Endpoint;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.command.Help;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.Replication;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** The cluster as the subcommands of CLUSTER show it. */
+final class ClusterReport {
+  private final Settings settings;
+  private final Replication replication;
+
+  ClusterReport(Settings settings, Replication replication) {
+    this.settings = settings;
+    this.replication = replication;
+  }
+
+  static void help(RespWriter out) {
+    Help.reply(
+        out,
+        "CLUSTER",
+        """
+        COUNT-FAILURE-REPORTS <node-id>
+            Returns 1 when the cluster has agreed that the node has failed, else 0.
+        COUNTKEYSINSLOT <slot>
+            Counts the keys of this node in a slot.
+        GETKEYSINSLOT <slot> <count>
+            Lists keys of this node in a slot.
+        INFO
+            Returns the state of the cluster.
+        KEYSLOT <key>
+            Returns the slot of a key.
+        LINKS
+            Lists connections to other nodes.
+        MIGRATESLOTS SLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...] NODE <node-id>
+            Begins to move slots of this node, with all their keys, to another one.
+        MOVES
+            Tells which slots are on their way to and from this node.
+        MYID
+            Returns the id of this node.
+        MYSHARDID
+            Returns the id that this node has in common with its primary or replicas.
+        NODES
+            Describes all nodes, a line each.
+        REPLICAS <node-id>
+            Describes the replicas of a node.
+        SHARDS
+            Describes the slots and nodes of each shard.
+        SLOT-STATS SLOTSRANGE <start> <end> | ORDERBY key-count [LIMIT <limit>] [ASC | DESC]
+            Counts the keys in the slots of this node.
+        SLOTS
+            Lists ranges of slots, and which nodes have them.
+        ADDSLOTS <slot> [<slot> ...]
+            Gives free slots to this node.
+        ADDSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]
+            Gives ranges of free slots to this node.
+        BUMPEPOCH
+            Returns the epoch of this node, which no other node has.
+        CONFIG [<json>]
+            Returns or replaces the file that all nodes have in common.
+        DELSLOTS <slot> [<slot> ...]
+            Takes slots away from their nodes.
+        DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]
+            Takes ranges of slots away from their nodes.
+        FAILOVER [FORCE|TAKEOVER]
+            Makes this replica the primary.
+        FLUSHSLOTS
+            Takes all slots away from this node, which must be empty.
+        FORGET <node-id>
+            Removes a node from the cluster.
+        LEAVE
+            Gives all slots of this node to others, and removes it from the cluster.
+        MEET <ip> <port> [<bus-port>]
+            Unites the cluster with that of another node.
+        REPLICATE <node-id>
+            Makes this node a replica of another one.
+        RESET [HARD|SOFT]
+            Takes this node out of its cluster, without slots or keys. HARD gives it a new id.
+        SAVECONFIG
+            Makes sure that the state of the cluster is on disk.
+        SET-CONFIG-EPOCH <epoch>
+            Accepted from tools; each node has an epoch of its own already.
+        SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)
+            Begins, cancels or ends the move of a slot.
+        """);
+  }
+
+  static long epoch(Cluster cluster) {
+    Node self = cluster.view().self();
+    return self == null ? 0 : self.configEpoch();
+  }
+
+  // ---- texts
+
+  void info(Cluster cluster, Request request, RespWriter out) {
+    TopologyView view = cluster.view();
+    Topology topology = view.topology();
+    int assigned = 0;
+    int failed = 0;
+    for (Node node : topology.nodes()) {
+      int count = topology.slots(node.id()).cardinality();
+      assigned += count;
+      failed += node.hasFailed() ? count : 0;
+    }
+    long size = topology.nodes().stream().filter(node -> topology.hasSlots(node.id())).count();
+    StringBuilder text = new StringBuilder();
+    line(text, "cluster_state", cluster.isUp() ? "ok" : "fail");
+    line(text, "cluster_slots_assigned", assigned);
+    line(text, "cluster_slots_ok", assigned - failed);
+    line(text, "cluster_slots_pfail", 0);
+    line(text, "cluster_slots_fail", failed);
+    line(text, "cluster_known_nodes", topology.nodes().size());
+    line(text, "cluster_size", size);
+    line(text, "cluster_current_epoch", topology.epoch());
+    line(text, "cluster_my_epoch", epoch(cluster));
+    line(text, "cluster_stats_messages_sent", 0);
+    line(text, "cluster_stats_messages_received", 0);
+    line(text, "total_cluster_links_buffer_limit_exceeded", 0);
+    out.verbatim("txt", Bytes.of(text.toString()));
+  }
+
+  /** The moves of slots to and from this node, in the form of {@link #info}. */
+  static void moves(SlotMigrations moves, RespWriter out) {
+    SlotExport leaving = moves.departure();
+    StringBuilder text = new StringBuilder();
+    line(text, "slots_arriving", moves.arriving());
+    line(text, "slots_leaving", leaving == null ? 0 : leaving.slots().cardinality());
+    if (leaving != null) {
+      line(text, "leaving_to", leaving.to());
+      line(text, "leaving_state", leaving.state().name().toLowerCase(Locale.ROOT));
+      line(text, "leaving_bytes_sent", leaving.sent());
+    }
+    line(text, "moves_done", moves.done());
+    line(text, "moves_failed", moves.failed());
+    out.verbatim("txt", Bytes.of(text.toString()));
+  }
+
+  private static void line(StringBuilder text, String name, Object value) {
+    text.append(name).append(':').append(value).append("\r\n");
+  }
+
+  void nodes(Cluster cluster, Request request, RespWriter out) {
+    request.session().setKnowsCluster(true);
+    StringBuilder text = new StringBuilder();
+    for (Node node : cluster.view().topology().nodes()) {
+      text.append(line(cluster.view(), node)).append('\n');
+    }
+    out.verbatim("txt", Bytes.of(text.toString()));
+  }
+
+  void replicas(Cluster cluster, Request request, RespWriter out) {
+    Node primary = cluster.view().topology().node(request.text(2));
+    if (primary == null) {
+      out.error("ERR Unknown node " + request.textOfC(2));
+    } else if (!primary.isPrimary()) {
+      out.error("ERR The specified node is not a master");
+    } else {
+      List<Node> replicas = cluster.view().topology().replicas(primary.id());
+      out.array(replicas.size());
+      replicas.forEach(replica -> out.bulk(line(cluster.view(), replica)));
+    }
+  }
+
+  /** A node as a line of CLUSTER NODES. */
+  private static String line(TopologyView view, Node node) {
+    Topology topology = view.topology();
+    NodeInfo info = node.info();
+    Node primary = node.primary() == null ? null : topology.node(node.primary());
+    boolean isSelf = view.isSelf(node);
+    StringBuilder line = new StringBuilder(node.id()).append(' ').append(info.host());
+    line.append(':').append(info.port()).append('@').append(info.busPort());
+    if (!info.hostname().isEmpty()) {
+      line.append(',').append(info.hostname());
+    }
+    line.append(isSelf ? " myself," : " ")
+        .append(node.isPrimary() ? "master" : "slave")
+        .append(node.hasFailed() ? ",fail" : "")
+        .append(info.refusesFailover() ? ",nofailover " : " ")
+        .append(primary == null ? "-" : primary.id())
+        .append(" 0 0 ")
+        .append(primary == null ? node.configEpoch() : primary.configEpoch())
+        .append(node.hasFailed() ? " disconnected" : " connected");
+    for (int[] range : ranges(topology.slots(node.id()))) {
+      line.append(' ').append(range[0]);
+      if (range[1] > range[0]) {
+        line.append('-').append(range[1]);
+      }
+    }
+    if (isSelf) {
+      moves(topology, node, line);
+    }
+    return line.toString();
+  }
+
+  private static void moves(Topology topology, Node self, StringBuilder line) {
+    for (int slot = 0; slot < Slots.COUNT; slot++) {
+      Node target = topology.target(slot);
+      Node owner = topology.owner(slot);
+      if (target == null || owner == null) {
+        continue;
+      } else if (owner.id().equals(self.id())) {
+        line.append(" [").append(slot).append("->-").append(target.id()).append(']');
+      } else if (target.id().equals(self.id())) {
+        line.append(" [").append(slot).append("-<-").append(owner.id()).append(']');
+      }
+    }
+  }
+
+  /** The first and last slot of each range. */
+  private static List<int[]> ranges(BitSet slots) {
+    List<int[]> ranges = new ArrayList<>();
+    for (int first = slots.nextSetBit(0); first >= 0; ) {
+      int end = slots.nextClearBit(first);
+      ranges.add(new int[] {first, end - 1});
+      first = slots.nextSetBit(end);
+    }
+    return ranges;
+  }
+
+  // ---- structures
+
+  void slots(Cluster cluster, Request request, RespWriter out) {
+    request.session().setKnowsCluster(true);
+    Topology topology = cluster.view().topology();
+    record Range(int first, int last, Node owner) {}
+    List<Range> ranges = new ArrayList<>();
+    for (int first = 0, end; first < Slots.COUNT; first = end) {
+      Node owner = topology.owner(first);
+      end = first + 1;
+      while (end < Slots.COUNT && topology.owner(end) == owner) {
+        end++;
+      }
+      if (owner != null) {
+        ranges.add(new Range(first, end - 1, owner));
+      }
+    }
+    out.array(ranges.size());
+    for (Range range : ranges) {
+      List<Node> nodes = new ArrayList<>(List.of(range.owner));
+      for (Node replica : topology.replicas(range.owner.id())) {
+        if (!replica.hasFailed()) {
+          nodes.add(replica);
+        }
+      }
+      out.array(2 + nodes.size());
+      out.integer(range.first);
+      out.integer(range.last);
+      nodes.forEach(node -> address(node, out));
+    }
+  }
+
+  private void address(Node node, RespWriter out) {
+    Endpoint endpoint = Endpoint.of(settings);
+    NodeInfo info = node.info();
+    out.array(4);
+    host(endpoint, info, out);
+    out.integer(info.port());
+    out.bulk(node.id());
+    boolean hasIp = endpoint != Endpoint.IP;
+    boolean hasHostname = endpoint != Endpoint.HOSTNAME && !info.hostname().isEmpty();
+    out.map((hasIp ? 1 : 0) + (hasHostname ? 1 : 0));
+    if (hasIp) {
+      out.bulk("ip");
+      out.bulk(info.host());
+    }
+    if (hasHostname) {
+      out.bulk("hostname");
+      out.bulk(info.hostname());
+    }
+  }
+
+  private static void host(Endpoint endpoint, NodeInfo info, RespWriter out) {
+    if (endpoint == Endpoint.UNKNOWN) {
+      out.nil();
+    } else {
+      out.bulk(endpoint.host(info));
+    }
+  }
+
+  void shards(Cluster cluster, Request request, RespWriter out) {
+    request.session().setKnowsCluster(true);
+    Topology topology = cluster.view().topology();
+    List<Node> primaries = topology.nodes().stream().filter(Node::isPrimary).toList();
+    out.array(primaries.size());
+    for (Node primary : primaries) {
+      out.map(2);
+      out.bulk("slots");
+      List<int[]> ranges = ranges(topology.slots(primary.id()));
+      out.array(2L * ranges.size());
+      for (int[] range : ranges) {
+        out.integer(range[0]);
+        out.integer(range[1]);
+      }
+      List<Node> nodes = new ArrayList<>(List.of(primary));
+      nodes.addAll(topology.replicas(primary.id()));
+      out.bulk("nodes");
+      out.array(nodes.size());
+      nodes.forEach(node -> describe(cluster, node, out));
+    }
+  }
+
+  private void describe(Cluster cluster, Node node, RespWriter out) {
+    NodeInfo info = node.info();
+    boolean hasHostname = !info.hostname().isEmpty();
+    out.map(hasHostname ? 8 : 7);
+    out.bulk("id");
+    out.bulk(node.id());
+    out.bulk("port");
+    out.integer(info.port());
+    out.bulk("ip");
+    out.bulk(info.host());
+    out.bulk("endpoint");
+    host(Endpoint.of(settings), info, out);
+    if (hasHostname) {
+      out.bulk("hostname");
+      out.bulk(info.hostname());
+    }
+    out.bulk("role");
+    out.bulk(node.isPrimary() ? "master" : "replica");
+    out.bulk("replication-offset");
+    out.integer(
+        cluster.view().isSelf(node)
+            ? replication.history().offset()
+            : cluster.authority().offset(node.id()));
+    out.bulk("health");
+    out.bulk(health(node));
+  }
+
+  /** A replica that is not in sync may not become the primary, and clients should not read it. */
+  private static String health(Node node) {
+    boolean isWhole = node.isPrimary() || node.isInSync();
+    return node.hasFailed() ? "fail" : isWhole ? "online" : "loading";
+  }
+
+  void links(Cluster cluster, Request request, RespWriter out) {
+    TopologyView view = cluster.view();
+    List<MetadataQuorum.Link> links =
+        cluster.authority().links().stream()
+            .filter(
+                link ->
+                    view.topology().node(link.node()) != null && !link.node().equals(cluster.id()))
+            .toList();
+    out.array(links.size());
+    for (MetadataQuorum.Link link : links) {
+      out.map(6);
+      out.bulk("direction");
+      out.bulk(link.isOutgoing() ? "to" : "from");
+      out.bulk("node");
+      out.bulk(link.node());
+      out.bulk("create-time");
+      out.integer(link.createdMillis());
+      out.bulk("events");
+      out.bulk(link.unsentBytes() > 0 ? "rw" : "r");
+      out.bulk("send-buffer-allocated");
+      out.integer(link.unsentBytes());
+      out.bulk("send-buffer-used");
+      out.integer(link.unsentBytes());
+    }
+  }
+
+  void myShardId(Cluster cluster, Request request, RespWriter out) {
+    out.bulk(shardId(cluster.view().topology(), cluster.view().self(), cluster.id()));
+  }
+
+  /** What a primary and its replicas have in common: the lowest of their ids. */
+  private static String shardId(Topology topology, @Nullable Node node, String id) {
+    if (node == null) {
+      return id;
+    }
+    String primary = node.primary() == null ? node.id() : node.primary();
+    return topology.replicas(primary).stream()
+        .map(Node::id)
+        .reduce(primary, (a, b) -> a.compareTo(b) < 0 ? a : b);
+  }
+}

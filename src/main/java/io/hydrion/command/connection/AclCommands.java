@@ -1,0 +1,395 @@
+package io.hydrion.command.connection;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.acl.AclLog;
+import io.hydrion.acl.AclRules;
+import io.hydrion.acl.Denial;
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.cluster.SharedState;
+import io.hydrion.command.Help;
+import io.hydrion.command.Offload;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** ACL: users, and what they may do. */
+public final class AclCommands {
+  private static final Logger LOG = LogManager.getLogger(AclCommands.class);
+  private static final int OPEN = NOSCRIPT | LOADING | STALE;
+  private static final int SECRET = OPEN | ADMIN;
+
+  private static final int PASSWORD_BITS = 256;
+  private static final int PASSWORD_BITS_MAX = 4096;
+  private static final int LOG_ENTRIES = 10;
+
+  private static final String NO_FILE =
+      "ERR This Redis instance is not configured to use an ACL file. You may want to specify users"
+          + " via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a"
+          + " Redis configuration file set) in order to store users in the Redis configuration.";
+
+  private static final String HELP =
+      """
+      CAT [<category>]
+          Lists the categories of commands, or the commands of one.
+      DELUSER <username> [<username> ...]
+          Deletes users and closes their connections.
+      DRYRUN <username> <command> [<arg> ...]
+          Tells whether a user may run a command, without running it.
+      GENPASS [<bits>]
+          Generates a password of 256 random bits, or as many as given.
+      GETUSER <username>
+          Shows the rights of a user.
+      LIST
+          Shows all users as lines of a configuration file.
+      LOAD
+          Replaces the users by those of the ACL file.
+      LOG [<count> | RESET]
+          Shows what has been refused lately, or forgets it.
+      SAVE
+          Writes the users to the ACL file.
+      SETUSER <username> <rule> [<rule> ...]
+          Creates or changes a user.
+      USERS
+          Lists the names of the users.
+      WHOAMI
+          Returns the user of this connection.
+      """;
+
+  private final ServerContext environment;
+  private final Supplier<@Nullable SharedState> sharedState;
+
+  public AclCommands(ServerContext environment, Supplier<@Nullable SharedState> sharedState) {
+    this.environment = environment;
+    this.sharedState = sharedState;
+  }
+
+  private Users users() {
+    return environment.users();
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    CommandDefinition acl =
+        row("ACL", -2, "server", "6.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages users and what they may do.")
+            .container();
+    describing(acl);
+    changing(acl);
+    return List.of(acl);
+  }
+
+  private void describing(CommandDefinition acl) {
+    acl.sub("CAT", -2, "6.0.0", OPEN, "[category]")
+        .complexity("O(1)")
+        .summary("Lists the categories of commands, or the commands of one.")
+        .run(AclCommands::categories);
+    acl.sub("DRYRUN", -4, "7.0.0", SECRET, "username command [arg [arg ...]]")
+        .complexity("O(1)")
+        .summary("Tells whether a user may run a command, without running it.")
+        .run(this::dryRun);
+    acl.sub("GENPASS", -2, "6.0.0", OPEN, "[bits:integer]")
+        .complexity("O(1)")
+        .summary("Generates a random password.")
+        .run(this::generatePassword);
+    acl.sub("GETUSER", 3, "6.0.0", SECRET, "username")
+        .complexity("O(N), N = rules of the user")
+        .summary("Shows the rights of a user.")
+        .history("6.2.0", "shows channels")
+        .history("7.0.0", "shows selectors, and keys and channels as rules")
+        .run(this::show);
+    acl.sub("HELP", 2, "6.0.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run((request, out) -> Help.reply(out, "ACL", HELP));
+    acl.sub("LIST", 2, "6.0.0", SECRET, "")
+        .complexity("O(N), N = users")
+        .summary("Shows all users as lines of a configuration file.")
+        .run((request, out) -> texts(users().all().stream().map(User::toString).toList(), out));
+    acl.sub("LOG", -2, "6.0.0", SECRET, "[operation=<count:integer | RESET>]")
+        .complexity("O(N), N = entries shown")
+        .summary("Shows which commands and logins have been refused lately.")
+        .history("7.2.0", "shows the ID and the times of each entry")
+        .run(this::log);
+    acl.sub("USERS", 2, "6.0.0", SECRET, "")
+        .complexity("O(N), N = users")
+        .summary("Lists the names of the users.")
+        .run((request, out) -> texts(users().all().stream().map(User::name).toList(), out));
+    acl.sub("WHOAMI", 2, "6.0.0", OPEN, "")
+        .complexity("O(1)")
+        .summary("Returns the user of this connection.")
+        .run((request, out) -> out.bulk(request.session().user()));
+  }
+
+  private void changing(CommandDefinition acl) {
+    acl.sub("DELUSER", -3, "6.0.0", SECRET, "username [username ...]")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = connected clients")
+        .summary("Deletes users and closes their connections.")
+        .run(this::delete);
+    acl.sub("LOAD", 2, "6.0.0", SECRET, "")
+        .complexity("O(N), N = users")
+        .summary("Replaces the users by those of the ACL file.")
+        .run(this::load);
+    acl.sub("SAVE", 2, "6.0.0", SECRET, "")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = users")
+        .summary("Writes the users to the ACL file.")
+        .run(this::save);
+    acl.sub("SETUSER", -3, "6.0.0", SECRET, "username [rule [rule ...]]")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = rules")
+        .summary("Creates or changes a user.")
+        .history("6.2.0", "takes rules about channels")
+        .history("7.0.0", "takes selectors, and separate rules for reading and writing keys")
+        .run(this::set);
+  }
+
+  private static void texts(List<String> all, RespWriter out) {
+    out.array(all.size());
+    all.forEach(text -> out.bulk(text));
+  }
+
+  // ---- describing
+
+  private static void categories(Request request, RespWriter out) {
+    if (request.argc() > 3) {
+      unknown(request, out);
+    } else if (request.argc() == 2) {
+      texts(CommandSpec.CATEGORIES, out);
+    } else {
+      String category = request.text(2).toLowerCase(Locale.ROOT);
+      if (CommandSpec.CATEGORIES.contains(category)) {
+        texts(
+            request.worker().environment().commands().all().stream()
+                .filter(command -> command.categories().contains(category))
+                .map(CommandSpec::fullName)
+                .toList(),
+            out);
+      } else {
+        out.error("ERR Unknown category '" + request.text(2, 128) + "'");
+      }
+    }
+  }
+
+  private static void unknown(Request request, RespWriter out) {
+    out.error(
+        "ERR unknown subcommand or wrong number of arguments for '"
+            + request.text(1, 128)
+            + "'. Try ACL HELP.");
+  }
+
+  private void dryRun(Request request, RespWriter out) {
+    User user = users().find(request.text(2));
+    if (user == null) {
+      out.error("ERR User '" + request.textOfC(2) + "' not found");
+      return;
+    }
+    CommandSpec command = environment.commands().find(request.text(3));
+    if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
+      command = command.subcommands().get(request.text(4).toLowerCase(Locale.ROOT));
+    }
+    if (command == null) {
+      out.error("ERR Command '" + request.textOfC(3) + "' not found");
+      return;
+    }
+    Request inner = request.tail(command, 3);
+    if (!command.accepts(inner.argc())) {
+      out.error(Errors.wrongArity(command.fullName()));
+      return;
+    }
+    Denial denial = user.check(command, inner);
+    if (denial == null) {
+      out.ok();
+    } else {
+      String object = inner.text(denial.argument());
+      out.bulk(denial.describe(user.name(), command.fullName(), object));
+    }
+  }
+
+  private void generatePassword(Request request, RespWriter out) {
+    long bits = PASSWORD_BITS;
+    if (request.argc() > 3) {
+      unknown(request, out);
+      return;
+    }
+    if (request.argc() == 3) {
+      if (!request.isLong(2)) {
+        out.error(Errors.NOT_INTEGER);
+        return;
+      }
+      bits = request.longAt(2);
+    }
+    if (bits <= 0 || bits > PASSWORD_BITS_MAX) {
+      out.error(
+          "ERR ACL GENPASS argument must be the number of bits for the output password, a positive"
+              + " number up to "
+              + PASSWORD_BITS_MAX);
+      return;
+    }
+    out.bulk(users().randomPassword((int) (bits + 3) / 4));
+  }
+
+  private void show(Request request, RespWriter out) {
+    request.redact(2);
+    User user = users().find(request.text(2));
+    if (user == null) {
+      out.nil();
+      return;
+    }
+    AclRules rights = user.rights();
+    out.map(6);
+    out.bulk("flags");
+    out.set(rights.flags().size());
+    rights.flags().forEach(out::bulk);
+    out.bulk("passwords");
+    texts(rights.passwords(), out);
+    describe(rights.describeRoot(), out);
+    out.bulk("selectors");
+    out.array(rights.describeSelectors().size());
+    for (AclRules.Description selector : rights.describeSelectors()) {
+      out.map(3);
+      describe(selector, out);
+    }
+  }
+
+  private static void describe(AclRules.Description rules, RespWriter out) {
+    out.bulk("commands");
+    out.bulk(rules.commands());
+    out.bulk("keys");
+    out.bulk(rules.keys());
+    out.bulk("channels");
+    out.bulk(rules.channels());
+  }
+
+  private void log(Request request, RespWriter out) {
+    AclLog log = users().log();
+    long count = LOG_ENTRIES;
+    if (request.argc() > 3) {
+      unknown(request, out);
+      return;
+    }
+    if (request.argc() == 3) {
+      if (request.is(2, "reset")) {
+        log.clear();
+        out.ok();
+        return;
+      } else if (!request.isLong(2)) {
+        out.error(Errors.NOT_INTEGER);
+        return;
+      }
+      count = Math.max(0, request.longAt(2));
+    }
+    List<AclLog.Entry> entries = log.newest(count);
+    out.array(entries.size());
+    entries.forEach(entry -> describe(entry, request.now(), out));
+  }
+
+  private static void describe(AclLog.Entry entry, long nowMillis, RespWriter out) {
+    out.map(10);
+    out.bulk("count");
+    out.integer(entry.count());
+    out.bulk("reason");
+    out.bulk(entry.reason().name().toLowerCase(Locale.ROOT));
+    out.bulk("context");
+    out.bulk(entry.context().toString());
+    out.bulk("object");
+    out.bulk(entry.object());
+    out.bulk("username");
+    out.bulk(entry.user());
+    out.bulk("age-seconds");
+    out.real((nowMillis - entry.updatedMillis()) / 1000.0);
+    out.bulk("client-info");
+    out.bulk(entry.client());
+    out.bulk("entry-id");
+    out.integer(entry.id());
+    out.bulk("timestamp-created");
+    out.integer(entry.createdMillis());
+    out.bulk("timestamp-last-updated");
+    out.integer(entry.updatedMillis());
+  }
+
+  // ---- changing
+
+  private void set(Request request, RespWriter out) {
+    redactNames(request);
+    List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
+    String name = request.text(2);
+    SharedState shared = sharedState.get();
+    if (shared == null) {
+      out.okOr(users().set(name, rules));
+    } else {
+      Offload.replyOk(request, out, () -> shared.setUser(name, rules));
+    }
+  }
+
+  private static void redactNames(Request request) {
+    for (int i = 2; i < request.argc(); i++) {
+      request.redact(i);
+    }
+  }
+
+  private static void replyOk(@Nullable String error, RespWriter out) {
+    out.okOr(error == null ? null : "ERR " + error);
+  }
+
+  private void delete(Request request, RespWriter out) {
+    redactNames(request);
+    List<String> names = IntStream.range(2, request.argc()).mapToObj(request::text).toList();
+    SharedState shared = sharedState.get();
+    if (names.contains("default")) {
+      out.error("ERR The 'default' user cannot be removed");
+    } else if (shared != null) {
+      long count = names.stream().distinct().filter(name -> users().find(name) != null).count();
+      Offload.run(
+          request,
+          out,
+          () -> Optional.ofNullable(shared.deleteUsers(names)),
+          (error, to) -> error.ifPresentOrElse(to::error, () -> to.integer(count)));
+    } else {
+      out.integer(names.stream().filter(users()::remove).count());
+    }
+  }
+
+  private void load(Request request, RespWriter out) {
+    SharedState shared = sharedState.get();
+    if (request.settings().aclfile().isEmpty()) {
+      out.error(NO_FILE);
+    } else if (shared != null) {
+      Offload.replyOk(request, out, shared::loadUsers);
+    } else {
+      out.okOr(users().load());
+    }
+  }
+
+  private void save(Request request, RespWriter out) {
+    if (request.settings().aclfile().isEmpty()) {
+      out.error(NO_FILE);
+      return;
+    }
+    try {
+      users().save();
+      out.ok();
+    } catch (IOException e) {
+      LOG.warn("Cannot write the ACL file", e);
+      out.error(
+          "ERR There was an error trying to save the ACLs. Please check the server logs for more"
+              + " information");
+    }
+  }
+}

@@ -1,0 +1,562 @@
+package io.hydrion.command.connection;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.execution.Blocking;
+import io.hydrion.execution.ClientInfo;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.dispatch.ClientLifecycle;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+
+/** CLIENT: manages connections. */
+public final class ClientCommands {
+  private final ServerContext environment;
+  private final ClientLifecycle clients;
+  private final Pause pause;
+  private final CommandExecutor execution;
+
+  public ClientCommands(
+      ServerContext environment, ClientLifecycle clients, Pause pause, CommandExecutor execution) {
+    this.environment = environment;
+    this.clients = clients;
+    this.pause = pause;
+    this.execution = execution;
+  }
+
+  static final String BAD_NAME =
+      "ERR Client names cannot contain spaces, newlines or special characters.";
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(client());
+  }
+
+  private CommandDefinition client() {
+    CommandDefinition c =
+        row("CLIENT", -2, "connection", "2.4.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages client connections.")
+            .container();
+    own(c);
+    others(c);
+    return c;
+  }
+
+  /** Subcommands about the connection that sends them. */
+  private void own(CommandDefinition c) {
+    c.sub("ACKS", 3, "8.0.0", NOSCRIPT | LOADING | STALE, "mode=<DEFAULT | ASYNC | IN-SYNC>")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Decides whether this connection's replies wait for the replicas of a cluster.")
+        .run(this::acks);
+    c.sub(
+            "CAPA",
+            -3,
+            "8.0.0",
+            NOSCRIPT | LOADING | STALE | ALLOW_BUSY,
+            "capability [capability ...]")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Says what this client can do: REDIRECT means that it follows redirections.")
+        .run(ClientCommands::capabilities);
+    c.sub("GETNAME", 2, "2.6.9", NOSCRIPT | LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Shows the name of this connection.")
+        .run(ClientCommands::getName);
+    c.sub("GETREDIR", 2, "6.0.0", NOSCRIPT | LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary(
+            "Returns the ID of the client that receives this connection's invalidation messages.")
+        .run(ClientCommands::getRedirection);
+    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(ClientCommands::help);
+    c.sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Returns the ID of this connection.")
+        .run(ClientCommands::id);
+    c.sub("IMPORT-SOURCE", 3, "8.1.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Shows expired keys to this connection, which copies keys in import-mode.")
+        .run(ClientCommands::importSource);
+    c.sub("INFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
+        .acl("connection")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Describes this connection in one line.")
+        .run(this::info);
+    c.sub("NO-EVICT", 3, "7.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary(
+            "Exempts this connection from eviction when clients use too much memory, or stops doing"
+                + " so.")
+        .run(ClientCommands::noEvict);
+    c.sub("NO-TOUCH", 3, "7.2.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Controls whether this connection's commands update the LRU and LFU data of keys.")
+        .run(ClientCommands::noTouch);
+    c.sub("REPLY", 3, "3.2.0", NOSCRIPT | LOADING | STALE, "<ON | OFF | SKIP>")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Turns this connection's replies on, off, or off for one command.")
+        .run(ClientCommands::reply);
+    c.sub(
+            "SETINFO",
+            4,
+            "7.2.0",
+            NOSCRIPT | LOADING | STALE,
+            "attr=<LIB-NAME libname | LIB-VER libver>")
+        .acl("connection")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(1)")
+        .summary("Records the name or version of the client library in use.")
+        .run(ClientCommands::setInfo);
+    c.sub("SETNAME", 3, "2.6.9", NOSCRIPT | LOADING | STALE, "connection-name")
+        .acl("connection")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(1)")
+        .summary("Names this connection.")
+        .run(ClientCommands::setName);
+    c.sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Shows the client-side caching settings of this connection.")
+        .run(ClientCommands::trackingInfo);
+  }
+
+  /** Subcommands about all connections. */
+  private void others(CommandDefinition c) {
+    c.sub(
+            "KILL",
+            -3,
+            "2.4.0",
+            ADMIN | NOSCRIPT | LOADING | STALE,
+            "filter=<ip:port~2.8.12 | new-format=<[ID client-id]^2.8.12 | [TYPE"
+                + " normal_master_slave_pubsub=<NORMAL | MASTER^3.2.0 | SLAVE | REPLICA^5.0.0 |"
+                + " PUBSUB>]^2.8.12 | [USER username] | [ADDR ip:port] | [LADDR ip:port]^6.2.0 |"
+                + " [SKIPME <YES | NO>] | [MAXAGE maxage]^7.4.0> [...]>")
+        .acl("connection")
+        .complexity("O(N), N = connections")
+        .summary("Closes connections, selected by address or by filters.")
+        .history("2.8.12", "takes filters as well as an address")
+        .history("2.8.12", "filter ID")
+        .history("3.2.0", "TYPE knows master")
+        .history("5.0.0", "TYPE says replica, slave still works")
+        .history("6.2.0", "filter LADDR")
+        .history("7.4.0", "filter MAXAGE")
+        .run(this::kill);
+    c.sub(
+            "LIST",
+            -2,
+            "2.4.0",
+            ADMIN | NOSCRIPT | LOADING | STALE,
+            "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>]^5.0.0 id=[ID client-id [client-id"
+                + " ...]]^6.2.0")
+        .acl("connection")
+        .tips("nondeterministic_output")
+        .complexity("O(N), N = connections")
+        .summary("Lists the connections, one per line.")
+        .history("2.8.12", "field id")
+        .history("5.0.0", "filter TYPE")
+        .history("6.0.0", "field user")
+        .history("6.2.0", "fields argv-mem, tot-mem, laddr and redir, filter ID")
+        .history("7.0.0", "fields resp, multi-mem, rbs and rbp")
+        .history("7.0.3", "field ssub")
+        .history("7.2.0", "fields lib-name and lib-ver")
+        .run(this::list);
+    c.sub(
+            "PAUSE",
+            -3,
+            "2.9.50",
+            ADMIN | NOSCRIPT | LOADING | STALE,
+            "timeout mode=[WRITE | ALL]^6.2.0")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Suspends the commands of all clients for a while.")
+        .history("6.2.0", "a mode; WRITE holds back writes only")
+        .run(this::pause);
+    c.sub("UNBLOCK", -3, "5.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "client-id [TIMEOUT | ERROR]")
+        .acl("connection")
+        .complexity("O(log N), N = connections")
+        .summary("Unblocks a client that waits in a blocking command.")
+        .run(this::unblock);
+    c.sub("UNPAUSE", 2, "6.2.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(N), N = paused clients")
+        .summary("Ends a pause and resumes the suspended clients.")
+        .run(this::unpause);
+  }
+
+  private void acks(Request request, RespWriter out) {
+    if (request.is(2, "default")) {
+      request.session().setAcks(Session.Acks.DEFAULT);
+    } else if (request.is(2, "async")) {
+      request.session().setAcks(Session.Acks.ASYNC);
+    } else if (!request.is(2, "in-sync")) {
+      out.error(Errors.SYNTAX);
+      return;
+    } else if (!request.settings().clusterEnabled()) {
+      out.error(Errors.CLUSTER_DISABLED);
+      return;
+    } else {
+      environment.conditions().holdForClients();
+      request.session().setAcks(Session.Acks.IN_SYNC);
+    }
+    out.ok();
+  }
+
+  private static void capabilities(Request request, RespWriter out) {
+    for (int i = 2; i < request.argc(); i++) {
+      if (request.is(i, "redirect")) {
+        request.session().setFollowsRedirects();
+      }
+    }
+    out.ok();
+  }
+
+  private static void getName(Request request, RespWriter out) {
+    String name = request.session().name();
+    if (name.isEmpty()) {
+      out.nil();
+    } else {
+      out.bulk(name);
+    }
+  }
+
+  private static void getRedirection(Request request, RespWriter out) {
+    out.integer(-1);
+  }
+
+  private static void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "CLIENT",
+        """
+        ACKS (DEFAULT|ASYNC|IN-SYNC)
+            Decides whether replies wait for the replicas of a cluster.
+        CAPA <capability> [<capability> ...]
+            Says what this client can do. REDIRECT: it follows redirections.
+        GETREDIR
+            Returns the ID of the client that receives the invalidation messages.
+        GETNAME
+            Returns this connection's name.
+        ID
+            Returns this connection's ID.
+        IMPORT-SOURCE (ON|OFF)
+            Shows expired keys to this connection, which copies keys in import-mode.
+        INFO
+            Describes this connection.
+        KILL <ip:port>
+            Closes the connection from that address.
+        KILL <option> <value> [<option> <value> [...]]
+            Closes the connections that pass all filters:
+            * ADDR (<ip:port>|<unixsocket>:0)
+              by the client's address
+            * LADDR (<ip:port>|<unixsocket>:0)
+              by the server's address
+            * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)
+              by type of client
+            * USER <username>
+              by user
+            * SKIPME (YES|NO)
+              whether to spare this connection (default: yes)
+            * ID <client-id>
+              by ID
+            * MAXAGE <seconds>
+              connected for at least this long
+            * IDLE <seconds>, NAME <name>, FLAGS <flags>, LIB-NAME <name>, LIB-VER <version>,
+              DB <db>, CAPA <capabilities>, IP <ip>
+              by what CLIENT LIST shows
+            * NOT-ID, NOT-TYPE, NOT-ADDR, ...
+              the opposite of a filter
+        LIST [options ...]
+            Lists the connections that pass the same filters.
+        UNPAUSE
+            Ends a pause.
+        PAUSE <timeout> [WRITE|ALL]
+            Suspends all commands, or only writes, for <timeout> milliseconds.
+        REPLY (ON|OFF|SKIP)
+            Turns this connection's replies on or off, or skips one.
+        SETNAME <name>
+            Names this connection <name>.
+        UNBLOCK <clientid> [TIMEOUT|ERROR]
+            Unblocks a client that waits in a blocking command.
+        TRACKINGINFO
+            Shows the client-side caching settings of this connection.
+        NO-EVICT (ON|OFF)
+            Exempts this connection from eviction for client memory, or not.
+        NO-TOUCH (ON|OFF)
+            Stops this connection's commands from updating LRU and LFU data, or not.
+        SETINFO <option> <value>
+            Records the client library: LIB-NAME or LIB-VER.
+        """);
+  }
+
+  private static void id(Request request, RespWriter out) {
+    out.integer(request.session().id());
+  }
+
+  private static void importSource(Request request, RespWriter out) {
+    if (!request.settings().flag("import-mode") && !request.is(2, "off")) {
+      out.error("ERR Server is not in import mode");
+    } else if (isSwitch(request, out)) {
+      request.session().setImportSource(request.is(2, "on"));
+      out.ok();
+    }
+  }
+
+  private void info(Request request, RespWriter out) {
+    StringBuilder text = new StringBuilder();
+    text.append(ClientInfo.of(request.session(), request)).append('\n');
+    out.verbatim("txt", Bytes.of(text.toString()));
+  }
+
+  private static void noEvict(Request request, RespWriter out) {
+    if (isSwitch(request, out)) {
+      request.session().setNoEvict(request.is(2, "on"));
+      out.ok();
+    }
+  }
+
+  /** Whether the argument is "on" or "off"; otherwise the error has been replied. */
+  private static boolean isSwitch(Request request, RespWriter out) {
+    boolean is = request.is(2, "on") || request.is(2, "off");
+    if (!is) {
+      out.error(Errors.SYNTAX);
+    }
+    return is;
+  }
+
+  private static void noTouch(Request request, RespWriter out) {
+    if (isSwitch(request, out)) {
+      request.session().setNoTouch(request.is(2, "on"));
+      out.ok();
+    }
+  }
+
+  private static void reply(Request request, RespWriter out) {
+    Session session = request.session();
+    if (request.is(2, "on")) {
+      session.replyOn();
+      out.setMuted(false);
+      out.ok();
+    } else if (request.is(2, "off")) {
+      session.replyOff();
+      out.setMuted(true);
+    } else if (request.is(2, "skip")) {
+      session.skipNextReply();
+    } else {
+      out.error(Errors.SYNTAX);
+    }
+  }
+
+  private static void setInfo(Request request, RespWriter out) {
+    boolean isName = request.is(2, "lib-name");
+    if (!isName && !request.is(2, "lib-ver")) {
+      out.error("ERR Unrecognized option '" + request.textOfC(2) + "'");
+    } else if (!isPlain(request, 3)) {
+      out.error(
+          "ERR " + request.text(2) + " cannot contain spaces, newlines or special characters.");
+    } else {
+      if (isName) {
+        request.session().setLibraryName(request.text(3));
+      } else {
+        request.session().setLibraryVersion(request.text(3));
+      }
+      out.ok();
+    }
+  }
+
+  /**
+   * Whether an argument may appear in a line of CLIENT LIST: up to its first zero byte it has only
+   * printable ASCII and no blanks.
+   */
+  static boolean isPlain(Request request, int i) {
+    byte[] bytes = request.bytes();
+    for (int at = request.offset(i), end = at + request.length(i);
+        at < end && bytes[at] != 0;
+        at++) {
+      if (bytes[at] < '!' || bytes[at] > '~') {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private static void setName(Request request, RespWriter out) {
+    if (isPlain(request, 2)) {
+      request.session().setName(request.text(2));
+      out.ok();
+    } else {
+      out.error(BAD_NAME);
+    }
+  }
+
+  private static void trackingInfo(Request request, RespWriter out) {
+    out.map(3);
+    out.bulk("flags");
+    out.set(1);
+    out.bulk("off");
+    out.bulk("redirect");
+    out.integer(-1);
+    out.bulk("prefixes");
+    out.array(0);
+  }
+
+  private void kill(Request request, RespWriter out) {
+    ClientFilter filter = newFilter(request, request.argc() > 3);
+    if (request.argc() == 3) {
+      filter.address(request.text(2));
+    } else {
+      String error = filter.parse(2);
+      if (error != null) {
+        out.error(error);
+        return;
+      }
+    }
+    int killed = 0;
+    boolean self = false;
+    for (Session session : environment.sessions().sorted()) {
+      if (filter.matches(session)) {
+        if (session == request.session()) {
+          self = true;
+        } else {
+          clients.kill(session);
+        }
+        killed++;
+      }
+    }
+    if (request.argc() > 3) {
+      out.integer(killed);
+    } else if (killed > 0) {
+      out.ok();
+    } else {
+      out.error("ERR No such client");
+    }
+    if (self) {
+      request.session().closeAfterReply();
+      out.setMuted(true);
+    }
+  }
+
+  private ClientFilter newFilter(Request request, boolean skipsSelf) {
+    return new ClientFilter(request, environment.keyspace().databases(), skipsSelf);
+  }
+
+  private void list(Request request, RespWriter out) {
+    boolean isById = request.argc() > 3 && request.is(2, "id");
+    List<Session> sessions;
+    if (isById && IntStream.range(3, request.argc()).allMatch(request::isLong)) {
+      sessions = named(request);
+    } else {
+      ClientFilter filter = newFilter(request, false);
+      String error = filter.parse(2);
+      if (error != null) {
+        out.error(isById ? "ERR Invalid client ID" : error); // as in Redis
+        return;
+      }
+      sessions = environment.sessions().sorted().stream().filter(filter::matches).toList();
+    }
+    StringBuilder text = new StringBuilder();
+    for (Session session : sessions) {
+      text.append(ClientInfo.of(session, request)).append('\n');
+    }
+    out.verbatim("txt", Bytes.of(text.toString()));
+  }
+
+  /** The clients with the given IDs, in that order. */
+  private List<Session> named(Request request) {
+    List<Session> found = new ArrayList<>();
+    for (int i = 3; i < request.argc(); i++) {
+      Session session = environment.sessions().find(request.longAt(i));
+      if (session != null) {
+        found.add(session);
+      }
+    }
+    return found;
+  }
+
+  private void pause(Request request, RespWriter out) {
+    if (request.argc() > 4) {
+      out.error(wrongUse(request));
+      return;
+    }
+    boolean writes = request.argc() == 4 && request.is(3, "write");
+    if (request.argc() == 4 && !writes && !request.is(3, "all")) {
+      out.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+    } else if (!request.isLong(2)) {
+      out.error(Errors.TIMEOUT_NOT_INTEGER);
+    } else if (request.longAt(2) < 0) {
+      out.error(Errors.TIMEOUT_NEGATIVE);
+    } else if (request.longAt(2) > Long.MAX_VALUE - request.now()) {
+      out.error(Errors.TIMEOUT_TOO_LARGE);
+    } else {
+      pause.begin(writes ? Pause.Mode.WRITES : Pause.Mode.ALL, request.now() + request.longAt(2));
+      out.ok();
+    }
+  }
+
+  private static String wrongUse(Request request) {
+    return "ERR unknown subcommand or wrong number of arguments for '"
+        + request.text(1)
+        + "'. Try CLIENT HELP.";
+  }
+
+  private void unblock(Request request, RespWriter out) {
+    if (request.argc() > 4) {
+      out.error(wrongUse(request));
+      return;
+    }
+    boolean withError = request.argc() == 4 && request.is(3, "error");
+    if (request.argc() == 4 && !withError && !request.is(3, "timeout")) {
+      out.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+    } else if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+    } else {
+      Session session = environment.sessions().find(request.longAt(2));
+      Session.Forwarding forwarding = session == null ? null : session.forwarding();
+      if (session != null && execution.blocking().unblock(request.worker(), session, withError)) {
+        out.integer(1);
+      } else if (forwarding != null && request.mayOffload()) {
+        replyLater(request.session(), forwarding.unblock(withError));
+      } else {
+        out.integer(0);
+      }
+    }
+  }
+
+  private void unpause(Request request, RespWriter out) {
+    CompletableFuture<Void> resumed = pause.unpause();
+    if (resumed.isDone() || !request.mayOffload()) {
+      out.ok();
+    } else {
+      replyLater(request.session(), resumed.thenApply(done -> Bytes.of("+OK\r\n")));
+    }
+  }
+
+  private static void replyLater(Session session, CompletableFuture<byte[]> reply) {
+    session.setHalt(Session.Halt.BLOCKED);
+    var unused = reply.thenAccept(bytes -> Blocking.release(session, bytes, 0, null));
+  }
+}

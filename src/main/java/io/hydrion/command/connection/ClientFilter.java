@@ -1,0 +1,214 @@
+package io.hydrion.command.connection;
+
+import io.hydrion.execution.ClientInfo;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.session.Session;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/** Selects clients for CLIENT KILL and CLIENT LIST: those that match all given filters. */
+final class ClientFilter {
+  /** The type of a client. */
+  enum Kind {
+    NORMAL,
+    PUBSUB,
+    REPLICA,
+    MASTER;
+
+    /** A client in MONITOR mode counts as a normal one. */
+    static Kind of(Session session) {
+      return switch (session.peer()) {
+        case REPLICA -> REPLICA;
+        case PRIMARY -> MASTER;
+        case CLIENT, NODE -> session.isSubscribed() ? PUBSUB : NORMAL;
+      };
+    }
+  }
+
+  private static final String NOT = "not-";
+
+  /** All flags of Valkey, including those that no client has here. */
+  private static final String FLAGS = "OSMPxbtRBdcuAUreTIiEN";
+
+  private final Request q;
+  private final int databases;
+
+  /** What clients are tested for, by the name of the filter: a later one replaces an earlier. */
+  private final Map<String, Predicate<Session>> tests = new HashMap<>();
+
+  /** The position after the filter that is being parsed. */
+  private int next;
+
+  private String error = "";
+
+  /**
+   * @param databases how many there are
+   * @param skipsSelf whether the client that asks is left out, unless SKIPME says otherwise
+   */
+  ClientFilter(Request request, int databases, boolean skipsSelf) {
+    this.q = request;
+    this.databases = databases;
+    tests.put("skipme", session -> !skipsSelf || session != request.session());
+  }
+
+  /** Adds a filter for an address. */
+  void address(String wanted) {
+    tests.put("addr", session -> wanted.equals(session.address()));
+  }
+
+  boolean matches(Session session) {
+    return tests.values().stream().allMatch(test -> test.test(session));
+  }
+
+  /** Parses the filters from an argument on; returns the error if they are invalid. */
+  @Nullable String parse(int from) {
+    for (int i = from; i < q.argc(); i = next) {
+      next = i + 2;
+      String name = q.text(i).toLowerCase(Locale.ROOT);
+      boolean isNot = name.startsWith(NOT);
+      Predicate<Session> test;
+      if (next > q.argc()) {
+        test = wrong(Errors.SYNTAX);
+      } else if (isNot) {
+        test = test(name.substring(NOT.length()), i + 1, true);
+      } else {
+        test = testWithoutNot(name, i + 1);
+      }
+      if (test == null) {
+        return error;
+      }
+      tests.put(name, isNot ? test.negate() : test);
+    }
+    return null;
+  }
+
+  private @Nullable Predicate<Session> wrong(String text) {
+    error = text;
+    return null;
+  }
+
+  /** The test that an option with its value stands for; null when there is an error. */
+  private @Nullable Predicate<Session> test(String option, int i, boolean isNot) {
+    String value = q.text(i);
+    return switch (option) {
+      case "id" -> ids(i);
+      case "type" -> {
+        Kind kind = kind(q, i);
+        yield kind == null ? wrong(unknownKind(q, i)) : session -> Kind.of(session) == kind;
+      }
+      case "addr" -> session -> value.equals(session.address());
+      case "laddr" -> session -> value.equals(session.localAddress());
+      case "ip" -> session -> value.equals(ip(session));
+      case "user" ->
+          q.worker().environment().users().find(value) != null
+              ? session -> value.equals(session.user())
+              : wrong("ERR No such user '" + value + "'");
+      case "name" -> text(value, Session::name);
+      case "lib-name" -> text(value, Session::libraryName);
+      case "lib-ver" -> text(value, Session::libraryVersion);
+      case "db" -> database(i, isNot ? "NOT-DB" : "DB");
+      case "flags" -> letters(i, FLAGS, "flags", isNot, ClientInfo::flags);
+      case "capa" ->
+          letters(i, "r", "capa", isNot, session -> session.followsRedirects() ? "r" : "");
+      default -> wrong(Errors.SYNTAX);
+    };
+  }
+
+  private @Nullable Predicate<Session> testWithoutNot(String option, int i) {
+    long now = q.now() / 1000;
+    return switch (option) {
+      case "maxage" -> seconds(i, option, session -> now - session.createdMillis() / 1000);
+      case "idle" -> seconds(i, option, session -> now - session.lastActiveMillis() / 1000);
+      case "skipme" -> {
+        boolean skips = q.is(i, "yes");
+        yield skips || q.is(i, "no")
+            ? session -> !skips || session != q.session()
+            : wrong(Errors.SYNTAX);
+      }
+      default -> test(option, i, false);
+    };
+  }
+
+  /** One ID or more. */
+  private @Nullable Predicate<Session> ids(int i) {
+    Set<Long> ids = new HashSet<>();
+    for (next = i; next == i || (next < q.argc() && q.isLong(next)); next++) {
+      if (!q.isLong(next) || q.longAt(next) < 1) {
+        return wrong("ERR client-id should be greater than 0");
+      }
+      ids.add(q.longAt(next));
+    }
+    return session -> ids.contains(session.id());
+  }
+
+  private static @Nullable String ip(Session session) {
+    String address = session.address();
+    int end = address.lastIndexOf(':');
+    if (session.isUnixSocket() || end < 0) {
+      return null;
+    }
+    return address.startsWith("[") ? address.substring(1, end - 1) : address.substring(0, end);
+  }
+
+  /** A client without such a text never matches. */
+  private static Predicate<Session> text(String wanted, Function<Session, String> of) {
+    return session -> !wanted.isEmpty() && wanted.equals(of.apply(session));
+  }
+
+  private @Nullable Predicate<Session> database(int i, String option) {
+    if (!q.isLong(i) || q.longAt(i) != (int) q.longAt(i)) {
+      return wrong("ERR " + option + " is not an integer or out of range");
+    }
+    long wanted = q.longAt(i);
+    return wanted < 0 || wanted >= databases
+        ? wrong("ERR " + option + " number should be between 0 and " + (databases - 1))
+        : session -> session.database() == wanted;
+  }
+
+  /** Requires all the given letters. */
+  private @Nullable Predicate<Session> letters(
+      int i, String known, String what, boolean isNot, Function<Session, String> of) {
+    String wanted = q.textOfC(i);
+    if (!wanted.chars().allMatch(c -> known.indexOf(c) >= 0)) {
+      String where = isNot ? "NOT-" + what.toUpperCase(Locale.ROOT) : "provided";
+      return wrong("ERR Unknown " + what + " found in the " + where + " filter: " + wanted);
+    }
+    return session -> {
+      String letters = of.apply(session);
+      return wanted.chars().allMatch(c -> letters.indexOf(c) >= 0);
+    };
+  }
+
+  private @Nullable Predicate<Session> seconds(int i, String option, ToLongFunction<Session> of) {
+    if (!q.isLong(i)) {
+      return wrong("ERR " + option + " is not an integer or out of range");
+    }
+    long least = q.longAt(i);
+    return least > 0
+        ? session -> of.applyAsLong(session) >= least
+        : wrong("ERR " + option + " should be greater than 0");
+  }
+
+  /** The type that an argument names; null when it names none. */
+  private static @Nullable Kind kind(Request request, int i) {
+    return switch (request.text(i).toLowerCase(Locale.ROOT)) {
+      case "normal" -> Kind.NORMAL;
+      case "pubsub" -> Kind.PUBSUB;
+      case "replica", "slave" -> Kind.REPLICA;
+      case "master", "primary" -> Kind.MASTER;
+      default -> null;
+    };
+  }
+
+  private static String unknownKind(Request request, int i) {
+    return "ERR Unknown client type '" + request.textOfC(i) + "'";
+  }
+}

@@ -1,0 +1,297 @@
+package io.hydrion.command.connection;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.command.key.GenericCommands;
+import io.hydrion.event.service.EventService;
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Transactions;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.Replication;
+import io.hydrion.session.AdmissionControl;
+import io.hydrion.session.Session;
+import io.hydrion.util.Version;
+import java.util.List;
+
+/** Commands about the connection: authentication, protocol, database. */
+public final class ConnectionCommands {
+  private final ServerContext environment;
+  private final Replication replication;
+  private final Transactions transactions;
+  private final EventService events;
+  private final AdmissionControl admission;
+
+  public ConnectionCommands(
+      ServerContext environment,
+      Replication replication,
+      Transactions transactions,
+      EventService events,
+      AdmissionControl admission) {
+    this.environment = environment;
+    this.replication = replication;
+    this.transactions = transactions;
+    this.events = events;
+    this.admission = admission;
+  }
+
+  private static final String WRONG_PASSWORD =
+      "WRONGPASS invalid username-password pair or user is disabled.";
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "AUTH",
+                -2,
+                "connection",
+                "1.0.0",
+                NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
+                "[username]^6.0.0 password")
+            .acl("connection")
+            .complexity("O(N), N = passwords of the user")
+            .summary("Authenticates the connection with a password or a user name and password.")
+            .history("6.0.0", "takes a user name in front of the password")
+            .run(ConnectionCommands::auth),
+        row("ECHO", 2, "connection", "1.0.0", LOADING | STALE | FAST, "message")
+            .acl("connection")
+            .complexity("O(1)")
+            .summary("Sends the message back.")
+            .run(ConnectionCommands::echo),
+        row(
+                "HELLO",
+                -1,
+                "connection",
+                "6.0.0",
+                NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
+                "arguments=[protover [AUTH username password] [SETNAME clientname]]")
+            .acl("connection")
+            .complexity("O(1)")
+            .summary("Selects the protocol version, and can log in and name the connection.")
+            .history("6.2.0", "works without a protocol version and then only reports")
+            .run(this::hello),
+        row("PING", -1, "connection", "1.0.0", FAST | WHILE_SUBSCRIBED, "[message]")
+            .acl("connection")
+            .tips("request_policy:all_shards", "response_policy:all_succeeded")
+            .complexity("O(1)")
+            .summary("Checks that the server responds.")
+            .run(ConnectionCommands::ping),
+        row(
+                "QUIT",
+                -1,
+                "connection",
+                "1.0.0",
+                NOSCRIPT
+                    | LOADING
+                    | STALE
+                    | FAST
+                    | NO_AUTH
+                    | ALLOW_BUSY
+                    | WHILE_SUBSCRIBED
+                    | NOT_QUEUED,
+                "")
+            .acl("connection")
+            .complexity("O(1)")
+            .summary("Replies OK and closes the connection.")
+            .deprecated("7.2.0", "just closing the connection")
+            .run(ConnectionCommands::quit),
+        row(
+                "RESET",
+                1,
+                "connection",
+                "6.2.0",
+                NOSCRIPT
+                    | LOADING
+                    | STALE
+                    | FAST
+                    | NO_AUTH
+                    | ALLOW_BUSY
+                    | WHILE_SUBSCRIBED
+                    | NOT_QUEUED,
+                "")
+            .acl("connection")
+            .complexity("O(1)")
+            .summary("Resets the connection to its initial state.")
+            .run(this::reset),
+        row("SELECT", 2, "connection", "1.0.0", LOADING | STALE | FAST, "index")
+            .acl("connection")
+            .complexity("O(1)")
+            .summary("Selects the database for the following commands of this connection.")
+            .run(ConnectionCommands::select));
+  }
+
+  private static void auth(Request request, RespWriter out) {
+    for (int i = 1; i < request.argc(); i++) {
+      request.redact(i);
+    }
+    if (request.argc() > 3) {
+      out.error(Errors.SYNTAX);
+    } else if (request.argc() == 2 && users(request).isDefaultOpen()) {
+      out.error(
+          "ERR AUTH <password> called without any password configured for the default user. Are you"
+              + " sure your configuration is correct?");
+    } else if (authenticate(
+        request, request.argc() == 2 ? "default" : request.text(1), request.argc() - 1)) {
+      out.ok();
+    } else {
+      out.error(WRONG_PASSWORD);
+    }
+  }
+
+  private static Users users(Request request) {
+    return request.worker().environment().users();
+  }
+
+  /** Makes a user the client's if the argument is its password. */
+  private static boolean authenticate(Request request, String name, int password) {
+    User user = users(request).login(name, request.copy(password));
+    if (user == null) {
+      Authorization.refusedLogin(request, name);
+    } else {
+      request.session().login(user);
+    }
+    return user != null;
+  }
+
+  private static void echo(Request request, RespWriter out) {
+    out.bulk(request.bytes(), request.offset(1), request.length(1));
+  }
+
+  private void hello(Request request, RespWriter out) {
+    long protocol = 0;
+    if (request.argc() > 1) {
+      if (!request.isLong(1)) {
+        out.error("ERR Protocol version is not an integer or out of range");
+        return;
+      }
+      protocol = request.longAt(1);
+      if (protocol < 2 || protocol > 3) {
+        out.error("NOPROTO unsupported protocol version");
+        return;
+      }
+    }
+    int login = 0;
+    int name = 0;
+    for (int i = 2; i < request.argc(); i++) {
+      int more = request.argc() - 1 - i;
+      if (request.is(i, "auth") && more >= 2) {
+        request.redact(i + 1);
+        request.redact(i + 2);
+        login = i;
+        i += 2;
+      } else if (request.is(i, "setname") && more >= 1) {
+        name = ++i;
+        if (!ClientCommands.isPlain(request, name)) {
+          out.error(ClientCommands.BAD_NAME);
+          return;
+        }
+      } else {
+        out.error("ERR Syntax error in HELLO option '" + request.textOfC(i) + "'");
+        return;
+      }
+    }
+    if (login > 0 && !authenticate(request, request.text(login + 1), login + 2)) {
+      out.error(WRONG_PASSWORD);
+      return;
+    }
+    Session session = request.session();
+    if (!session.isAuthenticated() && users(request).needLogin()) {
+      out.error(
+          "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO"
+              + " <proto> AUTH <user> <pass> option can be used to authenticate the client and"
+              + " select the RESP protocol version at the same time");
+      return;
+    }
+    if (name > 0) {
+      session.setName(request.text(name));
+    }
+    if (protocol > 0) {
+      session.setResp3(protocol == 3);
+      out.setResp3(protocol == 3);
+    }
+    greet(session, out);
+  }
+
+  private void greet(Session session, RespWriter out) {
+    out.map(7);
+    out.bulk("server");
+    out.bulk("redis");
+    out.bulk("version");
+    out.bulk(Version.REDIS);
+    out.bulk("proto");
+    out.integer(session.isResp3() ? 3 : 2);
+    out.bulk("id");
+    out.integer(session.id());
+    out.bulk("mode");
+    out.bulk(environment.settings().clusterEnabled() ? "cluster" : "standalone");
+    out.bulk("role");
+    out.bulk(replication.link() == null ? "master" : "replica");
+    out.bulk("modules");
+    out.array(0);
+  }
+
+  private static void ping(Request request, RespWriter out) {
+    if (request.argc() > 2) {
+      out.error(Errors.wrongArity("ping"));
+    } else if (request.session().isSubscribed() && !request.session().isResp3()) {
+      out.array(2);
+      out.bulk("pong");
+      if (request.argc() == 2) {
+        out.bulk(request.bytes(), request.offset(1), request.length(1));
+      } else {
+        out.bulk("");
+      }
+    } else if (request.argc() == 2) {
+      out.bulk(request.bytes(), request.offset(1), request.length(1));
+    } else {
+      out.simple("PONG");
+    }
+  }
+
+  private static void quit(Request request, RespWriter out) {
+    out.ok();
+    request.session().closeAfterReply();
+  }
+
+  private void reset(Request request, RespWriter out) {
+    Session session = request.session();
+    environment.observation().monitors().remove(session);
+    transactions.discard(session);
+    environment.pubSub().forget(session);
+    events.subscriptions().forget(session);
+    session.selectDatabase(0);
+    request.db().select(0);
+    session.setResp3(false);
+    out.setResp3(false);
+    admission.begin(session);
+    session.setName("");
+    session.setNoEvict(false);
+    session.setNoTouch(false);
+    session.setReadsFromReplicas(false);
+    session.setKnowsCluster(false);
+    session.setAcks(Session.Acks.DEFAULT);
+    session.setAsking(false);
+    session.replyOn();
+    out.setMuted(false);
+    out.simple("RESET");
+  }
+
+  private static void select(Request request, RespWriter out) {
+    if (request.settings().clusterEnabled() && request.isLong(1) && request.longAt(1) != 0) {
+      out.error("ERR SELECT is not allowed in cluster mode");
+      return;
+    }
+    int index = GenericCommands.databaseAt(request, 1, out);
+    if (index >= 0) {
+      request.session().selectDatabase(index);
+      request.db().select(index);
+      out.ok();
+    }
+  }
+}

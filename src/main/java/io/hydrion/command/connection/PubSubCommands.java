@@ -1,0 +1,282 @@
+package io.hydrion.command.connection;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.command.Help;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.Heap;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.PubSub;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Publish/subscribe: channels, patterns of channels, shard channels. */
+public final class PubSubCommands {
+  private final PubSub pubSub;
+  private final Supplier<@Nullable Cluster> currentCluster;
+
+  public PubSubCommands(PubSub pubSub, Supplier<@Nullable Cluster> currentCluster) {
+    this.pubSub = pubSub;
+    this.currentCluster = currentCluster;
+  }
+
+  /** Messages shorter than this are sent without a check of free memory. */
+  private static final int LARGE = 256 * 1024;
+
+  /** How many copies of a message may be in memory: as copied, and as sent. */
+  private static final long COPIES = 4;
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "PSUBSCRIBE",
+                -2,
+                "pubsub",
+                "2.0.0",
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
+                "pattern=<pattern> [...]")
+            .complexity("O(N), N = patterns this client has")
+            .summary("Subscribes to channels that match patterns.")
+            .run(this::psubscribe),
+        row(
+                "PUBLISH",
+                3,
+                "pubsub",
+                "2.0.0",
+                PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE,
+                "channel message")
+            .complexity("O(N+M), N = subscribers of the channel, M = patterns of all clients")
+            .summary("Publishes a message to a channel.")
+            .run(this::publish),
+        row(
+                "PUNSUBSCRIBE",
+                -1,
+                "pubsub",
+                "2.0.0",
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
+                "[pattern [pattern ...]]")
+            .complexity("O(N+M), N = patterns this client has, M = patterns of all clients")
+            .summary("Unsubscribes from patterns.")
+            .run(this::punsubscribe),
+        row(
+                "SPUBLISH",
+                3,
+                "pubsub",
+                "7.0.0",
+                PUBSUB | LOADING | STALE | FAST | MAY_REPLICATE,
+                "shardchannel message")
+            .keys(1, 1, 1, "NOT_KEY")
+            .complexity("O(N), N = subscribers of the shard channel")
+            .summary("Publishes a message to a shard channel.")
+            .run(this::spublish),
+        row(
+                "SSUBSCRIBE",
+                -2,
+                "pubsub",
+                "7.0.0",
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
+                "shardchannel [shardchannel ...]")
+            .keys(1, -1, 1, "NOT_KEY")
+            .complexity("O(N), N = shard channels named")
+            .summary("Subscribes to shard channels.")
+            .run(this::ssubscribe),
+        row(
+                "SUBSCRIBE",
+                -2,
+                "pubsub",
+                "2.0.0",
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
+                "channel [channel ...]")
+            .complexity("O(N), N = channels named")
+            .summary("Subscribes to channels.")
+            .run(this::subscribe),
+        row(
+                "SUNSUBSCRIBE",
+                -1,
+                "pubsub",
+                "7.0.0",
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
+                "[shardchannel [shardchannel ...]]")
+            .keys(1, -1, 1, "NOT_KEY")
+            .complexity("O(N), N = shard channels left")
+            .summary("Unsubscribes from shard channels.")
+            .run(this::sunsubscribe),
+        row(
+                "UNSUBSCRIBE",
+                -1,
+                "pubsub",
+                "2.0.0",
+                PUBSUB | NOSCRIPT | LOADING | STALE | WHILE_SUBSCRIBED,
+                "[channel [channel ...]]")
+            .complexity("O(N), N = channels left")
+            .summary("Unsubscribes from channels.")
+            .run(this::unsubscribe),
+        pubsub());
+  }
+
+  private CommandDefinition pubsub() {
+    CommandDefinition c =
+        row("PUBSUB", -2, "pubsub", "2.8.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Shows active subscriptions.")
+            .container();
+    c.sub("CHANNELS", -2, "2.8.0", PUBSUB | LOADING | STALE, "[pattern]")
+        .complexity("O(N), N = channels in use")
+        .summary("Lists the channels that have subscribers.")
+        .run(this::channels);
+    c.sub("HELP", 2, "6.2.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(this::help);
+    c.sub("NUMPAT", 2, "2.8.0", PUBSUB | LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Counts the distinct patterns that clients have subscribed to.")
+        .run(this::numPat);
+    c.sub("NUMSUB", -2, "2.8.0", PUBSUB | LOADING | STALE, "[channel [channel ...]]")
+        .complexity("O(N), N = channels asked for")
+        .summary("Counts the subscribers of channels.")
+        .run(this::numSub);
+    c.sub("SHARDCHANNELS", -2, "7.0.0", PUBSUB | LOADING | STALE, "[pattern]")
+        .complexity("O(N), N = shard channels in use")
+        .summary("Lists the shard channels that have subscribers.")
+        .run(this::shardChannels);
+    c.sub("SHARDNUMSUB", -2, "7.0.0", PUBSUB | LOADING | STALE, "[shardchannel [shardchannel ...]]")
+        .complexity("O(N), N = shard channels asked for")
+        .summary("Counts the subscribers of shard channels.")
+        .run(this::shardNumSub);
+    return c;
+  }
+
+  private void psubscribe(Request request, RespWriter out) {
+    subscribe(request, PubSub.Kind.PATTERN, out);
+  }
+
+  private void publish(Request request, RespWriter out) {
+    publish(request, PubSub.Kind.CHANNEL, out);
+  }
+
+  private void publish(Request request, PubSub.Kind kind, RespWriter out) {
+    if (request.byteCount() > LARGE && !Heap.hasRoomFor(COPIES * request.byteCount())) {
+      out.error(Errors.OUT_OF_MEMORY);
+      return;
+    }
+    Cluster cluster = currentCluster.get();
+    if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
+      request.runOnReplicas();
+    } else {
+      cluster.spread(request);
+    }
+    request
+        .worker()
+        .replyFirst(() -> out.integer(request.publish(kind, request.copy(1), request.copy(2))));
+  }
+
+  private void punsubscribe(Request request, RespWriter out) {
+    unsubscribe(request, PubSub.Kind.PATTERN, out);
+  }
+
+  private void spublish(Request request, RespWriter out) {
+    publish(request, PubSub.Kind.SHARD_CHANNEL, out);
+  }
+
+  private void ssubscribe(Request request, RespWriter out) {
+    if (request.session().isInTransaction()) {
+      out.error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
+      return;
+    }
+    subscribe(request, PubSub.Kind.SHARD_CHANNEL, out);
+  }
+
+  private void subscribe(Request request, RespWriter out) {
+    subscribe(request, PubSub.Kind.CHANNEL, out);
+  }
+
+  private void subscribe(Request request, PubSub.Kind kind, RespWriter out) {
+    for (int i = 1; i < request.argc(); i++) {
+      pubSub.subscribe(request.session(), kind, request.copy(i), out);
+    }
+  }
+
+  private void sunsubscribe(Request request, RespWriter out) {
+    unsubscribe(request, PubSub.Kind.SHARD_CHANNEL, out);
+  }
+
+  private void unsubscribe(Request request, RespWriter out) {
+    unsubscribe(request, PubSub.Kind.CHANNEL, out);
+  }
+
+  private void unsubscribe(Request request, PubSub.Kind kind, RespWriter out) {
+    if (request.argc() == 1) {
+      pubSub.unsubscribeAll(request.session(), kind, out);
+    }
+    for (int i = 1; i < request.argc(); i++) {
+      pubSub.unsubscribe(request.session(), kind, request.copy(i), out);
+    }
+  }
+
+  private void channels(Request request, RespWriter out) {
+    channels(request, PubSub.Kind.CHANNEL, out);
+  }
+
+  private void channels(Request request, PubSub.Kind kind, RespWriter out) {
+    if (request.argc() > 3) {
+      out.error(
+          "ERR unknown subcommand or wrong number of arguments for '"
+              + request.text(1)
+              + "'. Try PUBSUB HELP.");
+      return;
+    }
+    List<byte[]> found = pubSub.channels(kind, request.argc() == 3 ? request.copy(2) : null);
+    out.array(found.size());
+    found.forEach(out::bulk);
+  }
+
+  private void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "PUBSUB",
+        """
+        CHANNELS [<pattern>]
+            Lists the channels that have subscribers and match a glob pattern (default: '*').
+        NUMPAT
+            Counts the patterns that clients have subscribed to.
+        NUMSUB [<channel> ...]
+            Counts the subscribers of the given channels, without those of patterns.
+        SHARDCHANNELS [<pattern>]
+            Lists the shard channels with subscribers that match a glob pattern (default: '*').
+        SHARDNUMSUB [<shardchannel> ...]
+            Counts the subscribers of the given shard channels.
+        """);
+  }
+
+  private void numPat(Request request, RespWriter out) {
+    out.integer(pubSub.size(PubSub.Kind.PATTERN));
+  }
+
+  private void numSub(Request request, RespWriter out) {
+    numSub(request, PubSub.Kind.CHANNEL, out);
+  }
+
+  private void numSub(Request request, PubSub.Kind kind, RespWriter out) {
+    out.array((request.argc() - 2) * 2L);
+    for (int i = 2; i < request.argc(); i++) {
+      byte[] channel = request.copy(i);
+      out.bulk(channel);
+      out.integer(pubSub.subscribers(kind, channel));
+    }
+  }
+
+  private void shardChannels(Request request, RespWriter out) {
+    channels(request, PubSub.Kind.SHARD_CHANNEL, out);
+  }
+
+  private void shardNumSub(Request request, RespWriter out) {
+    numSub(request, PubSub.Kind.SHARD_CHANNEL, out);
+  }
+}

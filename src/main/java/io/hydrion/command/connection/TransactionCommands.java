@@ -1,0 +1,116 @@
+package io.hydrion.command.connection;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.Transactions;
+import io.hydrion.protocol.RespWriter;
+import java.util.List;
+
+/** Transactions: MULTI, EXEC, DISCARD and WATCH. */
+public final class TransactionCommands {
+  private final Transactions transactions;
+
+  public TransactionCommands(Transactions transactions) {
+    this.transactions = transactions;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "DISCARD",
+                1,
+                "transactions",
+                "2.0.0",
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
+                "")
+            .acl("transaction")
+            .complexity("O(N), N = queued commands")
+            .summary("Discards the queued commands and ends the transaction.")
+            .run(this::discard),
+        row(
+                "EXEC",
+                1,
+                "transactions",
+                "1.2.0",
+                NOSCRIPT | LOADING | STALE | SKIP_SLOWLOG | NOT_QUEUED | LOCKS_QUEUED,
+                "")
+            .acl("transaction")
+            .complexity("the sum of the queued commands")
+            .summary("Runs the queued commands as a transaction.")
+            .run(this::exec),
+        row(
+                "MULTI",
+                1,
+                "transactions",
+                "1.2.0",
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
+                "")
+            .acl("transaction")
+            .complexity("O(1)")
+            .summary("Starts a transaction: further commands are queued until EXEC.")
+            .run(this::multi),
+        row(
+                "UNWATCH",
+                1,
+                "transactions",
+                "2.2.0",
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY,
+                "")
+            .acl("transaction")
+            .complexity("O(1)")
+            .summary("Removes all watches of this connection.")
+            .run(this::unwatch),
+        row(
+                "WATCH",
+                -2,
+                "transactions",
+                "2.2.0",
+                NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
+                "key [key ...]")
+            .keys(1, -1, 1, "RO")
+            .acl("transaction")
+            .complexity("O(1) a key")
+            .summary("Makes the next EXEC fail if one of the keys changes before.")
+            .run(this::watch));
+  }
+
+  private void discard(Request request, RespWriter out) {
+    if (!request.session().isInTransaction()) {
+      out.error("ERR DISCARD without MULTI");
+      return;
+    }
+    transactions.discard(request.session());
+    out.ok();
+  }
+
+  private void exec(Request request, RespWriter out) {
+    transactions.exec(request, out);
+  }
+
+  private void multi(Request request, RespWriter out) {
+    if (request.session().isInTransaction()) {
+      out.error("ERR MULTI calls can not be nested");
+      return;
+    }
+    transactions.begin(request.session());
+    out.ok();
+  }
+
+  private void unwatch(Request request, RespWriter out) {
+    transactions.unwatch(request.session());
+    out.ok();
+  }
+
+  private void watch(Request request, RespWriter out) {
+    if (request.session().isInTransaction()) {
+      out.error("ERR WATCH inside MULTI is not allowed");
+      return;
+    }
+    transactions.watch(request, 1);
+    out.ok();
+  }
+}

@@ -1,0 +1,448 @@
+package io.hydrion.command.geo;
+
+import io.hydrion.algorithm.geo.GeoHash;
+import io.hydrion.algorithm.geo.GeoPolygon;
+import io.hydrion.algorithm.geo.GeoShape;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.type.ValueDraft;
+import io.hydrion.store.zset.ScoreWalk;
+import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.text.DoubleText;
+import io.hydrion.util.text.FixedText;
+import java.math.BigDecimal;
+import java.math.RoundingMode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A search of a geospatial index within a circle, a box or a polygon: its options, and what to do
+ * with the hits.
+ */
+final class GeoSearch {
+  /** The command whose arguments are parsed. */
+  enum Form {
+    /** GEORADIUS: a circle around a point, and STORE or STOREDIST. */
+    POINT,
+    /** GEORADIUS_RO. */
+    POINT_ONLY_READ,
+    /** GEORADIUSBYMEMBER: a circle around a member, and STORE or STOREDIST. */
+    MEMBER,
+    /** GEORADIUSBYMEMBER_RO. */
+    MEMBER_ONLY_READ,
+    /** GEOSEARCH. */
+    SEARCH,
+    /** GEOSEARCHSTORE. */
+    SEARCH_STORE
+  }
+
+  private enum Sorting {
+    NONE,
+    NEAREST_FIRST,
+    FARTHEST_FIRST
+  }
+
+  private static final int VERTICES_MIN = 3;
+  private static final String NOT_DECODED = "ERR could not decode requested zset member";
+
+  private final Request q;
+  private final RespWriter out;
+  private final Form form;
+  private final GeoShape shape = new GeoShape();
+  private @Nullable SortedSetValue places;
+
+  private double unit = 1;
+  private boolean hasCenter;
+  private boolean fromMember;
+  private boolean byCircle;
+  private boolean byBox;
+  private boolean byPolygon;
+  private boolean withDistance;
+  private boolean withHash;
+  private boolean withPlace;
+  private boolean any;
+  private long count;
+  private Sorting sorting = Sorting.NONE;
+  private int storeAt;
+  private boolean storesDistances;
+
+  private GeoSearch(Request request, RespWriter out, Form form) {
+    this.q = request;
+    this.out = out;
+    this.form = form;
+  }
+
+  /** Runs a command of a form. */
+  static void run(Request request, RespWriter out, Form form) {
+    GeoSearch search = new GeoSearch(request, out, form);
+    Entry entry = request.key(form == Form.SEARCH_STORE ? 2 : 1);
+    if (request.db().read(entry)) {
+      search.places = request.db().sortedSet(entry);
+      if (search.places == null) {
+        out.error(Errors.WRONG_TYPE);
+        return;
+      }
+    }
+    int options = search.parseHead();
+    if (options > 0 && search.parseOptions(options) && search.isComplete()) {
+      search.answer();
+    }
+  }
+
+  // ---- arguments; methods that return false, 0 or -1 have replied an error
+
+  private boolean isSearch() {
+    return form == Form.SEARCH || form == Form.SEARCH_STORE;
+  }
+
+  private boolean refuse(String error) {
+    out.error(error);
+    return false;
+  }
+
+  /** Parses the arguments at fixed positions; returns where the options begin. */
+  private int parseHead() {
+    return switch (form) {
+      case POINT, POINT_ONLY_READ -> center(2) && circle(4) ? 6 : 0;
+      case MEMBER, MEMBER_ONLY_READ -> places == null || (member(2) && circle(3)) ? 5 : 0;
+      case SEARCH -> 2;
+      case SEARCH_STORE -> {
+        storeAt = 1;
+        yield 3;
+      }
+    };
+  }
+
+  private boolean parseOptions(int from) {
+    for (int i = from; i < q.argc(); i++) {
+      int taken = parseFlag(i) ? 0 : parseOption(i, q.argc() - i - 1);
+      if (taken < 0) {
+        return false;
+      }
+      i += taken;
+    }
+    return true;
+  }
+
+  private boolean parseFlag(int i) {
+    if (q.is(i, "withdist")) {
+      withDistance = true;
+    } else if (q.is(i, "withhash")) {
+      withHash = true;
+    } else if (q.is(i, "withcoord")) {
+      withPlace = true;
+    } else if (q.is(i, "any")) {
+      any = true;
+    } else if (q.is(i, "asc")) {
+      sorting = Sorting.NEAREST_FIRST;
+    } else if (q.is(i, "desc")) {
+      sorting = Sorting.FARTHEST_FIRST;
+    } else if (form == Form.SEARCH_STORE && q.is(i, "storedist")) {
+      storesDistances = true;
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  /** Parses an option with its arguments; returns how many there are, or -1. */
+  private int parseOption(int i, int rest) {
+    if (q.is(i, "count") && rest >= 1) {
+      return parseCount(i + 1) ? 1 : -1;
+    }
+    boolean distances = q.is(i, "storedist");
+    if ((distances || q.is(i, "store")) && rest >= 1 && maySayWhereToStore()) {
+      storeAt = i + 1;
+      storesDistances = distances;
+      return 1;
+    }
+    if (isSearch() && !byPolygon) {
+      if (q.is(i, "frommember") && rest >= 1 && (!hasCenter || fromMember)) {
+        hasCenter = true;
+        fromMember = true;
+        return places == null || member(i + 1) ? 1 : -1;
+      }
+      if (q.is(i, "fromlonlat") && rest >= 2 && !fromMember) {
+        hasCenter = true;
+        return center(i + 1) ? 2 : -1;
+      }
+      if (q.is(i, "byradius") && rest >= 2 && !byBox) {
+        byCircle = true;
+        return circle(i + 1) ? 2 : -1;
+      }
+      if (q.is(i, "bybox") && rest >= 3 && !byCircle) {
+        byBox = true;
+        return box(i + 1) ? 3 : -1;
+      }
+      if (q.is(i, "bypolygon") && rest >= 2 && !hasCenter && !byCircle && !byBox) {
+        hasCenter = true;
+        byPolygon = true;
+        return polygon(i + 1, rest);
+      }
+    }
+    out.error(Errors.SYNTAX);
+    return -1;
+  }
+
+  private boolean maySayWhereToStore() {
+    return form == Form.POINT || form == Form.MEMBER;
+  }
+
+  private boolean parseCount(int i) {
+    if (!q.isLong(i)) {
+      return refuse(Errors.NOT_INTEGER);
+    }
+    count = q.longAt(i);
+    return count > 0 || refuse("ERR COUNT must be > 0");
+  }
+
+  private boolean center(int i) {
+    double longitude = number(q, i);
+    double latitude = Double.isNaN(longitude) ? longitude : number(q, i + 1);
+    if (!isPlace(out, longitude, latitude)) {
+      return false;
+    }
+    shape.center(longitude, latitude);
+    return true;
+  }
+
+  private boolean member(int i) {
+    if (places == null || !places.find(q.bytes(), q.offset(i), q.length(i))) {
+      return refuse(NOT_DECODED);
+    }
+    long place = GeoHash.ofScore(places.score());
+    shape.center(GeoHash.longitude(place), GeoHash.latitude(place));
+    return true;
+  }
+
+  private boolean circle(int i) {
+    double radius = number(q, i);
+    if (Double.isNaN(radius)) {
+      return refuse("ERR need numeric radius");
+    }
+    if (radius < 0) {
+      return refuse("ERR radius cannot be negative");
+    }
+    unit = unit(q, out, i + 1);
+    shape.circle(radius, unit);
+    return unit > 0;
+  }
+
+  private boolean box(int i) {
+    double width = number(q, i);
+    if (Double.isNaN(width)) {
+      return refuse("ERR need numeric width");
+    }
+    double height = number(q, i + 1);
+    if (Double.isNaN(height)) {
+      return refuse("ERR need numeric height");
+    }
+    if (height < 0 || width < 0) {
+      return refuse("ERR height or width cannot be negative");
+    }
+    unit = unit(q, out, i + 2);
+    shape.box(width, height, unit);
+    return unit > 0;
+  }
+
+  /** Parses the vertices of a polygon; returns how many arguments it has, or -1. */
+  private int polygon(int i, int rest) {
+    long count = q.isLong(i) ? q.longAt(i) : Long.MAX_VALUE;
+    if (count != (int) count) {
+      out.error("ERR invalid number of vertices");
+      return -1;
+    }
+    if (count < VERTICES_MIN || count > (rest - 1) / 2) {
+      out.error("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+      return -1;
+    }
+    double[] vertices = new double[2 * (int) count];
+    for (int v = 0; v < vertices.length; v += 2) {
+      vertices[v] = number(q, i + 1 + v);
+      vertices[v + 1] = number(q, i + 2 + v);
+      if (!isPlace(out, vertices[v], vertices[v + 1])) {
+        return -1;
+      }
+    }
+    shape.polygon(new GeoPolygon(vertices));
+    return 1 + vertices.length;
+  }
+
+  /** The number at an argument, or NaN. */
+  static double number(Request request, int i) {
+    return DoubleText.parse(request.bytes(), request.offset(i), request.length(i));
+  }
+
+  /** Whether two numbers are valid coordinates; if not, the error has been replied. */
+  static boolean isPlace(RespWriter out, double longitude, double latitude) {
+    if (Double.isNaN(longitude) || Double.isNaN(latitude)) {
+      out.error(Errors.NOT_FLOAT);
+      return false;
+    }
+    if (!GeoHash.isPlace(longitude, latitude)) {
+      out.error("ERR invalid longitude,latitude pair " + six(longitude) + "," + six(latitude));
+      return false;
+    }
+    return true;
+  }
+
+  /** A number with six decimals. */
+  private static String six(double x) {
+    if (Double.isInfinite(x)) {
+      return x < 0 ? "-inf" : "inf";
+    }
+    String digits = new BigDecimal(Math.abs(x)).setScale(6, RoundingMode.HALF_EVEN).toPlainString();
+    return Math.copySign(1, x) < 0 ? "-" + digits : digits;
+  }
+
+  /**
+   * The length in meters of the unit at an argument; -1 when it is invalid: the error has been
+   * replied then.
+   */
+  static double unit(Request request, RespWriter out, int i) {
+    if (request.is(i, "m")) {
+      return 1;
+    }
+    if (request.is(i, "km")) {
+      return 1000;
+    }
+    if (request.is(i, "ft")) {
+      return 0.3048;
+    }
+    if (request.is(i, "mi")) {
+      return 1609.34;
+    }
+    out.error("ERR unsupported unit provided. please use M, KM, FT, MI");
+    return -1;
+  }
+
+  private boolean isComplete() {
+    if (storeAt > 0 && (withDistance || withHash || withPlace)) {
+      String what = form == Form.SEARCH_STORE ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
+      return refuse(
+          "ERR " + what + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
+    }
+    if (isSearch() && !hasCenter) {
+      return refuse(
+          "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + q.text(0));
+    }
+    if (isSearch() && !(byCircle || byBox || byPolygon)) {
+      return refuse("ERR exactly one of BYRADIUS and BYBOX can be specified for " + q.text(0));
+    }
+    if (any && count == 0) {
+      return refuse("ERR the ANY argument requires COUNT argument");
+    }
+    return true;
+  }
+
+  // ---- searching
+
+  private void answer() {
+    if (places == null) {
+      if (storeAt > 0) {
+        storeNothing();
+      } else {
+        out.array(0);
+      }
+      return;
+    }
+    if (count > 0 && sorting == Sorting.NONE && !any) {
+      sorting = Sorting.NEAREST_FIRST;
+    }
+    boolean limits = count > 0 && !any;
+    GeoHits hits = new GeoHits(limits ? count : Long.MAX_VALUE, sorting == Sorting.FARTHEST_FIRST);
+    collect(places, hits, any ? count : Long.MAX_VALUE);
+    if (storeAt > 0) {
+      store(hits);
+      return;
+    }
+    if (sorting == Sorting.NONE) {
+      hits.inTurn();
+    } else {
+      hits.sort();
+    }
+    reply(hits);
+  }
+
+  /** Finds the members within the shape, until there are enough. */
+  private void collect(SortedSetValue set, GeoHits hits, long enough) {
+    shape.cover();
+    ScoreWalk walk =
+        new ScoreWalk() {
+          @Override
+          public boolean wants(double low, double high) {
+            return shape.mayContain(GeoHash.ofScore(low), GeoHash.ofScore(high));
+          }
+
+          @Override
+          public boolean visit(byte[] a, int at, int n, double score) {
+            if (shape.contains(GeoHash.ofScore(score))) {
+              hits.add(a, at, n, score, shape.distance());
+            }
+            return hits.count() < enough;
+          }
+        };
+    for (int cell = 0; cell < shape.cells() && hits.count() < enough; cell++) {
+      set.walk(shape.first(cell), shape.end(cell), walk);
+    }
+  }
+
+  private void reply(GeoHits hits) {
+    int with = (withDistance ? 1 : 0) + (withHash ? 1 : 0) + (withPlace ? 1 : 0);
+    byte[] text = new byte[FixedText.LENGTH_MAX];
+    out.array(hits.count());
+    for (int i = 0; i < hits.count(); i++) {
+      if (with > 0) {
+        out.array(1 + with);
+      }
+      out.bulk(hits.members(), hits.offset(i), hits.length(i));
+      if (withDistance) {
+        replyDistance(out, text, hits.distance(i) / unit);
+      }
+      if (withHash) {
+        out.integer((long) hits.score(i));
+      }
+      if (withPlace) {
+        replyPlace(out, GeoHash.ofScore(hits.score(i)));
+      }
+    }
+  }
+
+  static void replyDistance(RespWriter out, byte[] text, double distance) {
+    out.bulk(text, 0, FixedText.putFour(text, 0, distance));
+  }
+
+  static void replyPlace(RespWriter out, long place) {
+    out.array(2);
+    out.real(GeoHash.longitude(place));
+    out.real(GeoHash.latitude(place));
+  }
+
+  // ---- storing
+
+  private void store(GeoHits hits) {
+    if (hits.count() == 0) {
+      storeNothing();
+      return;
+    }
+    ValueDraft draft = q.db().draft();
+    SortedSetValue set = draft.sortedSet();
+    set.build(
+        hits.count(), hits.longest(), hits.memberBytes(), hits.source(storesDistances ? unit : 0));
+    Entry target = q.key(storeAt);
+    q.db().write(target);
+    String event = isSearch() ? "geosearchstore" : "georadiusstore";
+    q.db().storeDraft(target, draft, Partition.NEVER, event, hits.count());
+    out.integer(hits.count());
+  }
+
+  private void storeNothing() {
+    Entry target = q.key(storeAt);
+    if (q.db().peek(target)) {
+      q.db().delete(target, "del");
+    }
+    out.integer(0);
+  }
+}

@@ -1,0 +1,241 @@
+package io.hydrion.command.hash;
+
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Partition;
+import io.hydrion.store.hash.HashValue;
+import org.jspecify.annotations.Nullable;
+
+/** Arguments of the commands for the expiry of hash fields. */
+final class FieldOptions {
+  /** An invalid argument; the error has been replied. */
+  static final int WRONG = -1;
+
+  /** The latest possible expiry of a field. */
+  private static final long LAST = (1L << 46) - 1;
+
+  /** The condition for setting the expiry of a field. */
+  enum Condition {
+    NONE,
+    NX,
+    XX,
+    GT,
+    LT;
+
+    /** A field without an expiry counts as expiring later than any other. */
+    boolean allows(long old, long at) {
+      return switch (this) {
+        case NONE -> true;
+        case NX -> old == Partition.NEVER;
+        case XX -> old != Partition.NEVER;
+        case GT -> old < at;
+        case LT -> old > at;
+      };
+    }
+  }
+
+  /** How a time is given. */
+  enum Unit {
+    EX("ex"),
+    PX("px"),
+    EXAT("exat"),
+    PXAT("pxat");
+
+    private final String word;
+
+    Unit(String word) {
+      this.word = word;
+    }
+
+    boolean isSeconds() {
+      return this == EX || this == EXAT;
+    }
+
+    boolean isFromNow() {
+      return this == EX || this == PX;
+    }
+  }
+
+  private static final Unit[] UNITS = Unit.values();
+
+  private FieldOptions() {}
+
+  /** The time at an argument, in ms since the epoch, or WRONG. */
+  static long time(Request request, RespWriter out, int i, Unit unit) {
+    if (!request.isLong(i)) {
+      out.error(Errors.NOT_INTEGER);
+      return WRONG;
+    }
+    long time = request.longAt(i);
+    if (time < 0) {
+      out.error("ERR invalid expire time, must be >= 0");
+      return WRONG;
+    }
+    int millis = unit.isSeconds() ? 1000 : 1;
+    long base = unit.isFromNow() ? request.now() : 0;
+    if (time > LAST / millis || time * millis > LAST - base) {
+      out.error(Errors.invalidExpire(request.command().fullName()));
+      return WRONG;
+    }
+    return time * millis + base;
+  }
+
+  static Condition condition(Request request, int i) {
+    if (request.is(i, "nx")) {
+      return Condition.NX;
+    }
+    if (request.is(i, "xx")) {
+      return Condition.XX;
+    }
+    if (request.is(i, "gt")) {
+      return Condition.GT;
+    }
+    return request.is(i, "lt") ? Condition.LT : Condition.NONE;
+  }
+
+  /**
+   * The position of the first of the fields that end the command, after the word and their number,
+   * or WRONG.
+   */
+  static int fields(Request request, RespWriter out, int i, String notPositive) {
+    if (i + 1 >= request.argc()) {
+      out.error(Errors.wrongArity(request.command().name()));
+    } else if (!request.is(i, "fields")) {
+      out.error("ERR Mandatory argument FIELDS is missing or not at the right position");
+    } else if (!request.isLong(i + 1) || request.longAt(i + 1) < 1) {
+      out.error(notPositive);
+    } else if (request.longAt(i + 1) != request.argc() - i - 2) {
+      out.error("ERR The `numfields` parameter must match the number of arguments");
+    } else {
+      return i + 2;
+    }
+    return WRONG;
+  }
+
+  static @Nullable Unit unit(Request request, int i) {
+    for (Unit unit : UNITS) {
+      if (request.is(i, unit.word)) {
+        return unit;
+      }
+    }
+    return null;
+  }
+
+  /** The options of HSETEX, between the key and the fields. */
+  static final class OfSet {
+    /** How many of the options are about the key. */
+    private int keyConditions;
+
+    boolean onlyNewKey;
+    boolean onlyOldKey;
+    boolean onlyNew;
+    boolean onlyOld;
+    boolean keeps;
+    long at = Partition.NEVER;
+
+    /** The position of the time; 0: none. */
+    int timeAt;
+
+    int first;
+
+    /** Parses the options and the number of fields; false when an error has been replied. */
+    boolean read(Request request, RespWriter out) {
+      boolean hasTime = false;
+      for (int i = 2; i < request.argc(); i++) {
+        Unit unit = unit(request, i);
+        if (request.is(i, "fields")) {
+          return readFields(request, out, i);
+        }
+        if (unit != null || request.is(i, "keepttl")) {
+          if (hasTime) {
+            out.error("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
+            return false;
+          }
+          hasTime = true;
+          keeps = unit == null;
+          if (unit != null && !readTime(request, out, ++i, unit)) {
+            return false;
+          }
+        } else if (request.is(i, "fxx") || request.is(i, "fnx")) {
+          if (onlyNew || onlyOld) {
+            out.error("ERR Only one of FXX or FNX arguments can be specified");
+            return false;
+          }
+          onlyNew = request.is(i, "fnx");
+          onlyOld = !onlyNew;
+        } else if (request.is(i, "nx") || request.is(i, "xx")) {
+          keyConditions++;
+          onlyNewKey |= request.is(i, "nx");
+          onlyOldKey |= request.is(i, "xx");
+          if (onlyNewKey && onlyOldKey) {
+            out.error(Errors.SYNTAX);
+            return false;
+          }
+        } else {
+          out.error("ERR unknown argument: " + request.textOfC(i));
+          return false;
+        }
+      }
+      out.error(Errors.wrongArity(request.command().name()));
+      return false;
+    }
+
+    private boolean readTime(Request request, RespWriter out, int i, Unit unit) {
+      if (i == request.argc()) {
+        out.error("ERR missing expire time");
+        return false;
+      }
+      timeAt = i;
+      at = time(request, out, i, unit);
+      return at != WRONG;
+    }
+
+    private boolean readFields(Request request, RespWriter out, int i) {
+      int rest = request.argc() - i - 2;
+      if (rest >= 2 && !(request.isLong(i + 1) && isCount(request.longAt(i + 1)))) {
+        out.error("ERR invalid number of fields");
+        return false;
+      }
+      if (rest < 2 || rest % 2 != 0 || request.longAt(i + 1) != rest / 2) {
+        out.error(Errors.wrongArity(request.command().name()));
+        return false;
+      }
+      first = i + 2;
+      return true;
+    }
+
+    /** Logs the command with a time since the epoch, and without what Redis does not know. */
+    void logTo(Request request) {
+      if (timeAt == 0 && keyConditions == 0) {
+        return; // it is logged as it is
+      }
+      Effects effect =
+          request.effect(request.argc() - keyConditions).name(request).argument(request, 1);
+      for (int i = 2; i < first - 2; i++) {
+        if (i == timeAt - 1) {
+          effect.word("PXAT").number(at);
+          i++;
+        } else if (!request.is(i, "nx") && !request.is(i, "xx")) {
+          effect.argument(request, i);
+        }
+      }
+      effect.arguments(request, first - 2, request.argc());
+    }
+
+    private static boolean isCount(long n) {
+      return n >= 1 && n <= Integer.MAX_VALUE;
+    }
+
+    /** Whether the condition that all fields exist, or none, is met. */
+    boolean allow(Request request, HashValue hash) {
+      for (int i = first; (onlyNew || onlyOld) && i < request.argc(); i += 2) {
+        if (HashCommands.findLive(request, hash, i) == onlyNew) {
+          return false;
+        }
+      }
+      return true;
+    }
+  }
+}

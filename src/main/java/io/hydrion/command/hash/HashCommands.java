@@ -1,0 +1,505 @@
+package io.hydrion.command.hash;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.command.ElementScan;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.LongDouble;
+import java.util.List;
+
+/** Hashes: fields and their values. */
+public final class HashCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("HDEL", -3, "hash", "2.0.0", WRITE | FAST, "key field [field ...]")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Deletes fields of a hash.")
+              .history("2.4.0", "takes several fields")
+              .event("hdel")
+              .element(2)
+              .run(HashCommands::delete),
+          row("HEXISTS", 3, "hash", "2.0.0", READONLY | FAST, "key field")
+              .keys(1, 1, 1, "RO")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Checks whether a hash has a field.")
+              .element(2)
+              .run(HashCommands::exists),
+          row("HGET", 3, "hash", "2.0.0", READONLY | FAST, "key field")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Reads a field of a hash.")
+              .element(2)
+              .run(HashCommands::get),
+          row("HGETALL", 2, "hash", "2.0.0", READONLY, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N), N = fields of the hash")
+              .summary("Returns all fields of a hash with their values.")
+              .run(HashCommands::getAll),
+          row("HINCRBY", 4, "hash", "2.0.0", WRITE | DENYOOM | FAST, "key field increment")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Adds an integer to a field of a hash.")
+              .event("hincrby")
+              .element(2)
+              .run(HashCommands::increment),
+          row(
+                  "HINCRBYFLOAT",
+                  4,
+                  "hash",
+                  "2.6.0",
+                  WRITE | DENYOOM | FAST,
+                  "key field increment:double")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Adds a floating-point number to a field of a hash.")
+              .event("hincrbyfloat")
+              .element(2)
+              .run(HashCommands::incrementByFloat),
+          row("HKEYS", 2, "hash", "2.0.0", READONLY, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N), N = fields of the hash")
+              .summary("Lists the fields of a hash.")
+              .run(HashCommands::keys),
+          row("HLEN", 2, "hash", "2.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Counts the fields of a hash.")
+              .run(HashCommands::length),
+          row("HMGET", -3, "hash", "2.0.0", READONLY | FAST, "key field [field ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Reads several fields of a hash.")
+              .element(2)
+              .run(HashCommands::getSeveral),
+          row(
+                  "HMSET",
+                  -4,
+                  "hash",
+                  "2.0.0",
+                  WRITE | DENYOOM | FAST,
+                  "key field value [field value ...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets fields of a hash.")
+              .deprecated("4.0.0", "`HSET` with several fields")
+              .event("hset")
+              .element(2)
+              .run(HashCommands::setSeveral),
+          row("HRANDFIELD", -2, "hash", "6.2.0", READONLY, "key options=[count [WITHVALUES]]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output")
+              .complexity("O(N), N = fields returned")
+              .summary("Returns random fields of a hash.")
+              .run(HashRandom::run),
+          row(
+                  "HSCAN",
+                  -3,
+                  "hash",
+                  "2.8.0",
+                  READONLY,
+                  "key cursor [MATCH pattern] [COUNT count] [NOVALUES]^7.4.0")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output")
+              .complexity("O(1) a call, O(N) for a whole walk, N = fields of the hash")
+              .summary("Iterates over the fields of a hash.")
+              .history("7.4.0", "option NOVALUES")
+              .run(HashCommands::scan),
+          row(
+                  "HSET",
+                  -4,
+                  "hash",
+                  "2.0.0",
+                  WRITE | DENYOOM | FAST,
+                  "key field value [field value ...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets fields of a hash.")
+              .history("4.0.0", "takes several fields with their values")
+              .event("hset")
+              .element(2)
+              .run(HashCommands::set),
+          row("HSETNX", 4, "hash", "2.0.0", WRITE | DENYOOM | FAST, "key field value")
+              .keys(1, 1, 1, "RW INSERT")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Sets a field of a hash unless it exists.")
+              .event("hset")
+              .element(2)
+              .run(HashCommands::setIfMissing),
+          row("HSTRLEN", 3, "hash", "3.2.0", READONLY | FAST, "key field")
+              .keys(1, 1, 1, "RO")
+              .acl("hash")
+              .complexity("O(1)")
+              .summary("Returns the length of a field's value.")
+              .element(2)
+              .run(HashCommands::valueLength),
+          row("HVALS", 2, "hash", "2.0.0", READONLY, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N), N = fields of the hash")
+              .summary("Returns all values of a hash.")
+              .run(HashCommands::values));
+
+  private HashCommands() {}
+
+  private static void delete(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().write(entry)) {
+      out.integer(0);
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    int deleted = 0;
+    for (int i = 2; i < request.argc() && !hash.isEmpty(); i++) {
+      if (hash.remove(request.bytes(), request.offset(i), request.length(i))) {
+        request.db().changesField(i);
+        deleted++;
+      }
+    }
+    request.db().changedFields(entry, hash, deleted, "hdel", null);
+    out.integer(deleted);
+  }
+
+  private static void exists(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.integer(findLive(request, hash, 2) ? 1 : 0);
+    request.db().expiredFields(entry, hash);
+  }
+
+  /** Looks up the field at an argument; expired fields are not found. */
+  static boolean findLive(Request request, HashValue hash, int i) {
+    return hash.findLive(request.bytes(), request.offset(i), request.length(i));
+  }
+
+  private static void get(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.nil();
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    boolean found = replyValue(request, out, hash, 2);
+    if (!found) {
+      request.db().expiredFields(entry, hash);
+    }
+  }
+
+  /** Replies with the value of the field at an argument, or nil; returns whether it exists. */
+  static boolean replyValue(Request request, RespWriter out, HashValue hash, int i) {
+    if (!findLive(request, hash, i)) {
+      out.nil();
+      return false;
+    }
+    out.bulk(hash.bytes(), hash.valueOffset(), hash.valueLength());
+    return true;
+  }
+
+  private static void getAll(Request request, RespWriter out) {
+    list(request, out, true, true);
+  }
+
+  private static void list(Request request, RespWriter out, boolean fields, boolean values) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      head(out, 0, fields && values);
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long now = hash.now();
+    head(out, hash.liveSize(), fields && values);
+    hash.forEach(
+        (a, field, fieldLength, value, length, expireAt) -> {
+          if (expireAt > now && fields) {
+            out.bulk(a, field, fieldLength);
+          }
+          if (expireAt > now && values) {
+            out.bulk(a, value, length);
+          }
+        });
+  }
+
+  private static void head(RespWriter out, long n, boolean isMap) {
+    if (isMap) {
+      out.map(n);
+    } else {
+      out.array(n);
+    }
+  }
+
+  private static void increment(Request request, RespWriter out) {
+    if (!request.isLong(3)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long value = 0;
+    long expireAt = Partition.NEVER;
+    if (findLive(request, hash, 2)) {
+      if (!Bytes.isLong(hash.bytes(), hash.valueOffset(), hash.valueLength())) {
+        out.error("ERR hash value is not an integer");
+        return;
+      }
+      value = Bytes.parseLong(hash.bytes(), hash.valueOffset(), hash.valueLength());
+      expireAt = hash.expireAt();
+    }
+    long increment = request.longAt(3);
+    long sum = value + increment;
+    if (((value ^ sum) & (increment ^ sum)) < 0) {
+      out.error(Errors.OVERFLOW);
+      return;
+    }
+    hash.putLong(request.bytes(), request.offset(2), request.length(2), sum, expireAt);
+    request.db().changesField(2);
+    request.db().changedFields(entry, hash, 1, "hincrby", null);
+    out.integer(sum);
+  }
+
+  private static void incrementByFloat(Request request, RespWriter out) {
+    LongDouble increment = LongDouble.parse(request.bytes(), request.offset(3), request.length(3));
+    if (increment == null) {
+      out.error(Errors.NOT_FLOAT);
+      return;
+    }
+    if (!increment.finite()) {
+      out.error("ERR value is NaN or Infinity");
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    LongDouble value = LongDouble.ZERO;
+    long expireAt = Partition.NEVER;
+    if (findLive(request, hash, 2)) {
+      value = LongDouble.parse(hash.bytes(), hash.valueOffset(), hash.valueLength());
+      expireAt = hash.expireAt();
+    }
+    if (value == null) {
+      out.error("ERR hash value is not a float");
+      return;
+    }
+    LongDouble sum = value.plus(increment);
+    if (!sum.finite()) {
+      out.error("ERR increment would produce NaN or Infinity");
+      return;
+    }
+    byte[] text = Bytes.of(sum.toFixed());
+    hash.put(request.bytes(), request.offset(2), request.length(2), text, 0, text.length, expireAt);
+    request.db().changesField(2);
+    request.db().changedFields(entry, hash, 1, "hincrbyfloat", null);
+    if (expireAt == Partition.NEVER) {
+      request.effect(4).word("HSET").arguments(request, 1, 3).bytes(text);
+    } else {
+      Effects effect = request.effect(7).word("HSETEX").argument(request, 1).word("KEEPTTL");
+      effect.word("FIELDS").number(1).argument(request, 2).bytes(text);
+    }
+    out.bulk(text);
+  }
+
+  private static void keys(Request request, RespWriter out) {
+    list(request, out, true, false);
+  }
+
+  /** Expired fields count until they are removed, as in Redis. */
+  private static void length(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(hash.size());
+    }
+  }
+
+  private static void getSeveral(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    boolean found = request.db().read(entry);
+    HashValue hash = found ? request.db().hash(entry) : null;
+    if (found && hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.array(request.argc() - 2);
+    for (int i = 2; i < request.argc(); i++) {
+      if (hash == null) {
+        out.nil();
+      } else {
+        replyValue(request, out, hash, i);
+      }
+    }
+    if (hash != null) {
+      request.db().expiredFields(entry, hash);
+    }
+  }
+
+  private static void setSeveral(Request request, RespWriter out) {
+    if (setAll(request, out) >= 0) {
+      out.ok();
+    }
+  }
+
+  private static void scan(Request request, RespWriter out) {
+    ElementScan.run(request, out, ValueType.HASH, entry -> walk(request, entry));
+  }
+
+  private static ElementScan.Walk walk(Request request, Entry entry) {
+    HashValue hash = requireNonNull(request.db().hash(entry));
+    long now = hash.now();
+    return (cursor, scan) ->
+        hash.scan(
+            cursor,
+            1,
+            (a, field, fieldLength, value, length, expireAt) -> {
+              if (expireAt > now) {
+                scan.field(a, field, fieldLength, value, length);
+              } else {
+                scan.skipped();
+              }
+            });
+  }
+
+  private static void set(Request request, RespWriter out) {
+    int added = setAll(request, out);
+    if (added >= 0) {
+      out.integer(added);
+    }
+  }
+
+  /** Sets all fields and returns how many are new; -1 when an error has been replied instead. */
+  private static int setAll(Request request, RespWriter out) {
+    if (request.argc() % 2 != 0) {
+      out.error(Errors.wrongArity(request.command().name()));
+      return -1;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return -1;
+    }
+    int added = 0;
+    int written = 0;
+    try {
+      for (int i = 2; i < request.argc(); i += 2) {
+        added += put(request, hash, i, i + 1, Partition.NEVER) ? 1 : 0;
+        request.db().changesField(i);
+        written++;
+      }
+    } finally { // the heap may run full half-way
+      request.db().changedFields(entry, hash, written, "hset", null);
+    }
+    return added;
+  }
+
+  /** Sets the field at an argument to the value at another; returns whether the field is new. */
+  static boolean put(Request request, HashValue hash, int field, int value, long expireAt) {
+    return hash.put(
+        request.bytes(),
+        request.offset(field),
+        request.length(field),
+        request.bytes(),
+        request.offset(value),
+        request.length(value),
+        expireAt);
+  }
+
+  private static void setIfMissing(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (findLive(request, hash, 2)) {
+      out.integer(0);
+      return;
+    }
+    put(request, hash, 2, 3, Partition.NEVER);
+    request.db().changesField(2);
+    request.db().changedFields(entry, hash, 1, "hset", null);
+    out.integer(1);
+  }
+
+  private static void valueLength(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.integer(findLive(request, hash, 2) ? hash.valueLength() : 0);
+    request.db().expiredFields(entry, hash);
+  }
+
+  private static void values(Request request, RespWriter out) {
+    list(request, out, false, true);
+  }
+}

@@ -1,0 +1,551 @@
+package io.hydrion.command.hash;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.hash.HashValue;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The expiry of hash fields, as in Redis 7.4 and later, and related commands. */
+public final class HashExpiryCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "HEXPIRE",
+                  -6,
+                  "hash",
+                  "7.4.0",
+                  WRITE | FAST,
+                  "key seconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field [field"
+                      + " ...]>")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets the time to live of hash fields in seconds.")
+              .event("hexpire")
+              .run(HashExpiryCommands::expire),
+          row(
+                  "HEXPIREAT",
+                  -6,
+                  "hash",
+                  "7.4.0",
+                  WRITE | FAST,
+                  "key unix-time-seconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field"
+                      + " [field ...]>")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets the Unix time in seconds at which hash fields expire.")
+              .event("hexpire")
+              .run(HashExpiryCommands::expireAt),
+          row(
+                  "HEXPIRETIME",
+                  -5,
+                  "hash",
+                  "7.4.0",
+                  READONLY | FAST,
+                  "key fields=<FIELDS numfields:integer field [field ...]>")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Returns the Unix times in seconds at which hash fields expire.")
+              .run(HashExpiryCommands::expireTime),
+          row(
+                  "HGETDEL",
+                  -5,
+                  "hash",
+                  "8.0.0",
+                  WRITE | FAST,
+                  "key fields=<FIELDS numfields:integer field [field ...]>")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Reads fields of a hash and deletes them.")
+              .event("hdel")
+              .run(HashExpiryCommands::getAndDelete),
+          row(
+                  "HGETEX",
+                  -5,
+                  "hash",
+                  "8.0.0",
+                  WRITE | FAST,
+                  "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT"
+                      + " unix-time-milliseconds | PERSIST] fields=<FIELDS numfields:integer field"
+                      + " [field ...]>")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Reads fields of a hash and sets or removes their expiry.")
+              .event("hexpire")
+              .run(HashExpiryCommands::getAndExpire),
+          row(
+                  "HPERSIST",
+                  -5,
+                  "hash",
+                  "7.4.0",
+                  WRITE | FAST,
+                  "key fields=<FIELDS numfields:integer field [field ...]>")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Removes the expiry of hash fields.")
+              .event("hpersist")
+              .run(HashExpiryCommands::persist),
+          row(
+                  "HPEXPIRE",
+                  -6,
+                  "hash",
+                  "7.4.0",
+                  WRITE | FAST,
+                  "key milliseconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field"
+                      + " [field ...]>")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets the time to live of hash fields in milliseconds.")
+              .event("hexpire")
+              .run(HashExpiryCommands::expireMillis),
+          row(
+                  "HPEXPIREAT",
+                  -6,
+                  "hash",
+                  "7.4.0",
+                  WRITE | FAST,
+                  "key unix-time-milliseconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer"
+                      + " field [field ...]>")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets the Unix time in milliseconds at which hash fields expire.")
+              .event("hexpire")
+              .run(HashExpiryCommands::expireAtMillis),
+          row(
+                  "HPEXPIRETIME",
+                  -5,
+                  "hash",
+                  "7.4.0",
+                  READONLY | FAST,
+                  "key fields=<FIELDS numfields:integer field [field ...]>")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Returns the Unix times in milliseconds at which hash fields expire.")
+              .run(HashExpiryCommands::expireTimeMillis),
+          row(
+                  "HPTTL",
+                  -5,
+                  "hash",
+                  "7.4.0",
+                  READONLY | FAST,
+                  "key fields=<FIELDS numfields:integer field [field ...]>")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output")
+              .complexity("O(N), N = fields given")
+              .summary("Returns the remaining time to live of hash fields in milliseconds.")
+              .run(HashExpiryCommands::ttlMillis),
+          row(
+                  "HSETEX",
+                  -6,
+                  "hash",
+                  "8.0.0",
+                  WRITE | DENYOOM | FAST,
+                  "key key-condition=[NX | XX]^9.0.0 fields-condition=[FNX | FXX] [EX seconds | PX"
+                      + " milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds |"
+                      + " KEEPTTL] fields=<FIELDS numfields:integer data=<field value> [...]>")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("hash")
+              .complexity("O(N), N = fields given")
+              .summary("Sets fields of a hash, optionally under a condition or with an expiry.")
+              .history("9.0.0", "options NX and XX, of Valkey")
+              .event("hset")
+              .run(HashExpiryCommands::setAndExpire),
+          row(
+                  "HTTL",
+                  -5,
+                  "hash",
+                  "7.4.0",
+                  READONLY | FAST,
+                  "key fields=<FIELDS numfields:integer field [field ...]>")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("hash")
+              .tips("nondeterministic_output")
+              .complexity("O(N), N = fields given")
+              .summary("Returns the remaining time to live of hash fields in seconds.")
+              .run(HashExpiryCommands::ttl));
+
+  /** The replies for a field. */
+  private static final int FIELD_MISSING = -2;
+
+  private static final int NO_EXPIRY = -1;
+  private static final int REFUSED = 0;
+  private static final int DONE = 1;
+  private static final int DELETED = 2;
+
+  private static final String NOT_POSITIVE = "ERR Number of fields must be a positive integer";
+
+  private HashExpiryCommands() {}
+
+  private static void expire(Request request, RespWriter out) {
+    expire(request, out, FieldOptions.Unit.EX);
+  }
+
+  private static void expireAt(Request request, RespWriter out) {
+    expire(request, out, FieldOptions.Unit.EXAT);
+  }
+
+  private static void expireMillis(Request request, RespWriter out) {
+    expire(request, out, FieldOptions.Unit.PX);
+  }
+
+  private static void expireAtMillis(Request request, RespWriter out) {
+    expire(request, out, FieldOptions.Unit.PXAT);
+  }
+
+  private static void expire(Request request, RespWriter out, FieldOptions.Unit unit) {
+    Entry entry = request.key(1);
+    boolean found = request.db().write(entry);
+    if (isOther(entry, found, out)) {
+      return;
+    }
+    long at = FieldOptions.time(request, out, 2, unit);
+    if (at == FieldOptions.WRONG) {
+      return;
+    }
+    FieldOptions.Condition condition = FieldOptions.condition(request, 3);
+    int from = condition == FieldOptions.Condition.NONE ? 3 : 4;
+    int first =
+        FieldOptions.fields(
+            request, out, from, "ERR Parameter `numFields` should be greater than 0");
+    if (first == FieldOptions.WRONG) {
+      return;
+    }
+    HashValue hash = open(request, out, entry, found, first);
+    if (hash == null) {
+      return;
+    }
+    ChangedFields updated = new ChangedFields(request);
+    int deleted = 0;
+    for (int i = first; i < request.argc(); i++) {
+      int result = setExpiry(request, hash, i, at, condition);
+      if (result == DONE) {
+        updated.add(i);
+      }
+      deleted += result == DELETED ? 1 : 0;
+      out.integer(result);
+    }
+    String event = deleted > 0 ? "hdel" : "hexpire";
+    request.db().changedFields(entry, hash, updated.count + deleted, event, null);
+    if (updated.count > 0) {
+      Effects effect = updated.effect("HPEXPIREAT", from - 1).number(at);
+      updated.name(effect.arguments(request, 3, from));
+    }
+  }
+
+  /** The fields that a command has changed, for logging only these. */
+  private static final class ChangedFields {
+    private final Request q;
+    private final @Nullable IntArrayList arguments;
+    int count;
+
+    ChangedFields(Request request) {
+      this.q = request;
+      arguments = request.isLogged() ? new IntArrayList() : null;
+    }
+
+    void add(int argument) {
+      count++;
+      q.db().changesField(argument);
+      if (arguments != null) {
+        arguments.add(argument);
+      }
+    }
+
+    /**
+     * Begins an effect on the key; the given number of arguments, including the key, must follow.
+     */
+    Effects effect(String name, int more) {
+      return q.effect(1 + more + 2 + count).word(name).argument(q, 1);
+    }
+
+    /** Completes an effect with the fields. */
+    void name(Effects effect) {
+      effect.word("FIELDS").number(count);
+      for (int k = 0; arguments != null && k < count; k++) {
+        effect.argument(q, arguments.getInt(k));
+      }
+    }
+  }
+
+  private static void nameDeleted(Request request, int field) {
+    request.db().changesField(field);
+    request.effect(3).word("HDEL").argument(request, 1).argument(request, field);
+  }
+
+  /** Whether an existing key is not a hash; the error has been replied then. */
+  private static boolean isOther(Entry entry, boolean found, RespWriter out) {
+    if (found && entry.type() != ValueType.HASH) {
+      out.error(Errors.WRONG_TYPE);
+      return true;
+    }
+    return false;
+  }
+
+  /** Starts the reply for all fields; null when there is no hash and the reply is complete. */
+  private static @Nullable HashValue open(
+      Request request, RespWriter out, Entry entry, boolean found, int first) {
+    out.array(request.argc() - first);
+    if (found) {
+      return request.db().hash(entry);
+    }
+    for (int i = first; i < request.argc(); i++) {
+      out.integer(FIELD_MISSING);
+    }
+    return null;
+  }
+
+  /** Sets when the field at an argument expires, and returns the reply. */
+  private static int setExpiry(
+      Request request, HashValue hash, int i, long at, FieldOptions.Condition condition) {
+    if (!HashCommands.findLive(request, hash, i)) {
+      return FIELD_MISSING;
+    }
+    if (!condition.allows(hash.expireAt(), at)) {
+      return REFUSED;
+    }
+    if (request.isPast(at)) {
+      hash.removeFound();
+      nameDeleted(request, i);
+      return DELETED;
+    }
+    hash.setExpiry(request.bytes(), request.offset(i), request.length(i), at);
+    return DONE;
+  }
+
+  private static void expireTime(Request request, RespWriter out) {
+    showTimes(request, out, 0, 1000);
+  }
+
+  private static void expireTimeMillis(Request request, RespWriter out) {
+    showTimes(request, out, 0, 1);
+  }
+
+  private static void ttl(Request request, RespWriter out) {
+    showTimes(request, out, request.now(), 1000);
+  }
+
+  private static void ttlMillis(Request request, RespWriter out) {
+    showTimes(request, out, request.now(), 1);
+  }
+
+  /**
+   * @param base the time to subtract, in ms since the epoch
+   * @param unit the unit of the reply, in ms; fractions are rounded up
+   */
+  private static void showTimes(Request request, RespWriter out, long base, int unit) {
+    Entry entry = request.key(1);
+    boolean found = request.db().read(entry);
+    if (isOther(entry, found, out)) {
+      return;
+    }
+    int first = FieldOptions.fields(request, out, 2, NOT_POSITIVE);
+    if (first == FieldOptions.WRONG) {
+      return;
+    }
+    HashValue hash = open(request, out, entry, found, first);
+    for (int i = first; hash != null && i < request.argc(); i++) {
+      if (!isLive(request, hash, i)) {
+        out.integer(FIELD_MISSING);
+      } else if (hash.expireAt() == Partition.NEVER) {
+        out.integer(NO_EXPIRY);
+      } else {
+        out.integer((hash.expireAt() - base + unit - 1) / unit);
+      }
+    }
+  }
+
+  /** As HashCommands.findLive, but does not remove an expired field. */
+  private static boolean isLive(Request request, HashValue hash, int i) {
+    return hash.find(request.bytes(), request.offset(i), request.length(i)) && hash.isLive();
+  }
+
+  private static void persist(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    boolean found = request.db().write(entry);
+    if (isOther(entry, found, out)) {
+      return;
+    }
+    int first = FieldOptions.fields(request, out, 2, NOT_POSITIVE);
+    if (first == FieldOptions.WRONG) {
+      return;
+    }
+    HashValue hash = open(request, out, entry, found, first);
+    if (hash == null) {
+      return;
+    }
+    ChangedFields persisted = new ChangedFields(request);
+    for (int i = first; i < request.argc(); i++) {
+      if (!isLive(request, hash, i)) {
+        out.integer(FIELD_MISSING);
+      } else if (hash.expireAt() == Partition.NEVER) {
+        out.integer(NO_EXPIRY);
+      } else {
+        hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
+        persisted.add(i);
+        out.integer(DONE);
+      }
+    }
+    request.db().changedFields(entry, hash, persisted.count, "hpersist", null);
+    if (persisted.count > 0) {
+      persisted.name(persisted.effect("HPERSIST", 1));
+    }
+  }
+
+  private static void getAndDelete(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    boolean found = request.db().write(entry);
+    if (isOther(entry, found, out)) {
+      return;
+    }
+    int first = FieldOptions.fields(request, out, 2, NOT_POSITIVE);
+    if (first == FieldOptions.WRONG) {
+      return;
+    }
+    HashValue hash = openValues(request, out, entry, found, first);
+    if (hash == null) {
+      return;
+    }
+    int deleted = 0;
+    for (int i = first; i < request.argc(); i++) {
+      if (HashCommands.replyValue(request, out, hash, i)) {
+        hash.removeFound();
+        request.db().changesField(i);
+        deleted++;
+      }
+    }
+    request.db().changedFields(entry, hash, deleted, "hdel", null);
+    if (deleted > 0) {
+      request
+          .effect(request.argc() - 2)
+          .word("HDEL")
+          .argument(request, 1)
+          .arguments(request, first, request.argc());
+    }
+  }
+
+  /** As {@link #open}, for replies with values. */
+  private static @Nullable HashValue openValues(
+      Request request, RespWriter out, Entry entry, boolean found, int first) {
+    out.array(request.argc() - first);
+    if (found) {
+      return request.db().hash(entry);
+    }
+    for (int i = first; i < request.argc(); i++) {
+      out.nil();
+    }
+    return null;
+  }
+
+  private static void getAndExpire(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    boolean found = request.db().write(entry);
+    if (isOther(entry, found, out)) {
+      return;
+    }
+    FieldOptions.Unit unit = FieldOptions.unit(request, 2);
+    boolean persists = request.is(2, "persist");
+    long at = unit == null ? Partition.NEVER : FieldOptions.time(request, out, 3, unit);
+    if (at == FieldOptions.WRONG) {
+      return;
+    }
+    int first =
+        FieldOptions.fields(request, out, unit != null ? 4 : persists ? 3 : 2, NOT_POSITIVE);
+    if (first == FieldOptions.WRONG) {
+      return;
+    }
+    HashValue hash = openValues(request, out, entry, found, first);
+    if (hash == null) {
+      return;
+    }
+    ChangedFields updated = new ChangedFields(request);
+    int deleted = 0;
+    for (int i = first; i < request.argc(); i++) {
+      if (!HashCommands.replyValue(request, out, hash, i)) {
+        continue;
+      }
+      if (unit != null) {
+        boolean stays = setExpiry(request, hash, i, at, FieldOptions.Condition.NONE) == DONE;
+        if (stays) {
+          updated.add(i);
+        }
+        deleted += stays ? 0 : 1;
+      } else if (persists && hash.expireAt() != Partition.NEVER) {
+        hash.setExpiry(request.bytes(), request.offset(i), request.length(i), Partition.NEVER);
+        updated.add(i);
+      }
+    }
+    String event = deleted > 0 ? "hdel" : persists ? "hpersist" : "hexpire";
+    request.db().changedFields(entry, hash, updated.count + deleted, event, null);
+    if (updated.count > 0) {
+      Effects effect =
+          persists ? updated.effect("HPERSIST", 1) : updated.effect("HPEXPIREAT", 2).number(at);
+      updated.name(effect);
+    }
+  }
+
+  private static void setAndExpire(Request request, RespWriter out) {
+    FieldOptions.OfSet options = new FieldOptions.OfSet();
+    if (!options.read(request, out)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean found = request.db().write(entry);
+    if (isOther(entry, found, out)) {
+      return;
+    }
+    if (found ? options.onlyNewKey : options.onlyOldKey || options.onlyOld) {
+      out.integer(0);
+      return;
+    }
+    HashValue hash = request.db().hash(entry);
+    if (hash == null || !options.allow(request, hash)) {
+      if (hash != null) {
+        request.db().expiredFields(entry, hash);
+      }
+      out.integer(0);
+      return;
+    }
+    boolean deletes = request.isPast(options.at);
+    String also = deletes ? "hdel" : options.at != Partition.NEVER ? "hexpire" : null;
+    int written = 0;
+    try {
+      for (int i = options.first; i < request.argc(); i += 2) {
+        if (deletes) {
+          hash.remove(request.bytes(), request.offset(i), request.length(i));
+          nameDeleted(request, i);
+        } else {
+          boolean keeps = options.keeps && HashCommands.findLive(request, hash, i);
+          HashCommands.put(request, hash, i, i + 1, keeps ? hash.expireAt() : options.at);
+          request.db().changesField(i);
+        }
+        written++;
+      }
+    } finally { // the heap may run full half-way
+      request.db().changedFields(entry, hash, written, "hset", also);
+      if (written > 0 && !deletes) {
+        options.logTo(request);
+      }
+    }
+    out.integer(1);
+  }
+}

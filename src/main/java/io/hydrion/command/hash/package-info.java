@@ -1,0 +1,5 @@
+/** Commands for hashes and the expiry of their fields. */
+@NullMarked
+package io.hydrion.command.hash;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,194 @@
+package io.hydrion.command.info;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.metrics.CommandLog;
+import io.hydrion.metrics.CommandLog.Kind;
+import io.hydrion.metrics.Telemetry;
+import io.hydrion.protocol.RespWriter;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** COMMANDLOG, and SLOWLOG for the one of its logs that Redis has too. */
+public final class CommandLogCommands {
+  private static final int SLOWLOG_DEFAULT = 10;
+
+  private final Telemetry observation;
+
+  public CommandLogCommands(Telemetry observation) {
+    this.observation = observation;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(commandlog(), slowlog());
+  }
+
+  private CommandDefinition commandlog() {
+    CommandDefinition c =
+        row("COMMANDLOG", -2, "server", "8.1.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages the logs of slow commands, large requests and large replies.")
+            .container();
+    c.sub("GET", 4, "8.1.0", ADMIN | LOADING | STALE, "count type")
+        .tips("request_policy:all_nodes", "nondeterministic_output")
+        .complexity("O(N), N = entries returned")
+        .summary("Returns the newest entries of a log.")
+        .run(this::get);
+    c.sub("HELP", 2, "8.1.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(CommandLogCommands::help);
+    c.sub("LEN", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
+        .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Counts the entries of a log.")
+        .run(this::length);
+    c.sub("RESET", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = entries")
+        .summary("Clears a log.")
+        .run(this::reset);
+    return c;
+  }
+
+  private CommandDefinition slowlog() {
+    CommandDefinition c =
+        row("SLOWLOG", -2, "server", "2.2.12", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages the slow log.")
+            .container();
+    c.sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
+        .tips("request_policy:all_nodes", "nondeterministic_output")
+        .complexity("O(N), N = entries returned")
+        .summary("Returns the newest entries of the slow log.")
+        .history("4.0.0", "address and name of the client in each entry")
+        .run(this::slowlogGet);
+    c.sub("HELP", 2, "6.2.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(CommandLogCommands::slowlogHelp);
+    c.sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE, "")
+        .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Counts the entries of the slow log.")
+        .run((request, out) -> out.integer(log(Kind.SLOW).size()));
+    c.sub("RESET", 2, "2.2.12", ADMIN | LOADING | STALE, "")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = entries")
+        .summary("Clears the slow log.")
+        .run((request, out) -> clear(log(Kind.SLOW), out));
+    return c;
+  }
+
+  private CommandLog log(Kind kind) {
+    return observation.log(kind);
+  }
+
+  /** The log that an argument names; null if none, after an error. */
+  private @Nullable CommandLog log(Request request, int i, RespWriter out) {
+    for (Kind kind : Kind.values()) {
+      if (request.is(i, kind.label())) {
+        return log(kind);
+      }
+    }
+    out.error("ERR type should be one of the following: slow, large-request, large-reply");
+    return null;
+  }
+
+  private void get(Request request, RespWriter out) {
+    if (isCount(request, out)) {
+      CommandLog log = log(request, 3, out);
+      if (log != null) {
+        reply(log.newest(request.longAt(2)), out);
+      }
+    }
+  }
+
+  private static boolean isCount(Request request, RespWriter out) {
+    if (request.isLong(2) && request.longAt(2) >= -1) {
+      return true;
+    }
+    out.error("ERR count should be greater than or equal to -1");
+    return false;
+  }
+
+  private static void reply(List<CommandLog.Item> items, RespWriter out) {
+    out.array(items.size());
+    for (CommandLog.Item item : items) {
+      out.array(6);
+      out.integer(item.id());
+      out.integer(item.seconds());
+      out.integer(item.value());
+      out.array(item.arguments().size());
+      item.arguments().forEach(out::bulk);
+      out.bulk(item.address());
+      out.bulk(item.name());
+    }
+  }
+
+  private static void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "COMMANDLOG",
+        """
+        GET <count> <type>
+            Returns the newest <count> entries (-1: all) of a log. An entry contains:
+            id, time, duration in microseconds or size in bytes, arguments, client address,
+            client name
+        LEN <type>
+            Counts the entries of a log.
+        RESET <type>
+            Clears a log. The types are slow, large-request and large-reply.
+        """);
+  }
+
+  private void length(Request request, RespWriter out) {
+    CommandLog log = log(request, 2, out);
+    if (log != null) {
+      out.integer(log.size());
+    }
+  }
+
+  private void reset(Request request, RespWriter out) {
+    CommandLog log = log(request, 2, out);
+    if (log != null) {
+      clear(log, out);
+    }
+  }
+
+  private static void clear(CommandLog log, RespWriter out) {
+    log.clear();
+    out.ok();
+  }
+
+  private void slowlogGet(Request request, RespWriter out) {
+    if (request.argc() > 3) {
+      out.error(
+          "ERR unknown subcommand or wrong number of arguments for '"
+              + request.text(1)
+              + "'. Try SLOWLOG HELP.");
+    } else if (request.argc() == 2 || isCount(request, out)) {
+      reply(log(Kind.SLOW).newest(request.argc() == 2 ? SLOWLOG_DEFAULT : request.longAt(2)), out);
+    }
+  }
+
+  private static void slowlogHelp(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "SLOWLOG",
+        """
+        GET [<count>]
+            Returns the newest <count> entries (default: 10; -1: all). An entry contains:
+            id, time, duration in microseconds, arguments, client address, client name
+        LEN
+            Counts the entries.
+        RESET
+            Clears the log.
+        """);
+  }
+}

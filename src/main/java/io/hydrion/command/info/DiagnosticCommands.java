@@ -1,0 +1,300 @@
+package io.hydrion.command.info;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.metrics.LatencyHistogram;
+import io.hydrion.metrics.LatencyMonitor;
+import io.hydrion.metrics.StatsSnapshot;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.table.service.TableAccess;
+import io.hydrion.table.service.TableService;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Diagnostics: LATENCY, MEMORY and MONITOR. */
+public final class DiagnosticCommands {
+  private final InfoSources sources;
+  private final TableService tables;
+
+  public DiagnosticCommands(InfoSources sources, TableService tables) {
+    this.sources = sources;
+    this.tables = tables;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        latency(),
+        memory(),
+        row("MONITOR", 1, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+            .summary("Streams every command that the server runs.")
+            .run(this::monitor));
+  }
+
+  private CommandDefinition latency() {
+    int flags = ADMIN | NOSCRIPT | LOADING | STALE;
+    String[] tips = {
+      "nondeterministic_output", "request_policy:all_nodes", "response_policy:special"
+    };
+    CommandDefinition c =
+        row("LATENCY", -2, "server", "2.8.13", 0, "")
+            .complexity("by subcommand")
+            .summary("Shows latency spikes and histograms.")
+            .container();
+    c.sub("DOCTOR", 2, "2.8.13", flags, "")
+        .tips(tips)
+        .complexity("O(1)")
+        .summary("Reports on the recorded latency spikes in plain words.")
+        .run(
+            (request, out) ->
+                out.verbatim("txt", Bytes.utf8(LatencyReport.doctor(sources.environment()))));
+    c.sub("GRAPH", 3, "2.8.13", flags, "event")
+        .tips(tips)
+        .complexity("O(1)")
+        .summary("Draws a graph of an event's latency spikes.")
+        .run(this::latencyGraph);
+    c.sub("HELP", 2, "2.8.13", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(DiagnosticCommands::latencyHelp);
+    c.sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
+        .tips(tips)
+        .complexity("O(N), N = commands with figures")
+        .summary("Returns latency histograms of commands.")
+        .run(this::latencyHistogram);
+    c.sub("HISTORY", 3, "2.8.13", flags, "event")
+        .tips(tips)
+        .complexity("O(1)")
+        .summary("Returns the latency spikes of an event with their times.")
+        .run(this::latencyHistory);
+    c.sub("LATEST", 2, "2.8.13", flags, "")
+        .tips(tips)
+        .complexity("O(1)")
+        .summary("Returns the latest latency spike of every event.")
+        .run(this::latencyLatest);
+    c.sub("RESET", -2, "2.8.13", flags, "[event [event ...]]")
+        .tips("request_policy:all_nodes", "response_policy:agg_sum")
+        .complexity("O(1)")
+        .summary("Deletes the latency spikes of some or all events.")
+        .run(this::latencyReset);
+    return c;
+  }
+
+  private CommandDefinition memory() {
+    String[] tips = {
+      "nondeterministic_output", "request_policy:all_shards", "response_policy:special"
+    };
+    CommandDefinition c =
+        row("MEMORY", -2, "server", "4.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Diagnoses memory use.")
+            .container();
+    c.sub("DOCTOR", 2, "4.0.0", 0, "")
+        .tips(tips)
+        .complexity("O(1)")
+        .summary("Reports memory problems in plain words.")
+        .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.doctor(sources))));
+    c.sub("HELP", 2, "4.0.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(DiagnosticCommands::memoryHelp);
+    c.sub("MALLOC-STATS", 2, "4.0.0", 0, "")
+        .tips(tips)
+        .complexity("by how much is allocated")
+        .summary("Returns the statistics of the allocator.")
+        .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.allocator(sources))));
+    c.sub("PURGE", 2, "4.0.0", 0, "")
+        .tips("request_policy:all_shards", "response_policy:all_succeeded")
+        .complexity("by how much is allocated")
+        .summary("Returns unused memory to the operating system.")
+        .run(this::memoryPurge);
+    c.sub("STATS", 2, "4.0.0", 0, "")
+        .tips(tips)
+        .complexity("O(1)")
+        .summary("Returns memory use by purpose.")
+        .run((request, out) -> MemoryReport.stats(sources, out));
+    c.sub("USAGE", -3, "4.0.0", READONLY, "key [SAMPLES count]")
+        .keys(2, 2, 1, "RO")
+        .complexity("O(N), N = samples")
+        .summary("Estimates how many bytes a key and its value use.")
+        .run(this::memoryUsage);
+    return c;
+  }
+
+  private void latencyGraph(Request request, RespWriter out) {
+    LatencyMonitor.Series series =
+        sources.environment().observation().latency().all().get(request.text(2));
+    if (series == null) {
+      out.error("ERR No samples available for event '" + request.text(2) + "'");
+      return;
+    }
+    long now = request.clock().millis() / 1000;
+    out.verbatim("txt", Bytes.utf8(LatencyReport.graph(request.text(2), series, now)));
+  }
+
+  private static void latencyHelp(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "LATENCY",
+        """
+        DOCTOR
+            Reports on the recorded latency spikes.
+        GRAPH <event>
+            Draws a graph of an event's latency spikes.
+        HISTORY <event>
+            Returns the latency spikes of an event with their times.
+        LATEST
+            Returns the latest latency spike of each event.
+        RESET [<event> ...]
+            Deletes the latency spikes of the given events, or of all.
+        HISTOGRAM [COMMAND ...]
+            Returns latency histograms of the given commands, or of all.
+        """);
+  }
+
+  private void latencyHistogram(Request request, RespWriter out) {
+    StatsSnapshot totals = sources.environment().observation().counters().totals();
+    Map<String, LatencyHistogram> found = new LinkedHashMap<>();
+    if (request.argc() == 2) {
+      sources.environment().commands().all().forEach(command -> addCounts(totals, command, found));
+    }
+    for (int i = 2; i < request.argc(); i++) {
+      CommandSpec command = sources.environment().commands().find(request.text(i));
+      if (command != null) {
+        addCounts(totals, command, found);
+        command.subcommands().values().forEach(sub -> addCounts(totals, sub, found));
+      }
+    }
+    out.map(found.size());
+    found.forEach(
+        (name, counts) -> {
+          out.bulk(name);
+          out.map(2);
+          out.bulk("calls");
+          out.integer(counts.total());
+          out.bulk("histogram_usec");
+          List<Long> steps = new ArrayList<>();
+          counts.cumulative(
+              (micros, calls) -> {
+                steps.add(micros);
+                steps.add(calls);
+              });
+          out.map(steps.size() / 2);
+          steps.forEach(out::integer);
+        });
+  }
+
+  private static void addCounts(
+      StatsSnapshot totals, CommandSpec command, Map<String, LatencyHistogram> to) {
+    LatencyHistogram counts = totals.latencies(command);
+    if (counts != null) {
+      to.put(command.fullName(), counts);
+    }
+  }
+
+  private void latencyHistory(Request request, RespWriter out) {
+    LatencyMonitor.Series series =
+        sources.environment().observation().latency().all().get(request.text(2));
+    if (series == null) {
+      out.array(0);
+      return;
+    }
+    out.array(series.samples().size());
+    for (LatencyMonitor.Sample sample : series.samples()) {
+      out.array(2);
+      out.integer(sample.seconds());
+      out.integer(sample.millis());
+    }
+  }
+
+  private void latencyLatest(Request request, RespWriter out) {
+    Map<String, LatencyMonitor.Series> all = sources.environment().observation().latency().all();
+    out.array(all.size());
+    all.forEach(
+        (event, series) -> {
+          LatencyMonitor.Sample last = series.samples().getLast();
+          out.array(4);
+          out.bulk(event);
+          out.integer(last.seconds());
+          out.integer(last.millis());
+          out.integer(series.maxMillis());
+        });
+  }
+
+  private void latencyReset(Request request, RespWriter out) {
+    LatencyMonitor latency = sources.environment().observation().latency();
+    long forgotten = request.argc() == 2 ? latency.resetAll() : 0;
+    for (int i = 2; i < request.argc(); i++) {
+      forgotten += latency.reset(request.text(i)) ? 1 : 0;
+    }
+    out.integer(forgotten);
+  }
+
+  private static void memoryHelp(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "MEMORY",
+        """
+        DOCTOR
+            Reports memory problems.
+        MALLOC-STATS
+            Returns the statistics of the allocator.
+        PURGE
+            Returns unused memory to the operating system.
+        STATS
+            Returns memory use by purpose.
+        USAGE <key> [SAMPLES <count>]
+            Estimates the bytes of a key and its value from <count> samples (default: 5; 0: all).
+        """);
+  }
+
+  /** Replies at once; the memory goes back within seconds. */
+  private void memoryPurge(Request request, RespWriter out) {
+    sources.reclaimer().purge();
+    out.ok();
+  }
+
+  private void memoryUsage(Request request, RespWriter out) {
+    for (int i = 3; i < request.argc(); i++) {
+      if (!request.is(i, "samples") || i + 1 >= request.argc()) {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+      i++;
+      if (!request.isLong(i)) {
+        out.error(Errors.NOT_INTEGER);
+        return;
+      } else if (request.longAt(i) < 0) {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+    }
+    Entry entry = request.key(2);
+    if (!request.db().peek(entry)) {
+      out.nil();
+      return;
+    }
+    out.integer(
+        request.db().partition(entry).bytesOf(entry)
+            + TableAccess.decodedBytes(tables, request, 2, entry));
+  }
+
+  private void monitor(Request request, RespWriter out) {
+    if (request.session().isInTransaction()) {
+      out.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
+    } else if (!request.session().isMonitor()) {
+      sources.environment().observation().monitors().add(request.session());
+      out.ok();
+    }
+  }
+}

@@ -1,0 +1,233 @@
+package io.hydrion.command.info;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.metrics.HeavyHitters;
+import io.hydrion.metrics.HotKeys;
+import io.hydrion.metrics.Telemetry;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Slots;
+import java.util.List;
+
+/** HOTKEYS: the keys that cost the most CPU time and network traffic. */
+public final class HotKeysCommands {
+  private static final int METRICS_MAX = 2;
+  private static final int COUNT_DEFAULT = 10;
+  private static final int COUNT_MAX = 64;
+  private static final int SECONDS_MAX = 1_000_000;
+
+  private final Telemetry observation;
+
+  public HotKeysCommands(Telemetry observation) {
+    this.observation = observation;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    CommandDefinition c =
+        row("HOTKEYS", -2, "server", "8.6.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Finds the keys that cost the most.")
+            .container();
+    c.sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+        .complexity("O(K), K = keys returned")
+        .summary("Returns the keys that cost the most, and totals.")
+        .run(this::get);
+    c.sub("HELP", 2, "8.6.1", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(HotKeysCommands::help);
+    c.sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+        .complexity("O(1)")
+        .summary("Drops the results.")
+        .run(this::reset);
+    c.sub(
+            "START",
+            -2,
+            "8.6.0",
+            ADMIN | NOSCRIPT,
+            "metrics=<METRICS count:integer [CPU] [NET]> [COUNT k:integer]"
+                + " [DURATION seconds] [SAMPLE ratio:integer]"
+                + " slots=[SLOTS count:integer slot [slot ...]]")
+        .complexity("O(1)")
+        .summary("Starts tracking what keys cost.")
+        .run(this::start);
+    c.sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+        .complexity("O(1)")
+        .summary("Stops tracking and keeps the results.")
+        .run(this::stop);
+    return List.of(c);
+  }
+
+  private void start(Request request, RespWriter out) {
+    HotKeys.Report running = hotKeys().report();
+    if (running != null && running.isActive()) {
+      out.error("ERR hotkey tracking session already in progress");
+      return;
+    }
+    if (request.argc() < 4 || !request.is(2, "metrics")) {
+      out.error("ERR METRICS parameter is required");
+      return;
+    }
+    String error = "METRICS count must be > 0 and <= " + METRICS_MAX;
+    if (!isWithin(request, out, 3, METRICS_MAX, error)) {
+      return;
+    }
+    int rest = 4 + (int) request.longAt(3);
+    int cpu = 0;
+    int net = 0;
+    for (int i = 4; i < Math.min(rest, request.argc()); i++) {
+      cpu += request.is(i, "cpu") ? 1 : 0;
+      net += request.is(i, "net") ? 1 : 0; // others are ignored: newer clients may name them
+    }
+    if (cpu > 1 || net > 1) {
+      out.error("ERR METRICS " + (cpu > 1 ? "CPU" : "NET") + " defined more than once!");
+    } else if (rest > request.argc()) {
+      out.error("ERR METRICS count does not match number of metric types provided");
+    } else if (cpu + net == 0) {
+      out.error("ERR METRICS no valid metrics passed. Supported: CPU|NET");
+    } else {
+      start(request, out, cpu > 0, net > 0, rest);
+    }
+  }
+
+  private void start(Request request, RespWriter out, boolean cpu, boolean net, int from) {
+    int count = COUNT_DEFAULT;
+    int ratio = 1;
+    long seconds = 0;
+    for (int i = from; i < request.argc(); i += 2) {
+      boolean hasValue = i + 1 < request.argc();
+      if (hasValue && request.is(i, "count")) {
+        if (!isWithin(request, out, i + 1, COUNT_MAX, "COUNT must be between 1 and " + COUNT_MAX)) {
+          return;
+        }
+        count = (int) request.longAt(i + 1);
+      } else if (hasValue && request.is(i, "duration")) {
+        String error = "DURATION must be between 1 and " + SECONDS_MAX;
+        if (!isWithin(request, out, i + 1, SECONDS_MAX, error)) {
+          return;
+        }
+        seconds = request.longAt(i + 1);
+      } else if (hasValue && request.is(i, "sample")) {
+        if (!isWithin(request, out, i + 1, Integer.MAX_VALUE, "SAMPLE ratio must be positive")) {
+          return;
+        }
+        ratio = (int) request.longAt(i + 1);
+      } else if (hasValue && request.is(i, "slots")) {
+        out.error("ERR SLOTS parameter cannot be used in non-cluster mode");
+        return;
+      } else {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+    }
+    if (hotKeys().start(new HotKeys.Options(cpu, net, count, seconds * 1000, ratio))) {
+      out.ok();
+    } else {
+      out.error("ERR hotkey tracking session already in progress");
+    }
+  }
+
+  private HotKeys hotKeys() {
+    return observation.hotKeys();
+  }
+
+  /** Checks an argument that must be a number from 1 on, and replies with an error if it is not. */
+  private static boolean isWithin(Request request, RespWriter out, int i, long most, String error) {
+    boolean within = request.isLong(i) && request.longAt(i) >= 1 && request.longAt(i) <= most;
+    if (!within) {
+      out.error("ERR " + error);
+    }
+    return within;
+  }
+
+  private void stop(Request request, RespWriter out) {
+    if (hotKeys().stop()) {
+      out.ok();
+    } else {
+      out.nil();
+    }
+  }
+
+  private void reset(Request request, RespWriter out) {
+    if (hotKeys().reset()) {
+      out.ok();
+    } else {
+      out.error("ERR hotkey tracking session in progress, stop tracking first");
+    }
+  }
+
+  private void get(Request request, RespWriter out) {
+    HotKeys.Report report = hotKeys().report();
+    if (report == null) {
+      out.nil();
+      return;
+    }
+    boolean cpu = report.options().cpu();
+    boolean net = report.options().net();
+    out.array(1);
+    out.map(7 + (cpu ? 3 : 0) + (net ? 2 : 0));
+    number(out, "tracking-active", report.isActive() ? 1 : 0);
+    number(out, "sample-ratio", report.options().sampleRatio());
+    out.bulk("selected-slots");
+    out.array(1);
+    out.array(2);
+    out.integer(0);
+    out.integer(Slots.COUNT - 1);
+    number(out, "all-commands-all-slots-us", report.nanos() / 1000);
+    number(out, "net-bytes-all-commands-all-slots", report.bytes());
+    number(out, "collection-start-time-unix-ms", report.startMillis());
+    number(out, "collection-duration-ms", report.millis());
+    if (cpu) {
+      number(out, "total-cpu-time-user-ms", (long) (report.cpuTime().user() * 1000));
+      number(out, "total-cpu-time-sys-ms", (long) (report.cpuTime().system() * 1000));
+    }
+    if (net) {
+      number(out, "total-net-bytes", report.sampledBytes());
+    }
+    if (cpu) {
+      keys(out, "by-cpu-time-us", report.byNanos(), 1000);
+    }
+    if (net) {
+      keys(out, "by-net-bytes", report.byBytes(), 1);
+    }
+  }
+
+  private static void number(RespWriter out, String name, long value) {
+    out.bulk(name);
+    out.integer(value);
+  }
+
+  private static void keys(RespWriter out, String name, List<HeavyHitters.Heavy> keys, int unit) {
+    out.bulk(name);
+    out.array(2L * keys.size());
+    for (HeavyHitters.Heavy heavy : keys) {
+      out.bulk(heavy.key());
+      out.integer(heavy.sum() / unit);
+    }
+  }
+
+  private static void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "HOTKEYS",
+        """
+        GET
+            Returns the keys that cost the most, and totals.
+        RESET
+            Drops the results; tracking must have been stopped.
+        START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>]
+            Starts tracking keys by CPU time, network traffic or both. Options are:
+            * COUNT: how many keys to return for each metric, 10 by default.
+            * DURATION: stops by itself after so many seconds.
+            * SAMPLE: tracks one command in so many, chosen at random.
+        STOP
+            Stops tracking and keeps the results.
+        """);
+  }
+}

@@ -1,0 +1,50 @@
+package io.hydrion.command.info;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+
+/** INFO: the state and statistics of the server. */
+public final class InfoCommands {
+  private final InfoSources sources;
+
+  public InfoCommands(InfoSources sources) {
+    this.sources = sources;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row("INFO", -1, "server", "1.0.0", LOADING | STALE, "[section [section ...]]")
+            .acl("dangerous")
+            .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
+            .complexity("O(1)")
+            .summary("Returns information about the server, in sections.")
+            .history("7.0.0", "takes several sections")
+            .run(this::info));
+  }
+
+  private void info(Request request, RespWriter out) {
+    Set<InfoSections.Section> wanted = EnumSet.noneOf(InfoSections.Section.class);
+    if (request.argc() == 1) {
+      wanted.addAll(InfoSections.DEFAULT);
+    }
+    for (int i = 1; i < request.argc(); i++) {
+      String name = request.text(i).toLowerCase(Locale.ROOT);
+      switch (name) {
+        case "default" -> wanted.addAll(InfoSections.DEFAULT);
+        case "all", "everything" -> wanted.addAll(InfoSections.ALL);
+        default -> InfoSections.named(name).ifPresent(wanted::add);
+      }
+    }
+    out.verbatim("txt", Bytes.utf8(new InfoSections(sources, request).text(wanted)));
+  }
+}

@@ -1,0 +1,43 @@
+package io.hydrion.command.info;
+
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.metrics.InstantaneousMetrics;
+import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.replication.Replication;
+import io.hydrion.script.Scripts;
+
+/**
+ * The parts of a server that INFO and MEMORY report on.
+ *
+ * @param runId 40 hexadecimal digits, new at every start
+ */
+public record InfoSources(
+    ServerContext environment,
+    String runId,
+    InstantaneousMetrics metrics,
+    Pause pause,
+    Eviction eviction,
+    Reclaimer reclaimer,
+    ActiveExpiry expiry,
+    Scripts scripts,
+    Persistence persistence,
+    Replication replication) {
+  /** Resets the statistics (CONFIG RESETSTAT). */
+  public void reset() {
+    environment.observation().counters().reset();
+    environment.observation().errors().reset();
+    environment.users().log().resetCounts();
+    environment.sessions().resetCounts();
+    environment.clientMemory().resetCount();
+    eviction.resetCount();
+    reclaimer.resetCounts();
+    expiry.resetCounts();
+    scripts.resetCount();
+    replication.resetCounts();
+    metrics.reset();
+  }
+}

@@ -1,0 +1,199 @@
+package io.hydrion.command.info;
+
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.script.Scripts;
+import io.hydrion.store.Keyspace;
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryPoolMXBean;
+import java.lang.management.MemoryUsage;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/** The replies of MEMORY STATS, DOCTOR and MALLOC-STATS. */
+public final class MemoryReport {
+  /** Below this size, ratios are meaningless. */
+  private static final long SMALL_BYTES = 5 << 20;
+
+  private static final long BIG_BUFFER_BYTES = 200 * 1024;
+
+  private static final long NOTABLE_BYTES = 32 << 20;
+
+  /** What the JVM itself may take without being worth a remark. */
+  private static final long PROCESS_BYTES = 384 << 20;
+
+  private MemoryReport() {}
+
+  static void stats(InfoSources sources, RespWriter out) {
+    MemoryStats m = MemoryStats.of(sources);
+    Keyspace keyspace = sources.environment().keyspace();
+    MemoryBudget budget = sources.environment().budget();
+    List<Integer> databases = new ArrayList<>();
+    for (int db = 0; db < keyspace.databases(); db++) {
+      if (keyspace.size(db) > 0) {
+        databases.add(db);
+      }
+    }
+    out.map(34L + Part.values().length + databases.size());
+    number(out, "peak.allocated", m.peak());
+    number(out, "total.allocated", m.used());
+    number(out, "startup.allocated", 0);
+    number(out, "replication.backlog", budget.bytes(Part.BACKLOG));
+    number(out, "replica.fullsync.buffer", 0);
+    number(out, "clients.slaves", budget.bytes(Part.REPLICAS));
+    number(out, "clients.normal", m.clients());
+    number(out, "cluster.links", 0);
+    number(out, "aof.buffer", budget.bytes(Part.LOG));
+    Scripts scripts = sources.scripts();
+    number(out, "lua.caches", scripts.codeBytes());
+    number(out, "functions.caches", scripts.functions().codeBytes());
+    number(out, "script.VMs", scripts.dataBytes() + scripts.functions().dataBytes());
+    for (int db : databases) {
+      out.bulk("db." + db);
+      out.map(2);
+      number(out, "overhead.hashtable.main", keyspace.indexBytes(db));
+      number(out, "overhead.hashtable.expires", 0); // counted with the other table
+    }
+    number(out, "overhead.db.hashtable.lut", keyspace.indexBytes());
+    number(out, "overhead.db.hashtable.rehashing", 0); // our tables grow page by page
+    number(out, "overhead.total", m.overhead());
+    number(out, "db.dict.rehashing.count", 0);
+    number(out, "keys.count", m.keys());
+    number(out, "keys.bytes-per-key", m.keys() == 0 ? 0 : m.used() / m.keys());
+    number(out, "dataset.bytes", m.dataset());
+    real(out, "dataset.percentage", m.datasetPercent());
+    real(out, "peak.percentage", m.peakPercent());
+    number(out, "allocator.allocated", m.used());
+    number(out, "allocator.active", m.active());
+    number(out, "allocator.resident", m.resident());
+    number(out, "allocator.muzzy", 0);
+    real(out, "allocator-fragmentation.ratio", m.fragmentation());
+    number(out, "allocator-fragmentation.bytes", m.active() - m.used());
+    real(out, "allocator-rss.ratio", m.residentRatio());
+    number(out, "allocator-rss.bytes", m.resident() - m.active());
+    real(out, "rss-overhead.ratio", m.rssRatio());
+    number(out, "rss-overhead.bytes", m.rss() - m.resident());
+    real(out, "fragmentation", m.totalRatio());
+    number(out, "fragmentation.bytes", m.rss() - m.used());
+    number(out, "budget.limit", budget.limit());
+    for (Part part : Part.values()) {
+      number(out, label(part), budget.bytes(part));
+    }
+  }
+
+  private static String label(Part part) {
+    return "budget." + part.name().toLowerCase(Locale.ROOT);
+  }
+
+  private static void number(RespWriter out, String name, long value) {
+    out.bulk(name);
+    out.integer(value);
+  }
+
+  private static void real(RespWriter out, String name, double value) {
+    out.bulk(name);
+    out.real(value == Math.rint(value) ? Long.toString((long) value) : Double.toString(value));
+  }
+
+  static String doctor(InfoSources sources) {
+    MemoryStats m = MemoryStats.of(sources);
+    if (m.used() < SMALL_BYTES) {
+      return "There is too little data to judge: less than "
+          + MemoryStats.human(SMALL_BYTES)
+          + " is in use.\n";
+    }
+    List<String> findings = new ArrayList<>();
+    if (m.fragmentation() > 1.25 && m.active() - m.used() > NOTABLE_BYTES) {
+      findings.add(
+          String.format(
+              Locale.ROOT,
+              "Keys and values take %.2f times their size. %s",
+              m.fragmentation(),
+              sources.reclaimer().isDefragmenting()
+                  ? "Defragmentation is under way."
+                  : "A snapshot may hold old values, or a script may hold up defragmentation."));
+    }
+    if (m.rss() > 2 * m.resident() + PROCESS_BYTES) {
+      findings.add(
+          "The process takes "
+              + MemoryStats.human(m.rss())
+              + ", far more than the "
+              + MemoryStats.human(m.used())
+              + " in use. Free memory goes back within seconds, or with MEMORY PURGE; in an"
+              + " embedded server the host's JVM decides.");
+    }
+    if (m.clients() / Math.max(1, sources.environment().sessions().size()) > BIG_BUFFER_BYTES) {
+      findings.add(
+          "Clients' buffers take "
+              + MemoryStats.human(m.clients())
+              + ", more than 200 KB each: some client does not read its replies, or sends very"
+              + " large commands. CLIENT LIST shows which.");
+    }
+    long limit = sources.environment().budget().limit();
+    long maxmemory = sources.environment().settings().maxmemory();
+    if (Long.compareUnsigned(maxmemory, limit) > 0) {
+      findings.add(
+          "maxmemory is more than this machine or heap has room for. The limit in force is "
+              + MemoryStats.human(limit)
+              + ".");
+    } else if (maxmemory == 0 && m.used() > limit / 5 * 4) {
+      findings.add(
+          "Writes will be refused at "
+              + MemoryStats.human(limit)
+              + ", and over four fifths of that are in use. Set maxmemory and an eviction policy,"
+              + " or add memory.");
+    }
+    for (Part part : Part.values()) {
+      long bytes = sources.environment().budget().bytes(part);
+      if (part != Part.KEYS && bytes > Math.max(SMALL_BYTES, limit / 4)) {
+        findings.add(
+            label(part)
+                + " in MEMORY STATS is "
+                + MemoryStats.human(bytes)
+                + ", more than a quarter of the limit.");
+      }
+    }
+    if (!sources.eviction().admitsWrites()) {
+      findings.add("Memory is at its limit and nothing may be evicted, so writes are refused.");
+    }
+    if (findings.isEmpty()) {
+      return "Nothing unusual about this server's memory.\n";
+    }
+    return "This may deserve attention:\n\n * " + String.join("\n * ", findings) + "\n";
+  }
+
+  static String allocator(InfoSources sources) {
+    MemoryStats m = MemoryStats.of(sources);
+    StringBuilder text = new StringBuilder();
+    Keyspace keyspace = sources.environment().keyspace();
+    text.append("arenas: in use ").append(keyspace.memory() - m.tables());
+    text.append(", tables ").append(m.tables());
+    text.append(", chunks ").append(keyspace.slabs().spanBytes());
+    text.append(", slabs ").append(keyspace.slabs().reservedBytes()).append('\n');
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      text.append("shard ").append(i).append(": ");
+      text.append(keyspace.shard(i).memory()).append('\n');
+    }
+    heap(text);
+    return text.toString();
+  }
+
+  /** The JVM's memory pools, one per line. */
+  public static void heap(StringBuilder text) {
+    for (MemoryPoolMXBean pool : ManagementFactory.getMemoryPoolMXBeans()) {
+      MemoryUsage usage = pool.getUsage();
+      text.append(pool.getName()).append(": used ").append(usage.getUsed());
+      text.append(", committed ").append(usage.getCommitted());
+      text.append(", max ").append(usage.getMax()).append('\n');
+    }
+    ManagementFactory.getGarbageCollectorMXBeans()
+        .forEach(
+            collector -> {
+              text.append(collector.getName()).append(": ");
+              text.append(collector.getCollectionCount()).append(" collections, ");
+              text.append(collector.getCollectionTime()).append(" ms\n");
+            });
+  }
+}

@@ -1,0 +1,230 @@
+package io.hydrion.command.key;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.persistence.rdb.RdbReader;
+import io.hydrion.persistence.rdb.RdbVersion;
+import io.hydrion.persistence.rdb.RdbWriter;
+import io.hydrion.persistence.rdb.ValueBuilder;
+import io.hydrion.persistence.rdb.encoding.Crc64;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.type.ValueDraft;
+import io.hydrion.util.Bytes;
+import java.util.List;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** DUMP, RESTORE and RESTORE-ASKING: values as bytes, in Redis's RDB format. */
+public final class DumpCommands {
+  private static final Logger LOG = LogManager.getLogger(DumpCommands.class);
+
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("DUMP", 2, "generic", "2.6.0", READONLY, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("keyspace")
+              .tips("nondeterministic_output")
+              .complexity("O(N*M), N = parts of the value, M = their average size")
+              .summary("Serializes a value in a form that RESTORE accepts.")
+              .run(DumpCommands::dump),
+          restores("RESTORE", "generic", "2.6.0", WRITE | DENYOOM)
+              .summary("Creates a key from a value serialized by DUMP.")
+              .run(DumpCommands::restore),
+          restores("RESTORE-ASKING", "server", "3.0.0", WRITE | DENYOOM | ASKING)
+              .summary("Works like RESTORE while a cluster moves keys.")
+              .syscmd()
+              .run(DumpCommands::restore));
+
+  /*
+   * A payload: the value's type and the value as in an RDB file, the RDB version (2 bytes), the
+   * CRC-64 of everything before it (8).
+   */
+  private static final int FOOT_BYTES = 10;
+
+  private static final int FREQUENCY_MAX = 255;
+
+  private DumpCommands() {}
+
+  private static CommandDefinition.Builder restores(
+      String name, String group, String since, int flags) {
+    return row(
+            name,
+            -4,
+            group,
+            since,
+            flags,
+            "key ttl serialized-value [REPLACE]^3.0.0 [ABSTTL]^5.0.0 [IDLETIME seconds]^5.0.0"
+                + " [FREQ frequency]^5.0.0")
+        .keys(1, 1, 1, "OW UPDATE")
+        .acl("keyspace", "dangerous")
+        .complexity(
+            "O(N*M), N = parts of the value, M = their average size; O(N*M*log(N)) for a sorted"
+                + " set")
+        .history("3.0.0", "option REPLACE")
+        .history("5.0.0", "option ABSTTL")
+        .history("5.0.0", "options IDLETIME and FREQ");
+  }
+
+  private static void dump(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.nil();
+      return;
+    }
+    RdbOutput payload = payload(request, entry);
+    out.bulk(payload.array(), 0, payload.size());
+  }
+
+  /** The payload of a key that has just been looked up. */
+  static RdbOutput payload(Request request, Entry entry) {
+    RdbOutput payload = new RdbOutput(request.settings().rdbcompression());
+    RdbWriter writer = new RdbWriter(payload);
+    writer.writeValue(request.db().partition(entry), entry);
+    payload.u8(writer.version());
+    payload.u8(0);
+    payload.int64(Crc64.update(0, payload.array(), 0, payload.size()));
+    return payload;
+  }
+
+  /** The checksum of a payload: payloads of the same length and checksum are considered equal. */
+  static long sum(RdbOutput payload) {
+    return Bytes.getLong(payload.array(), payload.size() - 8);
+  }
+
+  /** The options of RESTORE; {@code error} is null when they are valid. */
+  private static final class Options {
+    boolean replaces;
+    boolean isAbsolute;
+    long idleSeconds = -1;
+    long frequency = -1;
+    String error = "";
+
+    Options(Request request) {
+      for (int i = 4; i < request.argc() && error.isEmpty(); i++) {
+        boolean hasNext = i + 1 < request.argc();
+        if (request.is(i, "replace")) {
+          replaces = true;
+        } else if (request.is(i, "absttl")) {
+          isAbsolute = true;
+        } else if (request.is(i, "idletime") && hasNext && frequency == -1) {
+          idleSeconds = number(request, ++i, Long.MAX_VALUE, "IDLETIME value, must be >= 0");
+        } else if (request.is(i, "freq") && hasNext && idleSeconds == -1) {
+          frequency = number(request, ++i, FREQUENCY_MAX, "FREQ value, must be >= 0 and <= 255");
+        } else {
+          error = Errors.SYNTAX;
+        }
+      }
+    }
+
+    private long number(Request request, int i, long max, String range) {
+      if (!request.isLong(i)) {
+        error = Errors.NOT_INTEGER;
+        return -1;
+      }
+      long n = request.longAt(i);
+      if (n < 0 || n > max) {
+        error = "ERR Invalid " + range;
+      }
+      return n;
+    }
+  }
+
+  private static void restore(Request request, RespWriter out) {
+    Options options = new Options(request);
+    if (!options.error.isEmpty()) {
+      out.error(options.error);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (request.db().write(entry) && !options.replaces) {
+      out.error("BUSYKEY Target key name already exists.");
+      return;
+    }
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    long ttl = request.longAt(2);
+    if (ttl < 0) {
+      out.error("ERR Invalid TTL value, must be >= 0");
+      return;
+    }
+    if (!isWhole(
+        request.bytes(),
+        request.offset(3),
+        request.length(3),
+        request.worker().environment().conditions().skipsChecksums())) {
+      out.error("ERR DUMP payload version or checksum are wrong");
+      return;
+    }
+    ValueDraft draft = request.db().draft();
+    try {
+      int end = request.offset(3) + request.length(3) - FOOT_BYTES;
+      new RdbReader(
+              request.bytes(),
+              request.offset(3),
+              end,
+              Bytes.getShort(request.bytes(), end),
+              new ValueBuilder(draft, draft.partition(), draft.entry()))
+          .readValue();
+    } catch (RdbFormatException corrupt) {
+      LOG.warn("RESTORE of a bad payload: {}", corrupt.getMessage());
+      out.error("ERR Bad data format");
+      return;
+    }
+    store(request, entry, draft, options, ttl);
+    out.ok();
+  }
+
+  private static void store(
+      Request request, Entry entry, ValueDraft draft, Options options, long ttl) {
+    long expireAt = ttl == 0 || options.isAbsolute ? ttl : request.now() + ttl;
+    if (expireAt < 0) {
+      expireAt = Long.MAX_VALUE - 1;
+    }
+    if (expireAt != 0 && request.isPast(expireAt)) {
+      if (entry.exists()) {
+        request.db().delete(entry, "del");
+        request.deletionEffect(1, request.settings().lazyfreeLazyServerDel());
+      }
+      return;
+    }
+    ValueType old = Database.typeOf(entry);
+    request.db().storeDraft(entry, draft, expireAt == 0 ? Partition.NEVER : expireAt);
+    if (options.frequency >= 0) {
+      request.usage().setFrequency(entry, (int) options.frequency, request.now());
+    } else if (options.idleSeconds >= 0) {
+      request.usage().setIdleSeconds(entry, options.idleSeconds, request.now());
+    }
+    request.db().changed(entry, KeyspaceEvents.GENERIC, "restore");
+    request.db().noteOverwritten(entry, old);
+    if (ttl != 0 && !options.isAbsolute) {
+      Effects effect =
+          request.effect(request.argc() + 1).name(request).argument(request, 1).number(expireAt);
+      effect.arguments(request, 3, request.argc()).word("ABSTTL");
+    }
+  }
+
+  /** Whether a payload has a known version and, if that is checked, a valid checksum. */
+  public static boolean isWhole(byte[] a, int off, int len, boolean skipsSum) {
+    if (len < FOOT_BYTES) {
+      return false;
+    }
+    int foot = off + len - FOOT_BYTES;
+    long sum = Bytes.getLong(a, foot + 2);
+    return RdbVersion.isKnown(Bytes.getShort(a, foot))
+        && (skipsSum || sum == Crc64.update(0, a, off, len - FOOT_BYTES + 2));
+  }
+}

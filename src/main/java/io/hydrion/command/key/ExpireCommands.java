@@ -1,0 +1,264 @@
+package io.hydrion.command.key;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import java.util.List;
+
+/** EXPIRE, TTL and similar: the expiry of keys. */
+public final class ExpireCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "EXPIRE",
+                  -3,
+                  "generic",
+                  "1.0.0",
+                  WRITE | FAST,
+                  "key seconds [NX | XX | GT | LT]^7.0.0")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Sets a key's time to live in seconds.")
+              .history("7.0.0", "options NX, XX, GT and LT")
+              .event("expire")
+              .run(ExpireCommands::expire),
+          row(
+                  "EXPIREAT",
+                  -3,
+                  "generic",
+                  "1.2.0",
+                  WRITE | FAST,
+                  "key unix-time-seconds [NX | XX | GT | LT]^7.0.0")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Sets the Unix time in seconds at which a key expires.")
+              .history("7.0.0", "options NX, XX, GT and LT")
+              .event("expire")
+              .run(ExpireCommands::expireAt),
+          row("EXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Returns the Unix time in seconds at which a key expires.")
+              .run(ExpireCommands::expireTime),
+          row("PERSIST", 2, "generic", "2.2.0", WRITE | FAST, "key")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Removes the expiry of a key.")
+              .event("persist")
+              .run(ExpireCommands::persist),
+          row(
+                  "PEXPIRE",
+                  -3,
+                  "generic",
+                  "2.6.0",
+                  WRITE | FAST,
+                  "key milliseconds [NX | XX | GT | LT]^7.0.0")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Sets a key's time to live in milliseconds.")
+              .history("7.0.0", "options NX, XX, GT and LT")
+              .event("expire")
+              .run(ExpireCommands::expireMillis),
+          row(
+                  "PEXPIREAT",
+                  -3,
+                  "generic",
+                  "2.6.0",
+                  WRITE | FAST,
+                  "key unix-time-milliseconds [NX | XX | GT | LT]^7.0.0")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Sets the Unix time in milliseconds at which a key expires.")
+              .history("7.0.0", "options NX, XX, GT and LT")
+              .event("expire")
+              .run(ExpireCommands::expireAtMillis),
+          row("PEXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Returns the Unix time in milliseconds at which a key expires.")
+              .run(ExpireCommands::expireTimeMillis),
+          row("PTTL", 2, "generic", "2.6.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("keyspace")
+              .tips("nondeterministic_output")
+              .complexity("O(1)")
+              .summary("Returns a key's remaining time to live in milliseconds.")
+              .history("2.8.0", "-2 for a missing key")
+              .run(ExpireCommands::ttlMillis),
+          row("TTL", 2, "generic", "1.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("keyspace")
+              .tips("nondeterministic_output")
+              .complexity("O(1)")
+              .summary("Returns a key's remaining time to live in seconds.")
+              .history("2.8.0", "-2 for a missing key")
+              .run(ExpireCommands::ttl));
+
+  private static final int NX = 1;
+  private static final int XX = 2;
+  private static final int GT = 4;
+  private static final int LT = 8;
+
+  /** The latest possible expiry; the next value means never. */
+  private static final long LAST = Partition.NEVER - 1;
+
+  private static final long KEY_MISSING = -2;
+  private static final long NO_EXPIRY = -1;
+
+  private ExpireCommands() {}
+
+  private static void expire(Request request, RespWriter out) {
+    expire(request, out, 1000, request.now());
+  }
+
+  private static void expireAt(Request request, RespWriter out) {
+    expire(request, out, 1000, 0);
+  }
+
+  private static void expireMillis(Request request, RespWriter out) {
+    expire(request, out, 1, request.now());
+  }
+
+  private static void expireAtMillis(Request request, RespWriter out) {
+    expire(request, out, 1, 0);
+  }
+
+  /**
+   * @param unit the unit of the argument, in ms
+   * @param base the time to which the argument is added, in ms since the epoch
+   */
+  private static void expire(Request request, RespWriter out, int unit, long base) {
+    int options = options(request, out);
+    if (options < 0) {
+      return;
+    }
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    long value = request.longAt(2);
+    if (value > Long.MAX_VALUE / unit
+        || value < Long.MIN_VALUE / unit
+        || value * unit > Long.MAX_VALUE - base) {
+      out.error(Errors.invalidExpire(request.command().fullName()));
+      return;
+    }
+    long at = Math.min(LAST, value * unit + base);
+    Entry entry = request.key(1);
+    if (!request.db().write(entry) || !allows(options, entry, at)) {
+      out.integer(0);
+      return;
+    }
+    if (request.isPast(at)) {
+      request.db().delete(entry, "del");
+      request.deletionEffect(1, request.settings().lazyfreeLazyExpire());
+    } else {
+      request.db().setExpiry(entry, at);
+      Effects effect = request.effect(request.argc());
+      boolean isOwn = unit == 1 && base == 0;
+      effect = isOwn ? effect.name(request) : effect.word("PEXPIREAT");
+      effect.argument(request, 1).number(at).arguments(request, 3, request.argc());
+    }
+    out.integer(1);
+  }
+
+  /** The options as bits; -1 when they exclude each other: the error has been replied then. */
+  private static int options(Request request, RespWriter out) {
+    int options = 0;
+    for (int i = 3; i < request.argc(); i++) {
+      if (request.is(i, "nx")) {
+        options |= NX;
+      } else if (request.is(i, "xx")) {
+        options |= XX;
+      } else if (request.is(i, "gt")) {
+        options |= GT;
+      } else if (request.is(i, "lt")) {
+        options |= LT;
+      } else {
+        out.error("ERR Unsupported option " + request.textOfC(i));
+        return -1;
+      }
+    }
+    if ((options & NX) != 0 && options != NX) {
+      out.error("ERR NX and XX, GT or LT options at the same time are not compatible");
+      return -1;
+    }
+    if ((options & (GT | LT)) == (GT | LT)) {
+      out.error("ERR GT and LT options at the same time are not compatible");
+      return -1;
+    }
+    return options;
+  }
+
+  /** For comparisons, a key without an expiry expires later than any other. */
+  private static boolean allows(int options, Entry entry, long at) {
+    if (options == 0) {
+      return true;
+    }
+    boolean hasExpiry = entry.hasExpiry();
+    return !((options & NX) != 0 && hasExpiry)
+        && !((options & XX) != 0 && !hasExpiry)
+        && !((options & GT) != 0 && at <= entry.expireAt())
+        && !((options & LT) != 0 && at >= entry.expireAt());
+  }
+
+  private static void expireTime(Request request, RespWriter out) {
+    out.integer(seconds(expiry(request)));
+  }
+
+  private static void persist(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    boolean persists = request.db().write(entry) && entry.hasExpiry();
+    if (persists) {
+      request.db().persist(entry);
+    }
+    out.integer(persists ? 1 : 0);
+  }
+
+  private static void expireTimeMillis(Request request, RespWriter out) {
+    out.integer(expiry(request));
+  }
+
+  private static void ttlMillis(Request request, RespWriter out) {
+    out.integer(left(request));
+  }
+
+  private static void ttl(Request request, RespWriter out) {
+    out.integer(seconds(left(request)));
+  }
+
+  private static long left(Request request) {
+    long at = expiry(request);
+    return at < 0 ? at : Math.max(0, at - request.now());
+  }
+
+  /**
+   * When the key expires, in ms since the epoch; negative when it does not expire or does not
+   * exist.
+   */
+  private static long expiry(Request request) {
+    Entry entry = request.key(1);
+    if (!request.db().readQuietly(entry)) {
+      return KEY_MISSING;
+    }
+    return entry.hasExpiry() ? entry.expireAt() : NO_EXPIRY;
+  }
+
+  private static long seconds(long millis) {
+    return millis < 0 ? millis : millis / 1000 + (millis % 1000 >= 500 ? 1 : 0);
+  }
+}

@@ -1,0 +1,291 @@
+package io.hydrion.command.key;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
+import io.hydrion.util.Bytes;
+import java.util.List;
+
+/** Commands for keys of any type: existence, names, other databases. */
+public final class GenericCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "COPY",
+                  -3,
+                  "generic",
+                  "6.2.0",
+                  WRITE | DENYOOM,
+                  "source destination [DB destination-db] [REPLACE]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .keys(2, 2, 1, "OW UPDATE")
+              .acl("keyspace")
+              .complexity("O(N), N = elements of the value; O(1) for a string")
+              .summary("Copies a value to another key.")
+              .event("copy_to")
+              .run(GenericCommands::copy),
+          row("DEL", -2, "generic", "1.0.0", WRITE, "key [key ...]")
+              .keys(1, -1, 1, "RM DELETE")
+              .acl("keyspace")
+              .tips("request_policy:multi_shard", "response_policy:agg_sum")
+              .complexity(
+                  "O(N), N = keys, plus the number of elements of each value that is not a string")
+              .summary("Deletes keys.")
+              .event("del")
+              .run(GenericCommands::delete),
+          row("EXISTS", -2, "generic", "1.0.0", READONLY | FAST, "key [key ...]")
+              .keys(1, -1, 1, "RO")
+              .acl("keyspace")
+              .tips("request_policy:multi_shard", "response_policy:agg_sum")
+              .complexity("O(N), N = keys")
+              .summary("Counts how many of the given keys exist.")
+              .history("3.0.3", "takes several keys")
+              .run(GenericCommands::exists),
+          row("MOVE", 3, "generic", "1.0.0", WRITE | FAST, "key db")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Moves a key to another database.")
+              .event("move_to")
+              .run(GenericCommands::move),
+          row("RENAME", 3, "generic", "1.0.0", WRITE, "key newkey")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "OW UPDATE")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Renames a key, replacing any key that has the new name.")
+              .event("rename_to")
+              .run(GenericCommands::rename),
+          row("RENAMENX", 3, "generic", "1.0.0", WRITE | FAST, "key newkey")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "OW INSERT")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Renames a key unless the new name is taken.")
+              .history("3.2.0", "old and new name may be the same")
+              .event("rename_to")
+              .run(GenericCommands::renameIfFree),
+          row("TOUCH", -2, "generic", "3.2.1", READONLY | FAST, "key [key ...]")
+              .keys(1, -1, 1, "RO")
+              .acl("keyspace")
+              .tips("request_policy:multi_shard", "response_policy:agg_sum")
+              .complexity("O(N), N = keys")
+              .summary("Updates the last access time of keys and counts those that exist.")
+              .run(GenericCommands::touch),
+          row("TYPE", 2, "generic", "1.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .acl("keyspace")
+              .complexity("O(1)")
+              .summary("Returns the type of a value.")
+              .run(GenericCommands::type),
+          row("UNLINK", -2, "generic", "4.0.0", WRITE | FAST, "key [key ...]")
+              .keys(1, -1, 1, "RM DELETE")
+              .acl("keyspace")
+              .tips("request_policy:multi_shard", "response_policy:agg_sum")
+              .complexity("O(1) a key, and O(N) in the background, N = elements")
+              .summary("Deletes keys and frees large values in the background.")
+              .event("del")
+              .run(GenericCommands::delete));
+
+  private GenericCommands() {}
+
+  private static void copy(Request request, RespWriter out) {
+    Database db = request.db();
+    int from = db.index();
+    int to = from;
+    boolean replace = false;
+    for (int i = 3; i < request.argc(); i++) {
+      if (request.is(i, "replace")) {
+        replace = true;
+      } else if (request.is(i, "db") && i + 1 < request.argc()) {
+        to = databaseAt(request, ++i, out);
+        if (to < 0) {
+          return;
+        }
+      } else {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+    }
+    if (from == to && isSameKey(request, 1, 2)) {
+      out.error(Errors.SAME_OBJECT);
+      return;
+    }
+    Entry source = request.key(1);
+    if (!db.read(source)) {
+      out.integer(0);
+      return;
+    }
+    Entry copy = request.otherKey(2);
+    db.select(to);
+    boolean isFree = !db.write(copy) || replace;
+    if (isFree) {
+      if (from == to) {
+        reread(db, source); // the other lookup may have removed an expired key
+      }
+      ValueType old = Database.typeOf(copy);
+      db.storeCopy(copy, from, source);
+      db.changed(copy, KeyspaceEvents.GENERIC, "copy_to");
+      db.noteOverwritten(copy, old);
+    }
+    db.select(from);
+    out.integer(isFree ? 1 : 0);
+  }
+
+  /**
+   * The database that an argument names; -1 when it is invalid: the error has been replied then.
+   */
+  public static int databaseAt(Request request, int i, RespWriter out) {
+    if (!request.isLong(i)) {
+      out.error(Errors.NOT_INTEGER);
+      return -1;
+    }
+    long index = request.longAt(i);
+    if (index != (int) index) {
+      out.error(Errors.NOT_INT);
+      return -1;
+    }
+    if (index < 0 || index >= request.keyspace().databases()) {
+      out.error(Errors.DB_INDEX);
+      return -1;
+    }
+    return (int) index;
+  }
+
+  private static boolean isSameKey(Request request, int i, int j) {
+    return request.length(i) == request.length(j)
+        && Bytes.equal(
+            request.bytes(),
+            request.offset(i),
+            request.bytes(),
+            request.offset(j),
+            request.length(i));
+  }
+
+  /** Looks up an existing key again, after its partition may have changed. */
+  private static void reread(Database db, Entry entry) {
+    boolean found = db.peek(entry);
+    assert found;
+  }
+
+  private static void delete(Request request, RespWriter out) {
+    long deleted = 0;
+    boolean lazily =
+        request.command().name().equals("unlink") || request.settings().lazyfreeLazyUserDel();
+    for (int i = 1; i < request.argc(); i++) {
+      Entry entry = request.key(i);
+      if (request.db().peek(entry)) {
+        request.db().noteFreed(entry, lazily);
+        request.db().delete(entry, "del");
+        deleted++;
+      }
+    }
+    out.integer(deleted);
+  }
+
+  private static void exists(Request request, RespWriter out) {
+    long found = 0;
+    for (int i = 1; i < request.argc(); i++) {
+      found += request.db().readQuietly(request.key(i)) ? 1 : 0;
+    }
+    out.integer(found);
+  }
+
+  /** A key has the same slot, and so the same shard, in every database: one lock is enough. */
+  private static void move(Request request, RespWriter out) {
+    if (request.settings().clusterEnabled()) {
+      out.error("ERR MOVE is not allowed in cluster mode");
+      return;
+    }
+    int to = databaseAt(request, 2, out);
+    if (to < 0) {
+      return;
+    }
+    Database db = request.db();
+    int from = db.index();
+    if (from == to) {
+      out.error(Errors.SAME_OBJECT);
+      return;
+    }
+    Entry source = request.key(1);
+    if (!db.write(source)) {
+      out.integer(0);
+      return;
+    }
+    Entry moved = request.otherKey(1);
+    db.select(to);
+    boolean isFree = !db.write(moved);
+    if (isFree) {
+      db.storeMoved(moved, from, source);
+      db.select(from);
+      db.delete(source, "move_from");
+      db.select(to);
+      db.signalChange(moved, KeyspaceEvents.GENERIC, "move_to");
+    }
+    db.select(from);
+    out.integer(isFree ? 1 : 0);
+  }
+
+  private static void rename(Request request, RespWriter out) {
+    if (!request.db().write(request.key(1))) {
+      out.error(Errors.NO_SUCH_KEY);
+      return;
+    }
+    if (!isSameKey(request, 1, 2)) {
+      Entry renamed = request.otherKey(2);
+      request.db().write(renamed);
+      rename(request, renamed);
+    }
+    out.ok();
+  }
+
+  private static void renameIfFree(Request request, RespWriter out) {
+    if (!request.db().write(request.key(1))) {
+      out.error(Errors.NO_SUCH_KEY);
+      return;
+    }
+    Entry renamed = request.otherKey(2);
+    boolean isFree = !isSameKey(request, 1, 2) && !request.db().write(renamed);
+    if (isFree) {
+      rename(request, renamed);
+    }
+    out.integer(isFree ? 1 : 0);
+  }
+
+  /**
+   * The record is moved before the old name is deleted, so that nothing is lost when memory is
+   * short.
+   */
+  private static void rename(Request request, Entry renamed) {
+    Database db = request.db();
+    Entry source = request.key(1);
+    reread(db, source);
+    ValueType old = Database.typeOf(renamed);
+    db.storeMoved(renamed, db.index(), source);
+    reread(db, source);
+    db.delete(source, "rename_from");
+    db.signalChange(renamed, KeyspaceEvents.GENERIC, "rename_to");
+    db.noteOverwritten(renamed, old);
+  }
+
+  private static void touch(Request request, RespWriter out) {
+    long found = 0;
+    for (int i = 1; i < request.argc(); i++) {
+      found += request.db().read(request.key(i)) ? 1 : 0;
+    }
+    out.integer(found);
+  }
+
+  private static void type(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    out.simple(request.db().readQuietly(entry) ? entry.typeName() : "none");
+  }
+}

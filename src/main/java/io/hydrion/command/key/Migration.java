@@ -1,0 +1,363 @@
+package io.hydrion.command.key;
+
+import io.hydrion.command.key.MigrateCommand.Options;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.protocol.RespClient;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Sessions;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.Network;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The keys of one MIGRATE being moved to another server. Used by one thread at a time. */
+final class Migration {
+  /*
+   * Redis blocks all clients while MIGRATE talks to the other server; here only its own client
+   * waits. The payloads are made under the keys' locks, but sent and acknowledged without them;
+   * then, under the locks again, each accepted key is checked. If it is unchanged, it is deleted.
+   * If it has changed meanwhile, it is sent again and replaces the copy; if it has been deleted,
+   * the copy is deleted too. After two such rounds, everything happens under the locks, where
+   * nothing can change. In a transaction, where the client cannot wait, this is so from the start.
+   *
+   * Keys are sent in batches, so that neither memory nor the time under the locks depends on their
+   * number.
+   */
+  private static final int BATCH_BYTES = 1024 * 1024;
+
+  /** The approximate overhead of a key in transit, besides its payload. */
+  private static final int PARCEL_BYTES = 100;
+
+  private static final int ROUNDS_WITHOUT_LOCKS = 2;
+
+  private static final String TROUBLE = "IOERR error or timeout ";
+  private static final String CONNECTING = TROUBLE + "connecting to the client";
+  private static final String WRITING = TROUBLE + "writing to target instance";
+  private static final String READING = TROUBLE + "reading to target instance";
+
+  /** What is sent for one key: its payload, or its deletion. */
+  private static final class Parcel {
+    final int argument;
+    final byte[] key;
+    final boolean isGone;
+    final long expireAt;
+    final long ttl;
+    final int size;
+    final long sum;
+
+    /** Null when the key has been deleted, or the payload sent. */
+    @Nullable RdbOutput payload;
+
+    boolean accepted;
+
+    Parcel(int argument, byte[] key, @Nullable RdbOutput payload, long expireAt, long ttl) {
+      this.argument = argument;
+      this.key = key;
+      this.payload = payload;
+      this.expireAt = expireAt;
+      this.ttl = ttl;
+      isGone = payload == null;
+      size = payload == null ? 0 : payload.size();
+      sum = payload == null ? 0 : DumpCommands.sum(payload);
+    }
+
+    /** Whether this payload was sent: compares length and 64-bit checksum. */
+    boolean isSame(RdbOutput other) {
+      return size == other.size() && sum == DumpCommands.sum(other);
+    }
+  }
+
+  private final Sessions sessions;
+  private final Supplier<Network> currentNetwork;
+  private final Options options;
+
+  /** Whether the target may not have the slot yet. */
+  private final boolean isClustered;
+
+  /** The database of the keys. */
+  private final int database;
+
+  /** The positions of keys that have not been sent yet. */
+  private final Deque<Integer> waiting = new ArrayDeque<>();
+
+  /** The positions of keys that must be sent again. */
+  private final Deque<Integer> changed = new ArrayDeque<>();
+
+  private final List<Parcel> batch = new ArrayList<>();
+
+  /** How many times the keys of the batch have been sent before. */
+  private int round;
+
+  private @Nullable RespClient target;
+  private String clientAddress = "";
+  private String serverAddress = "";
+
+  /** Whether source and target are the same. */
+  private boolean staysHere;
+
+  /** Nothing more can be sent. */
+  private boolean broken;
+
+  private String targetError = "";
+  private String ownError = "";
+
+  Migration(
+      Sessions sessions,
+      Supplier<Network> currentNetwork,
+      Request request,
+      Options options,
+      int[] keys) {
+    this.sessions = sessions;
+    this.currentNetwork = currentNetwork;
+    isClustered = request.settings().clusterEnabled();
+    database = request.db().index();
+    this.options = options;
+    for (int key : keys) {
+      waiting.add(key);
+    }
+  }
+
+  /** Continues as far as possible, under the keys' locks; replies when everything is done. */
+  void proceed(Request request, RespWriter out) {
+    boolean awaits = false;
+    try {
+      settle(request);
+      gather(request);
+      while (!batch.isEmpty() && !awaits) {
+        if (request.mayBlock() && round < ROUNDS_WITHOUT_LOCKS) {
+          awaits = true;
+        } else {
+          exchange();
+          settle(request);
+          gather(request);
+        }
+      }
+    } finally {
+      if (!awaits) {
+        close();
+      }
+    }
+    if (awaits) {
+      request.await(this::exchange, this::proceed);
+    } else {
+      reply(out);
+    }
+  }
+
+  private void reply(RespWriter out) {
+    if (!targetError.isEmpty()) {
+      out.error("ERR Target instance replied with error: " + targetError.substring(1));
+    } else if (!ownError.isEmpty()) {
+      out.error(ownError);
+    } else {
+      out.ok();
+    }
+  }
+
+  /** Fills the batch with what to send next. */
+  private void gather(Request request) {
+    batch.clear();
+    if (broken) {
+      return;
+    }
+    boolean again = !changed.isEmpty();
+    Deque<Integer> source = again ? changed : waiting;
+    round = again ? round + 1 : 0;
+    long bytes = 0;
+    while (!source.isEmpty() && bytes < BATCH_BYTES) {
+      int argument = source.remove();
+      Entry entry = request.key(argument);
+      if (request.db().peek(entry)) {
+        RdbOutput payload = DumpCommands.payload(request, entry);
+        long ttl = entry.hasExpiry() ? entry.expireAt() - request.now() : 0;
+        batch.add(new Parcel(argument, request.copy(argument), payload, entry.expireAt(), ttl));
+        bytes += payload.size() + request.length(argument) + PARCEL_BYTES;
+      } else if (again) {
+        batch.add(new Parcel(argument, request.copy(argument), null, Partition.NEVER, 0));
+        bytes += request.length(argument) + PARCEL_BYTES;
+      }
+    }
+  }
+
+  /** Handles the keys that the target has accepted. */
+  private void settle(Request request) {
+    if (options.copies()) {
+      return;
+    }
+    // A key may be in the batch twice: all of them are checked before any is deleted.
+    List<Parcel> moved = new ArrayList<>();
+    for (Parcel parcel : batch) {
+      if (parcel.accepted) {
+        if (isUnchanged(request, parcel)) {
+          moved.add(parcel);
+        } else {
+          changed.add(parcel.argument);
+        }
+      }
+    }
+    List<Parcel> deleted = new ArrayList<>();
+    for (Parcel parcel : moved) {
+      Entry entry = request.key(parcel.argument);
+      if (!staysHere && request.db().peek(entry)) {
+        request.db().delete(entry, "del");
+        deleted.add(parcel);
+      }
+    }
+    if (!deleted.isEmpty()) {
+      Effects effect = request.effect(1 + deleted.size()).word("DEL");
+      deleted.forEach(parcel -> effect.bytes(parcel.key));
+    }
+  }
+
+  private static boolean isUnchanged(Request request, Parcel parcel) {
+    Entry entry = request.key(parcel.argument);
+    if (!request.db().peek(entry)) {
+      return parcel.isGone || parcel.expireAt <= request.now();
+    }
+    return !parcel.isGone
+        && parcel.expireAt == entry.expireAt()
+        && parcel.isSame(DumpCommands.payload(request, entry));
+  }
+
+  /** Sends the batch and reads the replies. */
+  private void exchange() {
+    boolean ended = false;
+    String trouble = CONNECTING;
+    try {
+      RespClient to = target;
+      boolean isNew = to == null;
+      if (to == null) {
+        to = connect();
+      }
+      trouble = WRITING;
+      int greetings = isNew ? greet(to) : 0;
+      trouble = READING;
+      if (!areAccepted(to, greetings)) {
+        broken = true;
+        return;
+      }
+      trouble = WRITING;
+      for (Parcel parcel : batch) {
+        send(to, parcel);
+      }
+      to.flush();
+      trouble = READING;
+      for (Parcel parcel : batch) {
+        boolean isHeard = !parcel.isGone || !isClustered || isAccepted(to.line(), '+');
+        parcel.accepted = isAccepted(to.line(), parcel.isGone ? ':' : '+') && isHeard;
+      }
+      if (isNew && database == options.database()) {
+        staysHere = sessions.connects(clientAddress, serverAddress);
+      }
+      ended = true;
+    } catch (ConnectException e) {
+      ownError = WRITING; // Redis notices only now that it has been refused
+      broken = true;
+    } catch (IOException e) {
+      ownError = trouble;
+      broken = true;
+    } finally {
+      if (!ended) {
+        close();
+      }
+    }
+  }
+
+  private RespClient connect() throws IOException {
+    Network.Link link =
+        currentNetwork.get().connect(options.host(), options.port(), options.timeoutMillis());
+    clientAddress = Addresses.text(link.localAddress());
+    serverAddress = Addresses.text(link.remoteAddress());
+    target = new RespClient(link);
+    return target;
+  }
+
+  /** Sends the commands that must precede any key; returns how many replies to expect. */
+  private int greet(RespClient to) throws IOException {
+    int count = 0;
+    if (!options.credentials().isEmpty()) {
+      to.command(1 + options.credentials().size());
+      to.word("AUTH");
+      for (byte[] word : options.credentials()) {
+        to.word(word);
+      }
+      count++;
+    }
+    if (options.database() != 0) {
+      to.command(2);
+      to.word("SELECT");
+      to.word(Long.toString(options.database()));
+      count++;
+    }
+    if (count > 0) {
+      to.flush();
+    }
+    return count;
+  }
+
+  private boolean areAccepted(RespClient from, int answers) throws IOException {
+    boolean all = true;
+    for (int i = 0; i < answers; i++) {
+      all &= isAccepted(from.line(), '+');
+    }
+    return all;
+  }
+
+  private void send(RespClient to, Parcel parcel) throws IOException {
+    RdbOutput payload = parcel.payload;
+    if (payload == null) {
+      if (isClustered) {
+        to.command(1);
+        to.word("ASKING");
+      }
+      to.command(2);
+      to.word("DEL");
+      to.word(parcel.key);
+      return;
+    }
+    boolean replaces = options.replaces() || round > 0;
+    to.command(replaces ? 5 : 4);
+    to.word(isClustered ? "RESTORE-ASKING" : "RESTORE");
+    to.word(parcel.key);
+    to.word(Long.toString(parcel.ttl));
+    to.word(payload.array(), payload.size());
+    parcel.payload = null; // it may be large
+    if (replaces) {
+      to.word("REPLACE");
+    }
+  }
+
+  /**
+   * Whether a reply has the expected type and is not an error; the first error is kept.
+   *
+   * @throws IOException when it is neither, so that the target is no such server
+   */
+  private boolean isAccepted(String line, char type) throws IOException {
+    char first = line.isEmpty() ? 0 : line.charAt(0);
+    if (first == '-') {
+      targetError = targetError.isEmpty() ? line : targetError;
+      return false;
+    }
+    if (first != type) {
+      throw new IOException("not an answer");
+    }
+    return true;
+  }
+
+  private void close() {
+    if (target != null) {
+      target.close();
+      target = null;
+    }
+  }
+}

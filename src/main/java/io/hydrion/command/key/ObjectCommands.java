@@ -1,0 +1,181 @@
+package io.hydrion.command.key;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.MaxmemoryPolicy;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.store.list.ListValue;
+import java.util.List;
+
+/** OBJECT: how values are stored and how they are used. */
+public final class ObjectCommands {
+  public static final List<CommandDefinition> TABLE = List.of(object());
+
+  /** The maximum length of strings that Redis reports as "embstr". */
+  private static final int EMBEDDED_MAX = 44;
+
+  /** Redis shares the objects of numbers with up to this many digits. */
+  private static final int SHARED_DIGITS = 4;
+
+  private static final String LFU_SELECTED =
+      "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when"
+          + " switching between policies at runtime LRU and LFU data will take some time to"
+          + " adjust.";
+  private static final String LFU_NOT_SELECTED =
+      "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that"
+          + " when switching between policies at runtime LRU and LFU data will take some time to"
+          + " adjust.";
+
+  private static final List<String> HELP =
+      List.of(
+          "OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+          "ENCODING <key>",
+          "    Shows how the value is stored.",
+          "FREQ <key>",
+          "    Shows the LFU counter of the key, a logarithm of its use.",
+          "IDLETIME <key>",
+          "    Shows how many seconds ago the key was last used.",
+          "REFCOUNT <key>",
+          "    Counts the references to the value.",
+          "HELP",
+          "    Shows this text.");
+
+  private ObjectCommands() {}
+
+  private static CommandDefinition object() {
+    CommandDefinition command =
+        row("OBJECT", -2, "generic", "2.2.3", 0, "")
+            .complexity("by subcommand")
+            .summary("Shows how values are stored and used.")
+            .container();
+    command
+        .sub("ENCODING", 3, "2.2.3", READONLY, "key")
+        .keys(2, 2, 1, "RO")
+        .acl("keyspace")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Returns the encoding of a value.")
+        .run(ObjectCommands::encoding);
+    command
+        .sub("FREQ", 3, "4.0.0", READONLY, "key")
+        .keys(2, 2, 1, "RO")
+        .acl("keyspace")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Returns the LFU counter of a key.")
+        .run(ObjectCommands::frequency);
+    command
+        .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
+        .acl("keyspace")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(ObjectCommands::help);
+    command
+        .sub("IDLETIME", 3, "2.2.3", READONLY, "key")
+        .keys(2, 2, 1, "RO")
+        .acl("keyspace")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Returns how many seconds ago a key was last used.")
+        .run(ObjectCommands::idleTime);
+    command
+        .sub("REFCOUNT", 3, "2.2.3", READONLY, "key")
+        .keys(2, 2, 1, "RO")
+        .acl("keyspace")
+        .tips("nondeterministic_output")
+        .complexity("O(1)")
+        .summary("Returns the reference count of a value.")
+        .run(ObjectCommands::referenceCount);
+    return command;
+  }
+
+  private static void encoding(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    if (!request.db().inspect(entry)) {
+      out.nil();
+    } else {
+      out.bulk(encodingOf(request, entry));
+    }
+  }
+
+  /** The name of a value's encoding in Redis. */
+  public static String encodingOf(Request request, Entry entry) {
+    return switch (entry.encoding()) {
+      case INT -> "int";
+      case RAW -> entry.valueLength() <= EMBEDDED_MAX ? "embstr" : "raw";
+      case EDITED -> "raw";
+      case INTEGERS -> "intset";
+      case PACKED, LINKED -> encodingOfCollection(request, entry);
+    };
+  }
+
+  private static String encodingOfCollection(Request request, Entry entry) {
+    return switch (entry.type()) {
+      case STRING -> "raw";
+      case LIST -> fitsListpack(request, entry) ? "listpack" : "quicklist";
+      case SET -> entry.isLinked() ? "hashtable" : "listpack";
+      case HASH ->
+          entry.isLinked() ? "hashtable" : entry.hasFieldExpiry() ? "listpackex" : "listpack";
+      case SORTED_SET -> entry.isLinked() ? "skiplist" : "listpack";
+      case STREAM -> "stream";
+      case ARRAY -> "sliced-array";
+    };
+  }
+
+  private static boolean fitsListpack(Request request, Entry entry) {
+    ListValue list = request.db().list(entry);
+    return list != null && list.fitsListpack();
+  }
+
+  private static void frequency(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    if (!request.db().inspect(entry)) {
+      out.nil();
+    } else if (!request.usage().isLfu()) {
+      out.error(LFU_NOT_SELECTED);
+    } else {
+      out.integer(request.usage().frequency(entry, request.now()));
+    }
+  }
+
+  private static void help(Request request, RespWriter out) {
+    out.array(HELP.size());
+    HELP.forEach(out::simple);
+  }
+
+  private static void idleTime(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    if (!request.db().inspect(entry)) {
+      out.nil();
+    } else if (request.usage().isLfu()) {
+      out.error(LFU_SELECTED);
+    } else {
+      out.integer(request.usage().idleSeconds(entry, request.now()));
+    }
+  }
+
+  /** Records are never shared; the replies are those of Redis, which shares small integers. */
+  private static void referenceCount(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    if (!request.db().inspect(entry)) {
+      out.nil();
+    } else {
+      out.integer(
+          entry.encoding() == Encoding.INT && sharesNumber(request, entry) ? Integer.MAX_VALUE : 1);
+    }
+  }
+
+  /** With an LRU or LFU policy, each value has its own access data, so Redis cannot share any. */
+  private static boolean sharesNumber(Request request, Entry entry) {
+    MaxmemoryPolicy policy = request.settings().maxmemoryPolicy();
+    boolean aged = request.settings().maxmemory() > 0 && (policy.lru() || policy.lfu());
+    return !aged
+        && entry.valueLength() <= SHARED_DIGITS
+        && entry.bytes()[entry.valueOffset()] != '-';
+  }
+}

@@ -1,0 +1,482 @@
+package io.hydrion.command.key;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.commandspec.KeyFinders;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.type.ValueDraft;
+import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import io.hydrion.util.text.DoubleText;
+import it.unimi.dsi.fastutil.ints.IntArrays;
+import it.unimi.dsi.fastutil.ints.IntComparator;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * SORT: the sorted elements of a list, set or sorted set, or the values of keys named after them.
+ */
+public final class SortCommand {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "SORT",
+                  -2,
+                  "generic",
+                  "1.0.0",
+                  WRITE | DENYOOM | ALL_SHARDS,
+                  "key [BY pattern#1] [LIMIT offset count] [GET pattern#1 [GET pattern ...]] [ASC |"
+                      + " DESC] [sorting=ALPHA] [STORE destination]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .keys(KeySpec.unknown("RO ACCESS"))
+              .note("BY and GET: what the keys are depends on the elements")
+              .keys(KeySpec.unknown("OW UPDATE"))
+              .note("STORE: it may stand anywhere among the options")
+              .keysBy(KeyFinders::sort)
+              .acl("set", "sortedset", "list", "dangerous")
+              .complexity("O(N+M*log(M)), N = elements, M = elements returned; O(N) unsorted")
+              .summary("Sorts a list, set or sorted set, and can store the result.")
+              .event("sortstore")
+              .run(SortCommand::sort),
+          row(
+                  "SORT_RO",
+                  -2,
+                  "generic",
+                  "7.0.0",
+                  READONLY | ALL_SHARDS,
+                  "key [BY pattern#1] [LIMIT offset count] [GET pattern#1 [GET pattern ...]] [ASC |"
+                      + " DESC] [sorting=ALPHA]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .keys(KeySpec.unknown("RO ACCESS"))
+              .note("BY and GET: what the keys are depends on the elements")
+              .acl("set", "sortedset", "list", "dangerous")
+              .complexity("O(N+M*log(M)), N = elements, M = elements returned; O(N) unsorted")
+              .summary("Sorts a list, set or sorted set.")
+              .run(SortCommand::sortRo));
+
+  /*
+   * The elements are copied before any lookup, since a lookup may remove an expired key, which can
+   * move the elements of other keys. The names of the keys are known only then, so the locks of all
+   * shards are held.
+   */
+
+  /** A pattern that derives a key, and possibly a field, from an element. */
+  private record Pattern(byte[] text, int star, int fieldAt) {
+    /** Whether the pattern has no star, and so names no key. */
+    boolean isConstant() {
+      return star < 0;
+    }
+
+    boolean isElement() {
+      return text.length == 1 && text[0] == '#';
+    }
+
+    boolean hasField() {
+      return fieldAt >= 0;
+    }
+
+    /** The slot of all keys that the pattern forms; negative when these may differ. */
+    int slot() {
+      int open = Bytes.indexOf(text, 0, text.length, '{');
+      int close = open < 0 ? -1 : Bytes.indexOf(text, open + 1, text.length, '}');
+      boolean isFixed = star < 0 || (close > open + 1 && star > close);
+      return isFixed ? Slots.of(text, 0, text.length) : -1;
+    }
+
+    static Pattern of(byte[] text) {
+      int star = Bytes.indexOf(text, 0, text.length, '*');
+      int field = -1;
+      for (int i = star + 1; star >= 0 && field < 0 && i + 2 < text.length; i++) {
+        if (text[i] == '-' && text[i + 1] == '>') {
+          field = i + 2;
+        }
+      }
+      return new Pattern(text, star, field);
+    }
+
+    /** The name of the key for an element. */
+    byte[] key(byte[] a, int off, int len) {
+      int end = hasField() ? fieldAt - 2 : text.length;
+      byte[] key = new byte[end - 1 + len];
+      System.arraycopy(text, 0, key, 0, star);
+      System.arraycopy(a, off, key, star, len);
+      System.arraycopy(text, star + 1, key, star + len, end - star - 1);
+      return key;
+    }
+  }
+
+  private static final String NO_PERMISSION = " denied due to insufficient ACL permissions.";
+
+  private final Request q;
+  private final RespWriter out;
+  private final List<Pattern> wanted = new ArrayList<>();
+  private @Nullable Pattern by;
+  private boolean sorts = true;
+
+  /** Whether elements that compare equal need a defined order. */
+  private boolean needsOrder;
+
+  private boolean descending;
+  private boolean byText;
+  private long first;
+  private long most = -1;
+  private int storeAt;
+
+  private final StringList elements = new StringList();
+  private int[] order = {};
+
+  // The value last found by a pattern.
+  private final Entry entry = new Entry();
+  private byte[] value = Bytes.EMPTY;
+  private int valueOffset;
+  private int valueLength;
+
+  private SortCommand(Request request, RespWriter out) {
+    this.q = request;
+    this.out = out;
+  }
+
+  private static void sort(Request request, RespWriter out) {
+    new SortCommand(request, out).run(true);
+  }
+
+  private static void sortRo(Request request, RespWriter out) {
+    new SortCommand(request, out).run(false);
+  }
+
+  private void run(boolean mayStore) {
+    for (int i = 2; i < q.argc(); i++) {
+      int taken = parseOption(i, q.argc() - i - 1, mayStore);
+      if (taken < 0) {
+        return;
+      }
+      i += taken;
+    }
+    Entry entry = q.key(1);
+    if (q.db().read(entry) && !copy(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (sorts && !sortElements()) {
+      out.error("ERR One or more scores can't be converted into double");
+      return;
+    }
+    if (storeAt > 0) {
+      store();
+    } else {
+      reply();
+    }
+  }
+
+  /** Parses an option; returns its number of arguments, or -1 when it is invalid. */
+  private int parseOption(int i, int rest, boolean mayStore) {
+    if (q.is(i, "asc")) {
+      descending = false;
+      return 0;
+    }
+    if (q.is(i, "desc")) {
+      descending = true;
+      return 0;
+    }
+    if (q.is(i, "alpha")) {
+      byText = true;
+      return 0;
+    }
+    if (q.is(i, "limit") && rest >= 2) {
+      if (!q.isLong(i + 1) || !q.isLong(i + 2)) {
+        out.error(Errors.NOT_INTEGER);
+        return -1;
+      }
+      first = q.longAt(i + 1);
+      most = q.longAt(i + 2);
+      return 2;
+    }
+    if (mayStore && q.is(i, "store") && rest >= 1) {
+      storeAt = i + 1;
+      return 1;
+    }
+    if (q.is(i, "by") && rest >= 1) {
+      by = Pattern.of(q.copy(i + 1));
+      if (!by.isConstant() && isElsewhere(by)) {
+        out.error("ERR BY option of SORT" + DENIED);
+        return -1;
+      }
+      if (!by.isConstant() && !Authorization.mayReadAnyKey(q)) {
+        out.error("ERR BY option of SORT" + NO_PERMISSION);
+        return -1;
+      }
+      sorts &= !by.isConstant(); // once turned off, sorting stays off
+      return 1;
+    }
+    if (q.is(i, "get") && rest >= 1) {
+      Pattern pattern = Pattern.of(q.copy(i + 1));
+      if (!pattern.isElement() && isElsewhere(pattern)) {
+        out.error("ERR GET option of SORT" + DENIED);
+        return -1;
+      }
+      if (!Authorization.mayReadAnyKey(q)) {
+        out.error("ERR GET option of SORT" + NO_PERMISSION);
+        return -1;
+      }
+      wanted.add(pattern);
+      return 1;
+    }
+    out.error(Errors.SYNTAX);
+    return -1;
+  }
+
+  private static final String DENIED =
+      " denied in Cluster mode when keys formed by the pattern may be in different slots.";
+
+  /** Whether a node of a cluster may lack the keys of a pattern. */
+  private boolean isElsewhere(Pattern pattern) {
+    return q.settings().clusterEnabled() && pattern.slot() != q.slot(1);
+  }
+
+  // ---- the elements
+
+  /** Copies the relevant elements; returns false when the key has the wrong type. */
+  private boolean copy(Entry entry) {
+    return switch (entry.type()) {
+      case LIST -> {
+        ListValue list = q.db().list(entry);
+        yield list != null && copyList(list);
+      }
+      case SET -> {
+        SetValue set = q.db().set(entry);
+        yield set != null && copySet(set);
+      }
+      case SORTED_SET -> {
+        SortedSetValue set = q.db().sortedSet(entry);
+        yield set != null && copySortedSet(set);
+      }
+      case STRING, HASH, STREAM, ARRAY -> false;
+    };
+  }
+
+  private boolean copyList(ListValue list) {
+    if (sorts) {
+      list.forEach(elements::add);
+      return true;
+    }
+    long n = range(list.size());
+    if (n > 0) {
+      list.seek(descending ? list.size() - 1 - first : first);
+      for (long i = 0; i < n; i++) {
+        elements.add(list.bytes(), list.offset(), list.length());
+        list.step(!descending);
+      }
+    }
+    inTurn();
+    return true;
+  }
+
+  /**
+   * A set has no order: what is stored, or read by a script, is sorted after all, so that the same
+   * commands have the same outcome.
+   */
+  private boolean copySet(SetValue set) {
+    if (!sorts && (storeAt > 0 || !q.mayBlock())) {
+      sorts = true;
+      byText = true;
+      by = null;
+    }
+    needsOrder = storeAt > 0;
+    set.forEach(elements::add);
+    if (!sorts) {
+      keepRange();
+    }
+    return true;
+  }
+
+  private boolean copySortedSet(SortedSetValue set) {
+    if (sorts) {
+      set.forEach((a, at, n, score) -> elements.add(a, at, n));
+      return true;
+    }
+    long n = range(set.size());
+    if (n > 0) {
+      set.seek(descending ? set.size() - 1 - first : first);
+      for (long i = 0; i < n; i++) {
+        elements.add(set.bytes(), set.offset(), set.length());
+        boolean more = descending ? set.previous() : set.next();
+        assert more || i == n - 1;
+      }
+    }
+    inTurn();
+    return true;
+  }
+
+  /** Limits the range to the number of elements; returns how many are wanted. */
+  private long range(long size) {
+    first = Math.clamp(first, 0, size);
+    return most < 0 ? size - first : Math.min(most, size - first);
+  }
+
+  private void inTurn() {
+    order = elements.indexes();
+  }
+
+  /** Keeps only the elements within LIMIT. */
+  private void keepRange() {
+    inTurn();
+    int n = (int) range(order.length);
+    order = Arrays.copyOfRange(order, (int) first, (int) first + n);
+  }
+
+  // ---- sorting
+
+  /** Sorts the elements; returns false when one that must be a number is none. */
+  private boolean sortElements() {
+    inTurn();
+    IntComparator comparator;
+    if (byText) {
+      StringList texts = by == null ? elements : texts(by);
+      comparator =
+          needsOrder
+              ? (i, j) -> texts.compare(i, j) != 0 ? texts.compare(i, j) : elements.compare(i, j)
+              : texts::compare;
+    } else {
+      double[] weights = new double[order.length];
+      if (!weigh(weights)) {
+        return false;
+      }
+      comparator =
+          (i, j) ->
+              weights[i] != weights[j] ? weights[i] < weights[j] ? -1 : 1 : elements.compare(i, j);
+    }
+    IntComparator ascending = comparator;
+    IntArrays.mergeSort(order, descending ? (i, j) -> -ascending.compare(i, j) : ascending);
+    int n = (int) range(order.length);
+    order = Arrays.copyOfRange(order, (int) first, (int) first + n);
+    return true;
+  }
+
+  private StringList texts(Pattern pattern) {
+    StringList texts = new StringList();
+    for (int i = 0; i < order.length; i++) {
+      if (find(pattern, i)) {
+        texts.add(value, valueOffset, valueLength);
+      } else {
+        texts.addNone();
+      }
+    }
+    return texts;
+  }
+
+  private boolean weigh(double[] weights) {
+    boolean numbers = true;
+    for (int i = 0; i < weights.length; i++) {
+      if (by == null) {
+        weights[i] =
+            DoubleText.parseBound(elements.bytes(), elements.offset(i), elements.length(i));
+      } else if (find(by, i)) {
+        weights[i] = DoubleText.parseBound(value, valueOffset, valueLength);
+      }
+      numbers &= !Double.isNaN(weights[i]);
+    }
+    return numbers;
+  }
+
+  /** Looks up what a pattern names for an element, and makes it the current value. */
+  private boolean find(Pattern pattern, int i) {
+    if (pattern.isElement()) {
+      value = elements.bytes();
+      valueOffset = elements.offset(i);
+      valueLength = elements.length(i);
+      return true;
+    }
+    if (pattern.isConstant()) {
+      return false;
+    }
+    byte[] key = pattern.key(elements.bytes(), elements.offset(i), elements.length(i));
+    entry.key(key, 0, key.length, q.keyspace().seed());
+    if (!q.db().read(entry)) {
+      return false;
+    }
+    if (pattern.hasField()) {
+      return findField(pattern.text, pattern.fieldAt);
+    }
+    value = entry.bytes();
+    valueOffset = entry.valueOffset();
+    valueLength = entry.valueLength();
+    return entry.isString();
+  }
+
+  private boolean findField(byte[] pattern, int at) {
+    HashValue hash = q.db().hash(entry);
+    if (hash == null) {
+      return false;
+    }
+    if (!hash.findLive(pattern, at, pattern.length - at)) {
+      q.db().expiredFields(entry, hash);
+      return false;
+    }
+    value = hash.bytes();
+    valueOffset = hash.valueOffset();
+    valueLength = hash.valueLength();
+    return true;
+  }
+
+  // ---- the result
+
+  private long resultSize() {
+    return (long) order.length * Math.max(1, wanted.size());
+  }
+
+  private void reply() {
+    out.array(resultSize());
+    for (int i : order) {
+      if (wanted.isEmpty()) {
+        out.bulk(elements.bytes(), elements.offset(i), elements.length(i));
+      }
+      for (Pattern pattern : wanted) {
+        if (find(pattern, i)) {
+          out.bulk(value, valueOffset, valueLength);
+        } else {
+          out.nil();
+        }
+      }
+    }
+  }
+
+  private void store() {
+    Entry target = q.key(storeAt);
+    if (order.length == 0) {
+      if (q.db().peek(target)) {
+        q.db().delete(target, "del");
+      }
+      out.integer(0);
+      return;
+    }
+    ValueDraft draft = q.db().draft();
+    ListValue list = draft.list();
+    for (int i : order) {
+      if (wanted.isEmpty()) {
+        list.push(elements.bytes(), elements.offset(i), elements.length(i), false);
+      }
+      for (Pattern pattern : wanted) {
+        boolean found = find(pattern, i);
+        list.push(
+            found ? value : Bytes.EMPTY, found ? valueOffset : 0, found ? valueLength : 0, false);
+      }
+    }
+    q.db().write(target);
+    q.db().storeDraft(target, draft, Partition.NEVER, q.command().event(), resultSize());
+    out.integer(resultSize());
+  }
+}

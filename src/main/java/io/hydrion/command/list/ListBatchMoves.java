@@ -1,0 +1,245 @@
+package io.hydrion.command.list;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.command.BlockingOptions;
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** LMOVEM and BLMOVEM: move several elements from one list to another at once. */
+public final class ListBatchMoves {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "BLMOVEM",
+                  -6,
+                  "list",
+                  "8.10.0",
+                  WRITE | DENYOOM | BLOCKING,
+                  "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>"
+                      + " timeout:double how-many=[selector=<COUNT count | EXACTLY exactly:integer>"
+                      + " ordering=<OBO | BULK>]")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("list")
+              .complexity("O(N), N = elements moved")
+              .summary(
+                  "Moves several elements from one list to another, and waits until there are"
+                      + " enough.")
+              .run((request, out) -> new ListBatchMoves(request, out, 6).run()),
+          row(
+                  "LMOVEM",
+                  -5,
+                  "list",
+                  "8.10.0",
+                  WRITE | DENYOOM,
+                  "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>"
+                      + " how-many=[selector=<COUNT count | EXACTLY exactly:integer> ordering=<OBO"
+                      + " | BULK>]")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("list")
+              .complexity("O(N), N = elements moved")
+              .summary("Moves several elements from one list to another.")
+              .run((request, out) -> new ListBatchMoves(request, out, 5).run()));
+
+  /** The heap overhead of an element, which exists twice: as an array and in the reply. */
+  private static final int BYTES_AN_ELEMENT = 64;
+
+  private final Request q;
+  private final RespWriter out;
+  private final int options;
+  private final boolean fromFront;
+  private final boolean toFront;
+  private long count = 1;
+  private long least = 1;
+
+  /** Whether the elements arrive in the destination in reverse order. */
+  private boolean isReversed;
+
+  /**
+   * @param options the position of the first optional argument; a timeout may precede it
+   */
+  private ListBatchMoves(Request request, RespWriter out, int options) {
+    this.q = request;
+    this.out = out;
+    this.options = options;
+    fromFront = request.is(3, "left");
+    toFront = request.is(4, "left");
+  }
+
+  private void run() {
+    String error = parse();
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    long timeoutMillis = 0;
+    if (options == 6) {
+      timeoutMillis = BlockingOptions.seconds(q, out, 5);
+      if (timeoutMillis == BlockingOptions.REFUSED) {
+        return;
+      }
+    }
+    Entry source = q.key(1);
+    ListValue list = q.db().write(source) ? q.db().list(source) : null;
+    if (source.exists() && list == null && !q.isRetry()) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (list != null && list.size() >= least) {
+      move(source, list);
+    } else if (options == 6 && q.mayBlock()) {
+      q.block(1, 1, timeoutMillis, RespWriter::nilArray);
+    } else {
+      out.nilArray();
+    }
+  }
+
+  private @Nullable String parse() {
+    boolean areEnds = (fromFront || q.is(3, "right")) && (toFront || q.is(4, "right"));
+    if (!areEnds || q.argc() != options && q.argc() != options + 3) {
+      return Errors.SYNTAX;
+    }
+    if (q.argc() == options) {
+      return null;
+    }
+    boolean isExact = q.is(options, "exactly");
+    boolean oneByOne = q.is(options + 2, "obo");
+    if (!isExact && !q.is(options, "count") || !oneByOne && !q.is(options + 2, "bulk")) {
+      return Errors.SYNTAX;
+    }
+    if (!q.isLong(options + 1) || q.longAt(options + 1) < 1) {
+      return "ERR count should be greater than 0";
+    }
+    count = q.longAt(options + 1);
+    least = isExact ? count : 1;
+    isReversed = oneByOne && fromFront == toFront;
+    return null;
+  }
+
+  private void move(Entry source, ListValue from) {
+    Database db = q.db();
+    int n = (int) Math.min(count, Math.min(from.size(), Integer.MAX_VALUE / 4));
+    boolean isSame =
+        q.length(1) == q.length(2)
+            && Bytes.equal(q.bytes(), q.offset(1), q.bytes(), q.offset(2), q.length(1));
+    if (isSame) {
+      List<byte[]> moved = elements(from, n);
+      moveWithin(source, from, moved);
+      reply(moved);
+      return;
+    }
+    Entry target = q.otherKey(2);
+    boolean isThere = db.write(target);
+    if (isThere && db.otherList(target) == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    List<byte[]> moved = elements(again(source), n);
+    ListValue to = requireNonNull(db.otherList(target));
+    try {
+      push(to, moved);
+    } catch (StoreFullException full) {
+      if (!isThere && target.exists()) {
+        db.partition(target).delete(target);
+      }
+      throw full;
+    }
+    db.signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    db.ready(target);
+    ListValue left = again(source);
+    left.trim(n, fromFront);
+    db.changedElements(source, left, fromFront ? "lpop" : "rpop");
+    namePush(moved);
+    q.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(q, 1).number(n);
+    reply(moved);
+  }
+
+  /** Looks up the source again, after its partition may have changed. */
+  private ListValue again(Entry source) {
+    boolean found = q.db().peek(source);
+    assert found;
+    return requireNonNull(q.db().list(source));
+  }
+
+  /** Copies the elements to move, in their final order. */
+  private List<byte[]> elements(ListValue from, int n) {
+    long first = fromFront ? 0 : from.size() - n;
+    long[] bytes = {(long) n * BYTES_AN_ELEMENT};
+    from.seek(first);
+    from.show(n, (a, at, len) -> bytes[0] += 2L * len);
+    MemoryCheck.forBytes(bytes[0]);
+    List<byte[]> elements = new ArrayList<>(n);
+    from.show(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));
+    if (isReversed) {
+      Collections.reverse(elements);
+    }
+    return elements;
+  }
+
+  /** Adds all elements, or none when there is no room. */
+  private void push(ListValue to, List<byte[]> elements) {
+    int pushed = 0;
+    try {
+      for (byte[] element : toFront ? elements.reversed() : elements) {
+        to.push(element, 0, element.length, toFront);
+        pushed++;
+      }
+    } catch (StoreFullException full) {
+      to.trim(pushed, toFront);
+      throw full;
+    }
+  }
+
+  private void namePush(List<byte[]> elements) {
+    Effects effect = q.effect(2 + elements.size()).word(toFront ? "LPUSH" : "RPUSH");
+    effect.argument(q, 2);
+    (toFront ? elements.reversed() : elements).forEach(effect::bytes);
+  }
+
+  /** Moves elements within a list: they are added before they are removed from their old place. */
+  private void moveWithin(Entry entry, ListValue list, List<byte[]> moved) {
+    int n = moved.size();
+    long first = fromFront ? 0 : list.size() - n;
+    if (fromFront != toFront) {
+      push(list, moved);
+      list.trim(n, fromFront);
+      namePush(moved);
+      q.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(q, 1).number(n);
+    } else if (isReversed) {
+      push(list, moved);
+      list.seek(toFront ? n : first);
+      for (int i = 0; i < n; i++) {
+        list.remove(true);
+      }
+      list.compact();
+      for (int i = 0; i < n; i++) {
+        q.effect(4).word("LSET").argument(q, 1).number(first + i).bytes(moved.get(i));
+      }
+    } else {
+      q.logOnlyNamed();
+    }
+    q.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    q.db().changedElements(entry, list, fromFront ? "lpop" : "rpop");
+  }
+
+  private void reply(List<byte[]> moved) {
+    out.array(moved.size());
+    moved.forEach(out::bulk);
+  }
+}

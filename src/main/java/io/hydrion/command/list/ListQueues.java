@@ -1,0 +1,347 @@
+package io.hydrion.command.list;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.command.BlockingOptions;
+import io.hydrion.command.MultiPopOptions;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.util.Bytes;
+import java.util.List;
+
+/** Lists as queues: moving elements between lists, and blocking until there are elements. */
+public final class ListQueues {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "BLMOVE",
+                  6,
+                  "list",
+                  "6.2.0",
+                  WRITE | DENYOOM | BLOCKING,
+                  "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>"
+                      + " timeout:double")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("list")
+              .complexity("O(1)")
+              .summary("Moves an element from one list to another, and waits if there is none.")
+              .run(ListQueues::blmove),
+          row(
+                  "BLMPOP",
+                  -5,
+                  "list",
+                  "7.0.0",
+                  WRITE | BLOCKING,
+                  "timeout:double numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
+              .keys(KeySpec.keyNum(2, "RW ACCESS DELETE"))
+              .acl("list")
+              .complexity("O(N+M), N = keys, M = elements returned")
+              .summary(
+                  "Removes and returns elements of the first non-empty list, and waits if all are"
+                      + " empty.")
+              .run(ListQueues::blmpop),
+          row("BLPOP", -3, "list", "2.0.0", WRITE | BLOCKING, "key [key ...] timeout:double")
+              .keys(1, -2, 1, "RW ACCESS DELETE")
+              .acl("list")
+              .complexity("O(N), N = keys")
+              .summary(
+                  "Removes and returns the first element of the first non-empty list, and waits if"
+                      + " all are empty.")
+              .history("6.0.0", "the timeout may have a fraction")
+              .run(ListQueues::blpop),
+          row("BRPOP", -3, "list", "2.0.0", WRITE | BLOCKING, "key [key ...] timeout:double")
+              .keys(1, -2, 1, "RW ACCESS DELETE")
+              .acl("list")
+              .complexity("O(N), N = keys")
+              .summary(
+                  "Removes and returns the last element of the first non-empty list, and waits if"
+                      + " all are empty.")
+              .history("6.0.0", "the timeout may have a fraction")
+              .run(ListQueues::brpop),
+          row(
+                  "BRPOPLPUSH",
+                  4,
+                  "list",
+                  "2.2.0",
+                  WRITE | DENYOOM | BLOCKING,
+                  "source destination timeout:double")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("list")
+              .complexity("O(1)")
+              .summary(
+                  "Moves the last element of a list to the head of another, and waits if there is"
+                      + " none.")
+              .history("6.0.0", "the timeout may have a fraction")
+              .deprecated("6.2.0", "`BLMOVE` from `RIGHT` to `LEFT`")
+              .run(ListQueues::brpoplpush),
+          row(
+                  "LMOVE",
+                  5,
+                  "list",
+                  "6.2.0",
+                  WRITE | DENYOOM,
+                  "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("list")
+              .complexity("O(1)")
+              .summary("Moves an element from one list to another.")
+              .run(ListQueues::lmove),
+          row(
+                  "LMPOP",
+                  -4,
+                  "list",
+                  "7.0.0",
+                  WRITE,
+                  "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
+              .keys(KeySpec.keyNum(1, "RW ACCESS DELETE"))
+              .acl("list")
+              .complexity("O(N+M), N = keys, M = elements returned")
+              .summary("Removes and returns elements of the first non-empty list.")
+              .run(ListQueues::lmpop),
+          row("RPOPLPUSH", 3, "list", "1.2.0", WRITE | DENYOOM, "source destination")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("list")
+              .complexity("O(1)")
+              .summary("Moves the last element of a list to the head of another.")
+              .deprecated("6.2.0", "`LMOVE` from `RIGHT` to `LEFT`")
+              .run(ListQueues::rpoplpush));
+
+  private ListQueues() {}
+
+  private static void blmove(Request request, RespWriter out) {
+    if (!isEnd(request, 3) || !isEnd(request, 4)) {
+      out.error(Errors.SYNTAX);
+    } else {
+      moveOrWait(request, out, request.is(3, "left"), request.is(4, "left"));
+    }
+  }
+
+  private static boolean isEnd(Request request, int i) {
+    return request.is(i, "left") || request.is(i, "right");
+  }
+
+  /** The timeout is the last argument. */
+  private static void moveOrWait(
+      Request request, RespWriter out, boolean fromFront, boolean toFront) {
+    long timeoutMillis = BlockingOptions.seconds(request, out, request.argc() - 1);
+    if (timeoutMillis == BlockingOptions.REFUSED) {
+      return;
+    }
+    Entry source = request.key(1);
+    if (find(request, source)) {
+      if (move(request, out, source, fromFront, toFront)) {
+        nameMove(request, fromFront, toFront);
+      }
+    } else if (request.mayBlock()) {
+      request.block(1, 1, timeoutMillis, RespWriter::nilArray);
+    } else {
+      out.nil();
+    }
+  }
+
+  /** Logs a move by a command that does not block. */
+  private static void nameMove(Request request, boolean fromFront, boolean toFront) {
+    if (request.argc() == 4) {
+      request.effect(3).word("RPOPLPUSH").arguments(request, 1, 3);
+    } else if (request.isRetry()) {
+      Effects effect = request.effect(5).word("LMOVE").arguments(request, 1, 3);
+      effect.word(fromFront ? "left" : "right").word(toFront ? "left" : "right");
+    } else {
+      request.effect(5).word("LMOVE").arguments(request, 1, 5);
+    }
+  }
+
+  /**
+   * Looks up a key; for a client that is already waiting, a value of another type does not count.
+   */
+  private static boolean find(Request request, Entry entry) {
+    return request.db().write(entry) && !(request.isRetry() && request.db().list(entry) == null);
+  }
+
+  private static void blmpop(Request request, RespWriter out) {
+    long options = MultiPopOptions.of(request, out, 2, "left", "right");
+    if (options == MultiPopOptions.REFUSED) {
+      return;
+    }
+    long timeoutMillis = BlockingOptions.seconds(request, out, 1);
+    if (timeoutMillis != BlockingOptions.REFUSED && !popAny(request, out, options, 3)) {
+      block(request, out, 3, 2 + MultiPopOptions.keys(options), timeoutMillis);
+    }
+  }
+
+  private static void block(
+      Request request, RespWriter out, int firstKey, int lastKey, long timeoutMillis) {
+    if (request.mayBlock()) {
+      request.block(firstKey, lastKey, timeoutMillis, RespWriter::nilArray);
+    } else {
+      out.nilArray();
+    }
+  }
+
+  /**
+   * Pops elements from the first existing list of the keys that start at a position.
+   *
+   * @return whether a reply has been written
+   */
+  private static boolean popAny(Request request, RespWriter out, long options, int firstKey) {
+    int keys = MultiPopOptions.keys(options);
+    for (int i = firstKey; i < firstKey + keys; i++) {
+      Entry entry = request.key(i);
+      if (find(request, entry)) {
+        ListValue list = request.db().list(entry);
+        if (list == null) {
+          out.error(Errors.WRONG_TYPE);
+        } else {
+          out.array(2);
+          out.bulk(request.bytes(), request.offset(i), request.length(i));
+          boolean front = MultiPopOptions.isFirst(options);
+          long count = Math.min(MultiPopOptions.count(options), list.size());
+          ListCommands.popSeveral(request, out, entry, list, count, front);
+          request.effect(3).word(front ? "LPOP" : "RPOP").argument(request, i).number(count);
+        }
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static void blpop(Request request, RespWriter out) {
+    popOrWait(request, out, true);
+  }
+
+  private static void brpop(Request request, RespWriter out) {
+    popOrWait(request, out, false);
+  }
+
+  private static void popOrWait(Request request, RespWriter out, boolean front) {
+    int last = request.argc() - 2;
+    long timeoutMillis = BlockingOptions.seconds(request, out, request.argc() - 1);
+    if (timeoutMillis == BlockingOptions.REFUSED) {
+      return;
+    }
+    for (int i = 1; i <= last; i++) {
+      Entry entry = request.key(i);
+      if (find(request, entry)) {
+        ListValue list = request.db().list(entry);
+        if (list == null) {
+          out.error(Errors.WRONG_TYPE);
+        } else {
+          out.array(2);
+          out.bulk(request.bytes(), request.offset(i), request.length(i));
+          ListCommands.popOne(request, out, entry, list, front);
+          request.effect(2).word(front ? "LPOP" : "RPOP").argument(request, i);
+        }
+        return;
+      }
+    }
+    block(request, out, 1, last, timeoutMillis);
+  }
+
+  private static void brpoplpush(Request request, RespWriter out) {
+    moveOrWait(request, out, false, true);
+  }
+
+  private static void lmove(Request request, RespWriter out) {
+    if (!isEnd(request, 3) || !isEnd(request, 4)) {
+      out.error(Errors.SYNTAX);
+    } else {
+      moveNow(request, out, request.is(3, "left"), request.is(4, "left"));
+    }
+  }
+
+  private static void moveNow(Request request, RespWriter out, boolean fromFront, boolean toFront) {
+    Entry source = request.key(1);
+    if (request.db().write(source)) {
+      boolean unused = move(request, out, source, fromFront, toFront);
+    } else {
+      out.nil();
+    }
+  }
+
+  /** Moves an element of an existing key; false: an error has been replied instead. */
+  private static boolean move(
+      Request request, RespWriter out, Entry source, boolean fromFront, boolean toFront) {
+    Database db = request.db();
+    ListValue from = db.list(source);
+    if (from == null) {
+      out.error(Errors.WRONG_TYPE);
+      return false;
+    }
+    if (request.length(1) == request.length(2)
+        && Bytes.equal(
+            request.bytes(),
+            request.offset(1),
+            request.bytes(),
+            request.offset(2),
+            request.length(1))) {
+      moveWithin(request, out, source, from, fromFront, toFront);
+      return true;
+    }
+    Entry target = request.otherKey(2);
+    db.write(target);
+    ListValue to = db.otherList(target);
+    if (to == null) {
+      out.error(Errors.WRONG_TYPE);
+      return false;
+    }
+    from = again(db, source); // the lookup may have removed an expired key
+    from.end(fromFront);
+    to.push(from.bytes(), from.offset(), from.length(), toFront);
+    db.signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    db.ready(target);
+    ListCommands.popOne(request, out, source, again(db, source), fromFront);
+    return true;
+  }
+
+  /** Looks up an existing list again, after its partition may have changed. */
+  private static ListValue again(Database db, Entry entry) {
+    boolean found = db.peek(entry);
+    assert found;
+    return requireNonNull(db.list(entry));
+  }
+
+  /** Moves an element of a list to an end of the same list. */
+  private static void moveWithin(
+      Request request,
+      RespWriter out,
+      Entry entry,
+      ListValue list,
+      boolean fromFront,
+      boolean toFront) {
+    list.end(fromFront);
+    int n = list.length();
+    byte[] element = list.copied();
+    out.bulk(element, 0, n);
+    if (fromFront != toFront) {
+      list.push(element, 0, n, toFront);
+      list.pop(fromFront);
+    }
+    request.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    request.db().changedElements(entry, list, fromFront ? "lpop" : "rpop");
+  }
+
+  private static void lmpop(Request request, RespWriter out) {
+    long options = MultiPopOptions.of(request, out, 1, "left", "right");
+    if (options != MultiPopOptions.REFUSED && !popAny(request, out, options, 2)) {
+      out.nilArray();
+    }
+  }
+
+  private static void rpoplpush(Request request, RespWriter out) {
+    moveNow(request, out, false, true);
+  }
+}

@@ -1,0 +1,369 @@
+package io.hydrion.command.replication;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.acl.RuleException;
+import io.hydrion.cluster.Cluster;
+import io.hydrion.command.Offload;
+import io.hydrion.event.service.EventService;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.Failover;
+import io.hydrion.replication.PrimaryLink;
+import io.hydrion.replication.Replica;
+import io.hydrion.replication.Replicas;
+import io.hydrion.replication.Replication;
+import io.hydrion.session.Session;
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Commands for replicas and their primaries. */
+public final class ReplicationCommands {
+  private static final Logger LOG = LogManager.getLogger(ReplicationCommands.class);
+
+  private final ServerContext environment;
+  private final Replication replication;
+  private final DatasetLoader loading;
+  private final EventService events;
+  private final Supplier<@Nullable Cluster> currentCluster;
+
+  public ReplicationCommands(
+      ServerContext environment,
+      Replication replication,
+      DatasetLoader loading,
+      EventService events,
+      Supplier<@Nullable Cluster> currentCluster) {
+    this.environment = environment;
+    this.replication = replication;
+    this.loading = loading;
+    this.events = events;
+    this.currentCluster = currentCluster;
+  }
+
+  private static final int PORT_MAX = 65_535;
+  private static final int ADDRESS_MAX = 255;
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row("REPLCONF", -1, "server", "3.0.0", ADMIN | NOSCRIPT | LOADING | STALE | ALLOW_BUSY, "")
+            .syscmd()
+            .complexity("O(1)")
+            .summary("Tells the server what a replica supports and requests.")
+            .run(this::configure),
+        primary("REPLICAOF", "5.0.0").run(this::follow),
+        primary("SLAVEOF", "1.0.0").deprecated("5.0.0", "`REPLICAOF`").run(this::follow),
+        row("ROLE", 1, "server", "2.8.12", NOSCRIPT | LOADING | STALE | FAST, "")
+            .acl("admin", "dangerous")
+            .complexity("O(1)")
+            .summary("Returns the server's replication role.")
+            .run(
+                (request, out) ->
+                    new ReplicationReport(environment, replication, loading).role(out)),
+        row(
+                "FAILOVER",
+                -1,
+                "server",
+                "6.2.0",
+                ADMIN | NOSCRIPT | STALE,
+                "target=[TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]")
+            .complexity("O(1)")
+            .summary("Hands the role of the primary over to one of its replicas.")
+            .run(this::failOver),
+        row("SYNC", 1, "server", "1.0.0", SYNCHRONIZES, "")
+            .summary("Sends a snapshot of all databases, and then all changes.")
+            .run(
+                (request, out) -> {
+                  if (mayCopy(request, out)) {
+                    copy(request, false);
+                  }
+                }),
+        row("PSYNC", -3, "server", "2.8.0", SYNCHRONIZES, "replicationid offset")
+            .summary("Sends all changes since an earlier connection, or as SYNC does.")
+            .run(this::synchronize));
+  }
+
+  private static final int SYNCHRONIZES = NO_ASYNC_LOADING | ADMIN | NO_MULTI | NOSCRIPT;
+
+  private static CommandDefinition.Builder primary(String name, String since) {
+    return row(
+            name,
+            3,
+            "server",
+            since,
+            ADMIN | NOSCRIPT | STALE | NO_ASYNC_LOADING,
+            "args=<host-port=[host port] | no-one=[no=NO one=ONE]>")
+        .complexity("O(1)")
+        .summary("Makes the server a replica of another one, or a primary.");
+  }
+
+  private void follow(Request request, RespWriter out) {
+    if (request.settings().clusterEnabled()) {
+      out.error("ERR REPLICAOF not allowed in cluster mode.");
+      return;
+    }
+    if (isFailingOver()) {
+      out.error("ERR REPLICAOF not allowed while failing over.");
+      return;
+    }
+    if (request.is(1, "no") && request.is(2, "one")) {
+      done(request, out, () -> lead());
+      return;
+    }
+    if (!request.isLong(2) || request.longAt(2) < 0 || request.longAt(2) > PORT_MAX) {
+      out.error("ERR Invalid master port");
+      return;
+    }
+    String host = request.text(1);
+    int port = (int) request.longAt(2);
+    done(request, out, () -> follow(host, port));
+  }
+
+  private boolean isFailingOver() {
+    return replication.failover().state() != Failover.State.NONE;
+  }
+
+  private String lead() {
+    replication.lead();
+    return "OK";
+  }
+
+  private String follow(String host, int port) {
+    return replication.follow(host, port) ? "OK" : "OK Already connected to specified master";
+  }
+
+  /** Changes the role without blocking other clients: changes of the old primary may be running. */
+  private static void done(Request request, RespWriter out, Supplier<String> change) {
+    Offload.run(request, out, change, (reply, to) -> to.simple(reply));
+  }
+
+  /** Pairs of an option and its value, which a replica sends before it asks for the stream. */
+  private void configure(Request request, RespWriter out) {
+    if (request.argc() % 2 == 0) {
+      out.error(Errors.SYNTAX);
+      return;
+    } else if (request.argc() == 5
+        && request.is(1, "cluster-node")
+        && request.settings().clusterEnabled()) {
+      actFor(request, out);
+      return;
+    } else if (request.argc() == 3
+        && request.is(1, "cluster-epoch")
+        && request.isLong(2)
+        && request.session().peer() == Session.Peer.NODE) {
+      request
+          .session()
+          .setPeerEpoch(new Session.Epoch(request.longAt(2), environment.clock().nanos()));
+      out.ok();
+      return;
+    }
+    for (int i = 1; i < request.argc(); i += 2) {
+      if (request.is(i, "ack")) {
+        acknowledge(request);
+        return;
+      } else if (request.is(i, "getack")) {
+        replication.acknowledge(request.session());
+        return;
+      } else if (request.is(i, "events") && request.session().isPrimary()) {
+        followEvents(request);
+        return;
+      }
+      String error = option(request, i, replication.replicas().of(request.session()));
+      if (error != null) {
+        out.error(error);
+        return;
+      }
+    }
+    out.ok();
+  }
+
+  /** Another node names the user, the permissions and the CLIENT ACKS of its next commands. */
+  private void actFor(Request request, RespWriter out) {
+    Session session = request.session();
+    if (!request.mayBlock() || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
+      out.error("NOPERM Only a node of the cluster may act for other users");
+      return;
+    }
+    try {
+      session.login(environment.users().guest(request.text(2), request.text(3)));
+      session.setAcks(Session.Acks.valueOf(request.text(4)));
+    } catch (RuleException | IllegalArgumentException e) {
+      out.error(Errors.SYNTAX);
+      session
+          .closeAfterReply(); // the next commands must not run with the rights of the last client
+      return;
+    }
+    if (session.acks() == Session.Acks.IN_SYNC) {
+      environment.conditions().holdForClients();
+    }
+    session.setPeer(Session.Peer.NODE);
+    session.setKnowsCluster(true);
+    out.ok();
+  }
+
+  private @Nullable String option(Request request, int i, Replica replica) {
+    int value = i + 1;
+    switch (request.text(i).toLowerCase(Locale.ROOT)) {
+      case "listening-port":
+        if (!request.isLong(value)) {
+          return Errors.NOT_INTEGER;
+        }
+        replica.setPort((int) request.longAt(value));
+        return null;
+      case "rdb-only":
+        if (!request.isLong(value)) {
+          return Errors.NOT_INTEGER;
+        }
+        replica.setWantsFileOnly(request.longAt(value) == 1);
+        return null;
+      case "rdb-filter-only":
+        if (request.length(value) > 0 && !request.is(value, "functions")) {
+          return "ERR Unsupported rdb-filter-only option: " + request.textOfC(value);
+        }
+        replica.setWantsFunctionsOnly(request.length(value) > 0);
+        return null;
+      case "ip-address":
+        if (request.length(value) > ADDRESS_MAX) {
+          return "ERR REPLCONF ip-address provided by replica instance is too long: "
+              + request.length(value)
+              + " bytes";
+        }
+        replica.setAddress(request.text(value));
+        return null;
+      case "capa":
+        if (request.is(value, "psync2")) {
+          replica.setKnowsNewIds(true);
+        } else if (request.is(value, "events")) {
+          replica.setKnowsEvents(true);
+        } else if (request.is(value, "eof")) {
+          replica.setFindsEnd(true);
+        }
+        return null;
+      case "cluster-primary":
+        Cluster cluster = currentCluster.get();
+        return cluster != null && cluster.id().equals(request.text(value))
+            ? null
+            : "ERR This is another node";
+      case "version":
+        return null;
+      default:
+        return "ERR Unrecognized REPLCONF option: " + request.textOfC(i);
+    }
+  }
+
+  /** The primary tells which events were appended to its store. */
+  private void followEvents(Request request) {
+    try {
+      events.replication().follow(request.bytes(), request.offset(2), request.length(2));
+    } catch (IOException e) {
+      LOG.warn("Cannot follow the primary's events now: {}", e.toString());
+      request.session().closeAfterReply();
+    }
+  }
+
+  /** A replica tells how far it is; it gets no reply. */
+  private void acknowledge(Request request) {
+    if (request.isLong(2)) {
+      boolean tellsSynced = request.argc() > 4 && request.is(3, "fack") && request.isLong(4);
+      long synced = tellsSynced ? request.longAt(4) : -1;
+      replication.replicas().acknowledge(request.session(), request.longAt(2), synced);
+    }
+  }
+
+  private void synchronize(Request request, RespWriter out) {
+    Replicas replicas = replication.replicas();
+    Replica replica = replicas.of(request.session());
+    if (!request.isLong(2)) {
+      LOG.warn(
+          "Replica {} asks for synchronization but with a wrong offset",
+          request.session().address());
+      out.error(Errors.NOT_INTEGER);
+    } else if (request.argc() > 3 && request.is(3, "failover") && !request.isRetry()) {
+      takeOver(request, out);
+    } else if (mayCopy(request, out)
+        && !replicas.resume(replica, request.text(1), request.longAt(2) - 1)) {
+      copy(request, true);
+    }
+  }
+
+  /** The primary of this server wants to be its replica. */
+  private void takeOver(Request request, RespWriter out) {
+    if (replication.link() == null) {
+      out.error("ERR PSYNC FAILOVER can't be sent to a master.");
+    } else if (!request.text(1).equals(replication.history().ids().id())) {
+      out.error("ERR PSYNC FAILOVER replid must match my replid.");
+    } else if (request.mayBlock()) {
+      request.await(replication::lead, this::synchronize);
+    }
+  }
+
+  private void failOver(Request request, RespWriter out) {
+    if (request.settings().clusterEnabled()) {
+      out.error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
+      return;
+    }
+    Failover failover = replication.failover();
+    FailoverOptions options = new FailoverOptions();
+    String error = options.parse(request);
+    if (error == null && options.aborts) {
+      error = failover.abort() ? null : "ERR No failover in progress.";
+    } else if (error == null) {
+      error = options.refuse(replication);
+      if (error == null
+          && !failover.begin(options.target, options.timeoutMillis, options.isForced)) {
+        error = "ERR FAILOVER already in progress.";
+      }
+    }
+    if (error == null) {
+      out.ok();
+    } else {
+      out.error(error);
+    }
+  }
+
+  /** Whether the client may become a replica; otherwise an error has been replied. */
+  private boolean mayCopy(Request request, RespWriter out) {
+    PrimaryLink link = replication.link();
+    if (request.session().peer() != Session.Peer.CLIENT) {
+      return false; // it is one already; Redis does not answer either
+    }
+    if (isFailingOver()) {
+      out.error("NOMASTERLINK Can't SYNC while failing over");
+      return false;
+    }
+    if (link != null && !link.isUp()) {
+      out.error("NOMASTERLINK Can't SYNC while not connected with my master");
+      return false;
+    }
+    Cluster cluster = currentCluster.get();
+    if (cluster != null && !cluster.hasMajority()) {
+      // After a restart, a copy of this node could replace the only complete one.
+      out.error("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
+      return false;
+    }
+    return request.mayBlock();
+  }
+
+  private void copy(Request request, boolean tellsPlace) {
+    Session session = request.session();
+    Replicas replicas = replication.replicas();
+    Replica replica = replicas.of(session);
+    request.await(
+        () -> replicas.copyTo(replica, tellsPlace),
+        (then, reply) -> {
+          if (replica.wantsFileOnly()) {
+            session.outlet().close(true); // gently: the client is still reading
+          }
+        });
+  }
+}

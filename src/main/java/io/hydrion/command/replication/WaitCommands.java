@@ -1,0 +1,173 @@
+package io.hydrion.command.replication;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.BlockingOptions;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.persistence.log.AppendLog;
+import io.hydrion.persistence.log.FsyncPolicy;
+import io.hydrion.persistence.log.LogFailure;
+import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.Replica;
+import io.hydrion.replication.Replicas;
+import io.hydrion.replication.Replication;
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/** WAIT and WAITAOF: a client waits until its changes are where it wants them. */
+public final class WaitCommands {
+  private final Settings settings;
+  private final Replication replication;
+  private final AppendLogService durability;
+
+  public WaitCommands(Settings settings, Replication replication, AppendLogService durability) {
+    this.settings = settings;
+    this.replication = replication;
+    this.durability = durability;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row("WAIT", 3, "generic", "3.0.0", BLOCKING, "numreplicas timeout")
+            .acl("connection")
+            .tips("request_policy:all_shards", "response_policy:agg_min")
+            .complexity("O(1)")
+            .summary("Waits until enough replicas have received this connection's writes.")
+            .run(this::waitForReplicas),
+        row("WAITAOF", 4, "generic", "7.2.0", BLOCKING, "numlocal numreplicas timeout")
+            .acl("connection")
+            .tips("request_policy:all_shards", "response_policy:agg_min")
+            .complexity("O(1)")
+            .summary("Waits until enough append logs have this connection's writes on disk.")
+            .run(this::waitForLogs));
+  }
+
+  private void waitForReplicas(Request request, RespWriter out) {
+    if (replication.link() != null) {
+      out.error(
+          "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if"
+              + " a replica is configured to be writable (which is not the default) writes to"
+              + " replicas are just local and are not propagated.");
+      return;
+    }
+    if (!request.isLong(1)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    long timeoutMillis = BlockingOptions.millis(request, out, 2);
+    if (timeoutMillis == BlockingOptions.REFUSED) {
+      return;
+    }
+    Replicas replicas = replication.replicas();
+    long offset = replication.history().offset();
+    int reached = replicas.count(offset, Replica::acknowledged);
+    if (reached >= request.longAt(1) || !request.mayBlock()) {
+      out.integer(reached);
+      return;
+    }
+    long wanted = request.longAt(1);
+    replicas.await(
+        request.session(), () -> replicas.count(offset, Replica::acknowledged) >= wanted);
+    request.block( // for time only, not for keys
+        1, 0, timeoutMillis, late -> late.integer(replicas.count(offset, Replica::acknowledged)));
+  }
+
+  private void waitForLogs(Request request, RespWriter out) {
+    if (replication.link() != null) {
+      out.error(
+          "ERR WAITAOF cannot be used with replica instances. Please also note that writes to"
+              + " replicas are just local and are not propagated.");
+      return;
+    }
+    if (!request.isLong(1)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    if (request.longAt(1) < 0 || request.longAt(1) > 1) {
+      out.error("ERR value is out of range, value must between 0 and 1");
+      return;
+    }
+    if (!request.isLong(2) || request.longAt(2) < 0) {
+      out.error(Errors.NOT_POSITIVE);
+      return;
+    }
+    long timeoutMillis = BlockingOptions.millis(request, out, 3);
+    if (timeoutMillis == BlockingOptions.REFUSED) {
+      return;
+    }
+    long local = request.longAt(1);
+    if (local > 0 && !isLogged()) {
+      out.error(NOT_LOGGED);
+      return;
+    }
+    waitForLogs(request, out, local, request.longAt(2), timeoutMillis);
+  }
+
+  private void waitForLogs(
+      Request request, RespWriter out, long local, long others, long timeoutMillis) {
+    Replicas replicas = replication.replicas();
+    long offset = replication.history().offset();
+    AppendLog log = durability.log();
+    long position = log == null ? 0 : log.appendedPosition();
+    BooleanSupplier isReached =
+        () ->
+            (local > 0 && !isLogged())
+                || ((local == 0 || isSynced(position))
+                    && replicas.count(offset, Replica::synced) >= others);
+    Consumer<RespWriter> reply =
+        to -> {
+          if (local > 0 && !isLogged()) { // it has been turned off meanwhile
+            to.error(NOT_LOGGED);
+            return;
+          }
+          to.array(2);
+          to.integer(isSynced(position) ? 1 : 0);
+          to.integer(replicas.count(offset, Replica::synced));
+        };
+    if (isReached.getAsBoolean() || !request.mayBlock()) {
+      reply.accept(out);
+      return;
+    }
+    replicas.await(request.session(), isReached);
+    if (log != null && local > 0 && log.policy() != FsyncPolicy.NO) {
+      boolean unused = log.whenSynced(position, new Notice(replicas));
+    }
+    request.block(1, 0, timeoutMillis, reply); // for time only, not for keys
+  }
+
+  private static final String NOT_LOGGED =
+      "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
+
+  private boolean isLogged() {
+    return settings.flag("appendonly");
+  }
+
+  /** Whether the append log is whole, and has everything up to a position on disk. */
+  private boolean isSynced(long position) {
+    AppendLog log = durability.log();
+    return log != null
+        && !durability.rewriting().isBeginningLog()
+        && log.syncedPosition() >= position;
+  }
+
+  /** Looks after the waiting clients when the log has been synced. */
+  private record Notice(Replicas replicas) implements LogWaiter {
+    @Override
+    public void reached(long position) {
+      replicas.serveWaiting();
+    }
+
+    @Override
+    public void failed(long position, LogFailure why) {
+      // They go on waiting: the log may recover.
+    }
+  }
+}

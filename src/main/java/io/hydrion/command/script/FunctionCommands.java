@@ -1,0 +1,303 @@
+package io.hydrion.command.script;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.command.key.DumpCommands;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.persistence.rdb.FunctionDump;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.script.FunctionLibrary;
+import io.hydrion.script.FunctionLibrary.Function;
+import io.hydrion.script.Functions;
+import io.hydrion.script.Functions.Policy;
+import io.hydrion.script.InvalidScriptException;
+import io.hydrion.script.ScriptFlag;
+import io.hydrion.script.Scripts;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Glob;
+import java.util.Arrays;
+import java.util.List;
+
+/** FCALL, and FUNCTION, which manages function libraries. */
+public final class FunctionCommands {
+  private static final String HELP =
+      """
+      DELETE <library-name>
+          Deletes a library.
+      DUMP
+          Serializes all libraries in a form that RESTORE accepts.
+      FLUSH [ASYNC|SYNC]
+          Deletes all libraries.
+      KILL
+          Stops a function that has been running for long, unless it has written.
+      LIST [LIBRARYNAME <pattern>] [WITHCODE]
+          Lists libraries and their functions.
+      LOAD [REPLACE] <code>
+          Loads a library.
+      RESTORE <dump> [FLUSH|APPEND|REPLACE]
+          Restores the libraries of a dump: replaces all libraries, adds to them, or replaces those
+          with the same names.
+      STATS
+          Shows the running function and the number of libraries and functions.
+      """;
+
+  /** Changes to libraries run one at a time, and never while a function runs. */
+  private static final int CHANGES_LIBRARIES = WRITE | NOSCRIPT | UNDECLARED_KEYS;
+
+  private final Scripts scripts;
+
+  public FunctionCommands(Scripts scripts) {
+    this.scripts = scripts;
+  }
+
+  private Functions functions() {
+    return scripts.functions();
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        call("FCALL", MAY_REPLICATE, "RW ACCESS UPDATE", ScriptCommands.WRITTEN_KEYS)
+            .summary("Calls a function.")
+            .run((request, out) -> functions().call(request, out, false)),
+        call("FCALL_RO", READONLY, "RO ACCESS", ScriptCommands.READ_KEYS)
+            .summary("Calls a function that does not write.")
+            .run((request, out) -> functions().call(request, out, true)),
+        function());
+  }
+
+  private CommandDefinition.Builder call(String name, int kind, String keyFlags, String note) {
+    int flags = ScriptCommands.RUNS | kind;
+    return row(
+            name,
+            -3,
+            "scripting",
+            "7.0.0",
+            flags,
+            "function numkeys [key [key ...]] [arg [arg ...]]")
+        .keys(KeySpec.keyNum(2, keyFlags))
+        .note(note)
+        .flagsBy(q -> functions().flags(q, flags))
+        .acl("scripting")
+        .complexity("that of the function");
+  }
+
+  private CommandDefinition function() {
+    CommandDefinition command =
+        row("FUNCTION", -2, "scripting", "7.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages function libraries.")
+            .container();
+    changes(command, "DELETE", 3, 0, "library-name")
+        .summary("Deletes a library.")
+        .run(this::delete);
+    command
+        .sub("DUMP", 2, "7.0.0", NOSCRIPT, "")
+        .acl("scripting")
+        .complexity("O(N), N = libraries")
+        .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
+        .run((request, out) -> out.bulk(FunctionDump.of(functions().codes())));
+    changes(command, "FLUSH", -2, 0, "[ASYNC | SYNC]")
+        .summary("Deletes all libraries.")
+        .run(this::flush);
+    command
+        .sub("HELP", 2, "7.0.0", LOADING | STALE, "")
+        .acl("scripting")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run((request, out) -> Help.reply(out, "FUNCTION", HELP));
+    command
+        .sub("KILL", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
+        .acl("scripting")
+        .tips("request_policy:all_shards", "response_policy:one_succeeded")
+        .complexity("O(1)")
+        .summary("Stops the running function.")
+        .run((request, out) -> out.okOr(functions().kill()));
+    command
+        .sub("LIST", -2, "7.0.0", NOSCRIPT, "[LIBRARYNAME library-name-pattern] [WITHCODE]")
+        .acl("scripting")
+        .tips("nondeterministic_output_order")
+        .complexity("O(N), N = functions")
+        .summary("Lists libraries and their functions.")
+        .run(this::list);
+    changes(command, "LOAD", -3, DENYOOM, "[REPLACE] function-code")
+        .summary("Loads a library.")
+        .run(this::load);
+    changes(command, "RESTORE", -3, DENYOOM, "serialized-value [FLUSH | APPEND | REPLACE]")
+        .summary("Restores the libraries serialized by FUNCTION DUMP.")
+        .run(this::restore);
+    command
+        .sub("STATS", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
+        .acl("scripting")
+        .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
+        .complexity("O(1)")
+        .summary("Shows the running function and the number of libraries and functions.")
+        .run((request, out) -> functions().describe(out));
+    return command;
+  }
+
+  private static CommandDefinition.Builder changes(
+      CommandDefinition command, String name, int arity, int flags, String syntax) {
+    return command
+        .sub(name, arity, "7.0.0", CHANGES_LIBRARIES | flags, syntax)
+        .acl("scripting")
+        .tips("request_policy:all_shards", "response_policy:all_succeeded")
+        .complexity("O(N), N = functions");
+  }
+
+  // ---- changes
+
+  /** Cluster clients send a change to every primary, and each of these may forward it to all. */
+  private static boolean mayBeRepeated(Request request) {
+    return request.settings().clusterEnabled() && request.settings().flag("cluster-proxy");
+  }
+
+  private void delete(Request request, RespWriter out) {
+    if (functions().delete(request.text(2))) {
+      request.countChanges(1);
+      out.ok();
+    } else if (mayBeRepeated(request)) {
+      out.ok();
+    } else {
+      out.error("ERR Library not found");
+    }
+  }
+
+  private void flush(Request request, RespWriter out) {
+    if (request.argc() > 3) {
+      misused(request, out);
+    } else if (request.argc() == 3 && !request.is(2, "sync") && !request.is(2, "async")) {
+      out.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+    } else {
+      ScriptCommands.countFreed(request, functions().count() + 1); // and their Lua state
+      functions().flush();
+      request.countChanges(1);
+      out.ok();
+    }
+  }
+
+  private static void misused(Request request, RespWriter out) {
+    out.error(
+        "ERR unknown subcommand or wrong number of arguments for '"
+            + request.textOfC(1)
+            + "'. Try FUNCTION HELP.");
+  }
+
+  private void load(Request request, RespWriter out) {
+    int last = request.argc() - 1;
+    boolean replaces = false;
+    for (int i = 2; i < last; i++) {
+      if (!request.is(i, "replace")) {
+        out.error("ERR Unknown option given: " + request.textOfC(i));
+        return;
+      }
+      replaces = true;
+    }
+    try {
+      byte[] code = request.copy(last);
+      boolean isRepeat =
+          mayBeRepeated(request)
+              && functions().codes().stream().anyMatch(old -> Arrays.equals(old, code));
+      String name = functions().load(code, replaces || isRepeat, !request.isReplaying());
+      request.countChanges(isRepeat ? 0 : 1);
+      out.bulk(name);
+    } catch (InvalidScriptException e) {
+      out.error("ERR " + e.getMessage());
+    }
+  }
+
+  private void restore(Request request, RespWriter out) {
+    Policy policy = Policy.APPEND;
+    if (request.argc() > 4) {
+      misused(request, out);
+      return;
+    } else if (request.argc() == 4) {
+      if (request.is(3, "flush")) {
+        policy = Policy.FLUSH;
+      } else if (request.is(3, "replace")) {
+        policy = Policy.REPLACE;
+      } else if (!request.is(3, "append")) {
+        out.error(
+            "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+        return;
+      }
+    }
+    if (!DumpCommands.isWhole(request.bytes(), request.offset(2), request.length(2), false)) {
+      out.error("ERR DUMP payload version or checksum are wrong");
+      return;
+    }
+    try {
+      functions().restore(FunctionDump.codes(request.copy(2)), policy);
+      request.countChanges(1);
+      out.ok();
+    } catch (InvalidScriptException | RdbFormatException e) {
+      out.error("ERR " + e.getMessage());
+    }
+  }
+
+  // ---- FUNCTION LIST
+
+  private void list(Request request, RespWriter out) {
+    boolean showsCode = false;
+    byte[] pattern = null;
+    for (int i = 2; i < request.argc(); i++) {
+      if (!showsCode && request.is(i, "withcode")) {
+        showsCode = true;
+      } else if (pattern == null && request.is(i, "libraryname")) {
+        if (++i == request.argc()) {
+          out.error("ERR library name argument was not given");
+          return;
+        }
+        pattern = request.copy(i);
+      } else {
+        out.error("ERR Unknown argument " + request.textOfC(i));
+        return;
+      }
+    }
+    byte[] wanted = pattern;
+    List<FunctionLibrary> shown =
+        functions().libraries().stream()
+            .filter(l -> wanted == null || Glob.matches(wanted, Bytes.of(l.name())))
+            .toList();
+    out.array(shown.size());
+    for (FunctionLibrary library : shown) {
+      show(library, showsCode, out);
+    }
+  }
+
+  private static void show(FunctionLibrary library, boolean showsCode, RespWriter out) {
+    out.map(showsCode ? 4 : 3);
+    out.bulk("library_name");
+    out.bulk(library.name());
+    out.bulk("engine");
+    out.bulk("LUA");
+    out.bulk("functions");
+    out.array(library.functions().size());
+    for (Function function : library.functions().values()) {
+      out.map(3);
+      out.bulk("name");
+      out.bulk(function.name());
+      out.bulk("description");
+      String description = function.description();
+      if (description == null) {
+        out.nil();
+      } else {
+        out.bulk(description);
+      }
+      out.bulk("flags");
+      out.set(function.flags().size());
+      for (ScriptFlag flag : function.flags()) {
+        out.simple(flag.text());
+      }
+    }
+    if (showsCode) {
+      out.bulk("library_code");
+      out.bulk(library.code());
+    }
+  }
+}

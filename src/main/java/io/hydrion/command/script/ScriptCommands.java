@@ -1,0 +1,181 @@
+package io.hydrion.command.script;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.script.InvalidScriptException;
+import io.hydrion.script.Scripts;
+import java.util.List;
+
+/** EVAL and its variants, and SCRIPT, which manages the script cache. */
+public final class ScriptCommands {
+  static final int RUNS = NOSCRIPT | STALE | SKIP_MONITOR | NO_MANDATORY_KEYS | UNDECLARED_KEYS;
+  static final String WRITTEN_KEYS =
+      "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE";
+  static final String READ_KEYS =
+      "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS";
+
+  private static final String HELP =
+      """
+      DEBUG (YES|SYNC|NO)
+          Not supported: there is no debugger.
+      EXISTS <sha1> [<sha1> ...]
+          Checks which scripts are cached.
+      FLUSH [ASYNC|SYNC]
+          Clears the script cache.
+      KILL
+          Stops a script that has been running for long, unless it has written.
+      LOAD <script>
+          Caches a script without running it.
+      SHOW <sha1>
+          Returns the source of a cached script.
+      """;
+
+  private final Scripts scripts;
+
+  public ScriptCommands(Scripts scripts) {
+    this.scripts = scripts;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        eval("EVAL", "2.6.0", "script", false, false)
+            .summary("Runs a Lua script.")
+            .run((request, out) -> scripts.eval(request, out, false, false)),
+        eval("EVALSHA", "2.6.0", "sha1", true, false)
+            .summary("Runs a cached Lua script by its SHA-1.")
+            .run((request, out) -> scripts.eval(request, out, true, false)),
+        eval("EVAL_RO", "7.0.0", "script", false, true)
+            .summary("Runs a Lua script that does not write.")
+            .run((request, out) -> scripts.eval(request, out, false, true)),
+        eval("EVALSHA_RO", "7.0.0", "sha1", true, true)
+            .summary("Runs a cached Lua script that does not write by its SHA-1.")
+            .run((request, out) -> scripts.eval(request, out, true, true)),
+        script());
+  }
+
+  private CommandDefinition.Builder eval(
+      String name, String since, String what, boolean isSha, boolean isReadOnly) {
+    int flags = RUNS | (isReadOnly ? READONLY : MAY_REPLICATE);
+    return row(
+            name, -3, "scripting", since, flags, what + " numkeys [key [key ...]] [arg [arg ...]]")
+        .keys(KeySpec.keyNum(2, isReadOnly ? "RO ACCESS" : "RW ACCESS UPDATE"))
+        .note(isSha ? "" : isReadOnly ? READ_KEYS : WRITTEN_KEYS)
+        .flagsBy(q -> scripts.flags(q, isSha, flags))
+        .acl("scripting")
+        .complexity("that of the script");
+  }
+
+  private CommandDefinition script() {
+    CommandDefinition command =
+        row("SCRIPT", -2, "scripting", "2.6.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages the script cache.")
+            .container();
+    command
+        .sub("DEBUG", 3, "3.2.0", NOSCRIPT, "<YES | SYNC | NO>")
+        .acl("scripting")
+        .complexity("O(1)")
+        .summary("Always replies an error: there is no debugger.")
+        .run(
+            (request, out) -> {
+              if (request.is(2, "no")) {
+                out.ok();
+              } else {
+                out.error("ERR This server has no debugger for scripts");
+              }
+            });
+    command
+        .sub("EXISTS", -3, "2.6.0", NOSCRIPT, "sha1 [sha1 ...]")
+        .acl("scripting")
+        .tips("request_policy:all_shards", "response_policy:agg_logical_and")
+        .complexity("O(N), N = scripts named")
+        .summary("Checks which scripts are cached.")
+        .run(this::exists);
+    command
+        .sub("FLUSH", -2, "2.6.0", NOSCRIPT, "[ASYNC | SYNC]")
+        .history("6.2.0", "Added the modifiers `ASYNC` and `SYNC`.")
+        .acl("scripting")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = scripts")
+        .summary("Clears the script cache.")
+        .run(this::flush);
+    command
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .acl("scripting")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run((request, out) -> Help.reply(out, "SCRIPT", HELP));
+    command
+        .sub("KILL", 2, "2.6.0", NOSCRIPT | ALLOW_BUSY, "")
+        .acl("scripting")
+        .tips("request_policy:all_shards", "response_policy:one_succeeded")
+        .complexity("O(1)")
+        .summary("Stops the running script.")
+        .run((request, out) -> out.okOr(scripts.kill()));
+    command
+        .sub("LOAD", 3, "2.6.0", NOSCRIPT | STALE, "script")
+        .acl("scripting")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = length of the script")
+        .summary("Caches a script without running it, and returns its SHA-1.")
+        .run(this::load);
+    command
+        .sub("SHOW", 3, "8.0.0", NOSCRIPT, "sha1")
+        .acl("scripting")
+        .complexity("O(1)")
+        .summary("Returns the source of a cached script.")
+        .run(this::show);
+    return command;
+  }
+
+  private void exists(Request request, RespWriter out) {
+    out.array(request.argc() - 2L);
+    for (int i = 2; i < request.argc(); i++) {
+      out.integer(scripts.exists(request.text(i)) ? 1 : 0);
+    }
+  }
+
+  private void flush(Request request, RespWriter out) {
+    if (request.argc() > 3
+        || (request.argc() == 3 && !request.is(2, "sync") && !request.is(2, "async"))) {
+      out.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+      return;
+    }
+    countFreed(request, scripts.count());
+    scripts.flush();
+    out.ok();
+  }
+
+  /**
+   * Counts what a FLUSH leaves to the garbage collector, if it is to be freed in the background.
+   */
+  static void countFreed(Request request, int objects) {
+    if (request.argc() == 3 ? request.is(2, "async") : request.settings().lazyfreeLazyUserFlush()) {
+      request.worker().stats().lazyFreed += objects;
+    }
+  }
+
+  private void load(Request request, RespWriter out) {
+    try {
+      out.bulk(scripts.load(request.copy(2)));
+    } catch (InvalidScriptException e) {
+      out.error("ERR " + e.getMessage());
+    }
+  }
+
+  private void show(Request request, RespWriter out) {
+    byte[] text = scripts.text(request.text(2));
+    if (text == null) {
+      out.error("NOSCRIPT No matching script.");
+    } else {
+      out.bulk(text);
+    }
+  }
+}

@@ -1,0 +1,280 @@
+package io.hydrion.command.server;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Glob;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** COMMAND: documentation and metadata of commands, all taken from their rows. */
+public final class CommandCommands {
+  public static final List<CommandDefinition> TABLE = List.of(command());
+
+  private CommandCommands() {}
+
+  private static CommandDefinition command() {
+    CommandDefinition c =
+        row("COMMAND", -1, "server", "2.8.13", LOADING | STALE, "")
+            .acl("connection")
+            .tips("nondeterministic_output_order")
+            .complexity("O(N), N = commands")
+            .summary("Describes all commands in machine-readable form.")
+            .run(CommandCommands::all);
+    c.sub("COUNT", 2, "2.8.13", LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Counts the commands.")
+        .run((request, out) -> out.integer(table(request).commands().size()));
+    c.sub("DOCS", -2, "7.0.0", LOADING | STALE, "[command-name [command-name ...]]")
+        .acl("connection")
+        .tips("nondeterministic_output_order")
+        .complexity("O(N), N = commands asked for")
+        .summary("Returns the documentation of commands.")
+        .run(CommandCommands::docs);
+    c.sub("GETKEYS", -3, "2.8.13", LOADING | STALE, "command [arg [arg ...]]")
+        .acl("connection")
+        .complexity("O(N), N = arguments")
+        .summary("Finds the keys among the arguments of a command.")
+        .run(CommandCommands::getKeys);
+    c.sub("GETKEYSANDFLAGS", -3, "7.0.0", LOADING | STALE, "command [arg [arg ...]]")
+        .acl("connection")
+        .complexity("O(N), N = arguments")
+        .summary("Finds the keys among the arguments of a command and how it accesses them.")
+        .run(CommandCommands::getKeysAndFlags);
+    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .acl("connection")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(CommandCommands::help);
+    c.sub("INFO", -2, "2.8.13", LOADING | STALE, "[command-name [command-name ...]]")
+        .acl("connection")
+        .tips("nondeterministic_output_order")
+        .complexity("O(N), N = commands asked for")
+        .summary("Describes the given commands in machine-readable form.")
+        .history("7.0.0", "without arguments it describes all commands")
+        .run(CommandCommands::info);
+    c.sub(
+            "LIST",
+            -2,
+            "7.0.0",
+            LOADING | STALE,
+            "[FILTERBY filterby=<MODULE module-name | ACLCAT category | PATTERN pattern>]")
+        .acl("connection")
+        .tips("nondeterministic_output_order")
+        .complexity("O(N), N = commands")
+        .summary("Lists the names of the commands.")
+        .run(CommandCommands::list);
+    return c;
+  }
+
+  private static CommandTable table(Request request) {
+    return request.worker().environment().commands();
+  }
+
+  private static void all(Request request, RespWriter out) {
+    out.array(table(request).commands().size());
+    for (CommandSpec command : table(request).commands()) {
+      CommandReplies.info(command, out);
+    }
+  }
+
+  private static void docs(Request request, RespWriter out) {
+    List<CommandSpec> wanted = new ArrayList<>();
+    if (request.argc() == 2) {
+      wanted.addAll(table(request).commands());
+    }
+    for (int i = 2; i < request.argc(); i++) {
+      CommandSpec command = table(request).find(request.text(i));
+      if (command != null) {
+        wanted.add(command);
+      }
+    }
+    out.map(wanted.size());
+    for (CommandSpec command : wanted) {
+      out.bulk(command.fullName());
+      CommandReplies.docs(command, out);
+    }
+  }
+
+  private static void getKeys(Request request, RespWriter out) {
+    List<byte[]> keys = new ArrayList<>();
+    String error = findKeys(request, (key, flags) -> keys.add(key));
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    out.array(keys.size());
+    keys.forEach(out::bulk);
+  }
+
+  private static void getKeysAndFlags(Request request, RespWriter out) {
+    List<byte[]> keys = new ArrayList<>();
+    List<String> flags = new ArrayList<>();
+    String error =
+        findKeys(
+            request,
+            (key, keyFlags) -> {
+              keys.add(key);
+              flags.add(keyFlags);
+            });
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    out.array(keys.size());
+    for (int i = 0; i < keys.size(); i++) {
+      out.array(2);
+      out.bulk(keys.get(i));
+      CommandReplies.keyFlags(flags.get(i), out);
+    }
+  }
+
+  /**
+   * Reports the keys of the command among the arguments, and how each is accessed; or returns an
+   * error.
+   */
+  private static @Nullable String findKeys(Request request, BiConsumer<byte[], String> to) {
+    CommandSpec command = table(request).find(request.text(2));
+    if (command != null && !command.subcommands().isEmpty() && request.argc() > 3) {
+      command = command.subcommands().get(request.text(3).toLowerCase(Locale.ROOT));
+    }
+    if (command == null) {
+      return "ERR Invalid command specified";
+    }
+    if (command.keySpecs().stream().noneMatch(KeySpec::isKey)) {
+      return "ERR The command has no key arguments";
+    }
+    Request inner = request.tail(command, 2);
+    if (!command.accepts(inner.argc())) {
+      return "ERR Invalid number of arguments specified for command";
+    }
+    int[] found = {0};
+    boolean fits =
+        inner.keys(
+            (position, flags) -> {
+              found[0]++;
+              to.accept(inner.copy(position), keyFlags(inner, flags));
+            });
+    boolean isEnough = found[0] == 0 ? command.has(NO_MANDATORY_KEYS) : fits;
+    return isEnough ? null : "ERR Invalid arguments specified for command";
+  }
+
+  /** How a command accesses a key, which for some depends on the options. */
+  private static String keyFlags(Request inner, String flags) {
+    if (!flags.contains("VARIABLE_FLAGS")) {
+      return flags;
+    }
+    return switch (inner.command().fullName()) {
+      case "set" -> setReads(inner) ? "RW ACCESS UPDATE" : "OW UPDATE";
+      case "bitfield" -> bitfieldWrites(inner) ? "RW ACCESS UPDATE" : "RO ACCESS";
+      default -> flags.replace(" VARIABLE_FLAGS", "");
+    };
+  }
+
+  private static boolean setReads(Request inner) {
+    for (int i = 3; i < inner.argc(); i++) {
+      if (inner.is(i, "get")) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static boolean bitfieldWrites(Request inner) {
+    int i = 2;
+    while (i < inner.argc()) {
+      int rest = inner.argc() - i - 1;
+      if (inner.is(i, "get") && rest >= 2) {
+        i += 3;
+      } else if (inner.is(i, "overflow") && rest >= 1) {
+        i += 2;
+      } else {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "COMMAND",
+        """
+        (no subcommand)
+            Describes all commands.
+        COUNT
+            Counts the commands.
+        LIST
+            Lists the command names.
+        INFO [<command-name> ...]
+            Describes the given commands, or all, in machine-readable form.
+        DOCS [<command-name> ...]
+            Returns the documentation of the given commands, or of all.
+        GETKEYS <full-command>
+            Finds the keys among the arguments of a command.
+        GETKEYSANDFLAGS <full-command>
+            Finds the keys among the arguments of a command, and how it accesses them.
+        """);
+  }
+
+  private static void info(Request request, RespWriter out) {
+    if (request.argc() == 2) {
+      all(request, out);
+      return;
+    }
+    out.array(request.argc() - 2);
+    for (int i = 2; i < request.argc(); i++) {
+      CommandSpec command = table(request).find(request.text(i));
+      if (command == null) {
+        out.nil();
+      } else {
+        CommandReplies.info(command, out);
+      }
+    }
+  }
+
+  private static void list(Request request, RespWriter out) {
+    Predicate<CommandSpec> filter;
+    if (request.argc() == 2) {
+      filter = command -> true;
+    } else if (request.argc() == 5 && request.is(2, "filterby")) {
+      filter = filter(request);
+    } else {
+      filter = null;
+    }
+    if (filter == null) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    List<CommandSpec> found = table(request).all().stream().filter(filter).toList();
+    out.array(found.size());
+    found.forEach(command -> out.bulk(command.fullName()));
+  }
+
+  private static @Nullable Predicate<CommandSpec> filter(Request request) {
+    byte[] wanted = Bytes.of(request.text(4).toLowerCase(Locale.ROOT));
+    if (request.is(3, "module")) {
+      return command -> false;
+    } else if (request.is(3, "aclcat")) {
+      String category = request.text(4).toLowerCase(Locale.ROOT);
+      return command -> command.categories().contains(category);
+    } else if (request.is(3, "pattern")) {
+      return command -> Glob.matches(wanted, Bytes.of(command.fullName()));
+    }
+    return null;
+  }
+}

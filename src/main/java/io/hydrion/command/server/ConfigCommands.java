@@ -1,0 +1,149 @@
+package io.hydrion.command.server;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.SharedState;
+import io.hydrion.command.Help;
+import io.hydrion.command.Offload;
+import io.hydrion.config.ConfigText;
+import io.hydrion.config.Directive;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** CONFIG: the configuration at runtime. */
+public final class ConfigCommands {
+  private final Runnable resetStatistics;
+  private final Supplier<@Nullable Cluster> currentCluster;
+  private final Supplier<@Nullable SharedState> sharedState;
+
+  public ConfigCommands(
+      Runnable resetStatistics,
+      Supplier<@Nullable Cluster> currentCluster,
+      Supplier<@Nullable SharedState> sharedState) {
+    this.resetStatistics = resetStatistics;
+    this.currentCluster = currentCluster;
+    this.sharedState = sharedState;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(config());
+  }
+
+  private CommandDefinition config() {
+    CommandDefinition c =
+        row("CONFIG", -2, "server", "2.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages the configuration.")
+            .container();
+    c.sub("GET", -3, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "parameter=<parameter> [...]")
+        .complexity("O(N), N = parameters")
+        .summary("Returns the parameters that match the given patterns.")
+        .history("7.0.0", "takes several patterns")
+        .run(ConfigCommands::get);
+    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(ConfigCommands::help);
+    c.sub("RESETSTAT", 2, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(1)")
+        .summary("Resets the statistics of INFO.")
+        .run(this::resetStat);
+    c.sub("REWRITE", 2, "2.8.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(1)")
+        .summary("Writes the current configuration to the configuration file.")
+        .run((request, out) -> reply(request.settings().rewrite(), out));
+    c.sub(
+            "SET",
+            -4,
+            "2.0.0",
+            ADMIN | NOSCRIPT | LOADING | STALE,
+            "parameter value [parameter value ...]")
+        .tips("request_policy:all_nodes", "response_policy:all_succeeded")
+        .complexity("O(N), N = parameters")
+        .summary("Changes parameters at runtime, either all or none of them.")
+        .history("7.0.0", "takes several parameters")
+        .run(this::set);
+    return c;
+  }
+
+  private static List<String> arguments(Request request) {
+    List<String> arguments = new ArrayList<>();
+    for (int i = 2; i < request.argc(); i++) {
+      arguments.add(ConfigText.fromByteString(request.text(i)));
+    }
+    return arguments;
+  }
+
+  private static void get(Request request, RespWriter out) {
+    List<String> found = request.settings().get(arguments(request));
+    out.map(found.size() / 2);
+    found.forEach(text -> out.bulk(ConfigText.toByteString(text)));
+  }
+
+  private static void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "CONFIG",
+        """
+        GET <pattern>
+            Returns the parameters that match a glob pattern.
+        SET <directive> <value>
+            Changes a parameter.
+        RESETSTAT
+            Resets the statistics of INFO.
+        REWRITE
+            Writes the current configuration to the configuration file.
+        """);
+  }
+
+  private void resetStat(Request request, RespWriter out) {
+    resetStatistics.run();
+    out.ok();
+  }
+
+  private void set(Request request, RespWriter out) {
+    for (int i = 2; i + 1 < request.argc(); i += 2) {
+      Directive directive = Directive.find(request.text(i));
+      if (directive != null && directive.sensitive()) {
+        request.redact(i + 1);
+      }
+    }
+    List<String> pairs = arguments(request);
+    Cluster cluster = currentCluster.get();
+    boolean wasAnnouncing = cluster != null && cluster.isAnnouncing();
+    String error = request.settings().set(pairs, request.session().isLocal(), false);
+    SharedState shared = sharedState.get();
+    Map<String, String> entries =
+        shared == null || error != null ? Map.of() : shared.entries(pairs);
+    if (shared != null && !entries.isEmpty()) {
+      Offload.replyOk(request, out, () -> shared.publish(entries));
+    } else if (error == null
+        && cluster != null
+        && !wasAnnouncing
+        && cluster.isAnnouncing()
+        && request.mayBlock()) {
+      request.await(cluster::awaitAnnouncement, (set, reply) -> reply.ok());
+    } else {
+      reply(error, out);
+    }
+  }
+
+  private static void reply(@Nullable String error, RespWriter out) {
+    if (error == null) {
+      out.ok();
+    } else {
+      out.error(error);
+    }
+  }
+}

@@ -1,0 +1,121 @@
+package io.hydrion.command.server;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Offload;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.persistence.lifecycle.AofRewriter;
+import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.persistence.lifecycle.RdbSaver;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import java.util.List;
+
+/** SAVE, BGSAVE, LASTSAVE and BGREWRITEAOF. */
+public final class PersistenceCommands {
+  private final Persistence persistence;
+
+  public PersistenceCommands(Persistence persistence) {
+    this.persistence = persistence;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row("BGREWRITEAOF", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING, "")
+            .complexity("O(1)")
+            .summary("Rewrites the append log in the background to make it as short as possible.")
+            .run(this::rewriteInBackground),
+        row(
+                "BGSAVE",
+                -1,
+                "server",
+                "1.0.0",
+                ADMIN | NOSCRIPT | NO_ASYNC_LOADING,
+                "schedule=[SCHEDULE^3.2.2 | CANCEL^8.1.0]")
+            .complexity("O(1)")
+            .summary("Saves a snapshot of all databases in the background.")
+            .history("3.2.2", "option SCHEDULE")
+            .history("8.1.0", "option CANCEL, of Valkey")
+            .run(this::saveInBackground),
+        row("LASTSAVE", 1, "server", "1.0.0", LOADING | STALE | FAST, "")
+            .acl("admin", "dangerous")
+            .tips("nondeterministic_output")
+            .complexity("O(1)")
+            .summary("Returns the Unix time of the last successful save.")
+            .run((request, out) -> out.integer(persistence.saving().figures().lastSaveSeconds())),
+        row("SAVE", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI, "")
+            .complexity("O(N), N = keys of all databases")
+            .summary("Saves a snapshot of all databases and replies when it is on disk.")
+            .run(this::save));
+  }
+
+  private static final String RUNNING = "ERR Background save already in progress";
+
+  private void rewriteInBackground(Request request, RespWriter out) {
+    AofRewriter rewriting = persistence.durability().rewriting();
+    if (rewriting.isRunning()) {
+      out.error("ERR Background append only file rewriting already in progress");
+    } else if (persistence.snapshots().isBusy() || request.session().isInTransaction()) {
+      rewriting.schedule();
+      out.simple("Background append only file rewriting scheduled");
+    } else if (rewriting.rewriteInBackground()) {
+      out.simple("Background append only file rewriting started");
+    } else {
+      out.error(
+          "ERR Can't execute an AOF background rewriting. Please check the server logs for more"
+              + " information.");
+    }
+  }
+
+  private void saveInBackground(Request request, RespWriter out) {
+    RdbSaver saving = persistence.saving();
+    boolean schedules = request.argc() > 1;
+    if (request.argc() == 2 && request.is(1, "cancel")) {
+      cancel(saving, out);
+    } else if (request.argc() > 2 || (schedules && !request.is(1, "schedule"))) {
+      out.error(Errors.SYNTAX);
+    } else if (saving.isRunning()) {
+      out.error(RUNNING);
+    } else if (request.session().isInTransaction()
+        || (schedules && persistence.snapshots().isBusy())) {
+      saving.schedule();
+      out.simple("Background saving scheduled");
+    } else if (saving.saveInBackground()) {
+      out.simple("Background saving started");
+    } else {
+      out.error(
+          "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE"
+              + " in order to schedule a BGSAVE whenever possible.");
+    }
+  }
+
+  private static void cancel(RdbSaver saving, RespWriter out) {
+    if (saving.drop()) {
+      out.simple("Background saving cancelled");
+    } else if (saving.unschedule()) {
+      out.simple("Scheduled background saving cancelled");
+    } else {
+      out.error("ERR Background saving is currently not in progress or scheduled");
+    }
+  }
+
+  private void save(Request request, RespWriter out) {
+    RdbSaver saving = persistence.saving();
+    if (saving.isRunning()) {
+      out.error(RUNNING);
+    } else {
+      Offload.run(request, out, saving::save, PersistenceCommands::reply);
+    }
+  }
+
+  private static void reply(boolean worked, RespWriter out) {
+    if (worked) {
+      out.ok();
+    } else {
+      out.error("ERR");
+    }
+  }
+}

@@ -1,0 +1,182 @@
+package io.hydrion.command.server;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.persistence.lifecycle.RdbSaver;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Version;
+import java.util.List;
+
+/** Commands about the server as a whole, such as DBSIZE, FLUSHALL and TIME. */
+public final class ServerCommands {
+  private final RdbSaver saving;
+
+  public ServerCommands(RdbSaver saving) {
+    this.saving = saving;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row("DBSIZE", 1, "server", "1.0.0", READONLY | FAST, "")
+            .acl("keyspace")
+            .tips("request_policy:all_shards", "response_policy:agg_sum")
+            .complexity("O(1)")
+            .summary("Counts the keys of the current database.")
+            .run(ServerCommands::size),
+        row("FLUSHALL", -1, "server", "1.0.0", WRITE | ALL_SHARDS, "[ASYNC^4.0.0 | SYNC^6.2.0]")
+            .acl("keyspace", "dangerous")
+            .tips("request_policy:all_shards", "response_policy:all_succeeded")
+            .complexity("O(N), N = keys of all databases")
+            .summary("Deletes all keys of all databases.")
+            .history("4.0.0", "mode ASYNC")
+            .history("6.2.0", "mode SYNC")
+            .run(this::flushAll),
+        row("FLUSHDB", -1, "server", "1.0.0", WRITE | ALL_SHARDS, "[ASYNC^4.0.0 | SYNC^6.2.0]")
+            .acl("keyspace", "dangerous")
+            .tips("request_policy:all_shards", "response_policy:all_succeeded")
+            .complexity("O(N), N = keys of the database")
+            .summary("Deletes all keys of the current database.")
+            .history("4.0.0", "mode ASYNC")
+            .history("6.2.0", "mode SYNC")
+            .run(ServerCommands::flush),
+        row("LOLWUT", -1, "server", "5.0.0", READONLY | FAST, "[VERSION version]")
+            .summary("Draws a picture and shows the server's version.")
+            .run(ServerCommands::lolwut),
+        module(),
+        row("SWAPDB", 3, "server", "4.0.0", WRITE | FAST | ALL_SHARDS, "index1 index2")
+            .acl("keyspace", "dangerous")
+            .complexity("O(N), N = clients that watch or wait for keys in them")
+            .summary("Swaps two databases.")
+            .run(ServerCommands::swap),
+        row("TIME", 1, "server", "2.6.0", LOADING | STALE | FAST, "")
+            .tips("nondeterministic_output")
+            .complexity("O(1)")
+            .summary("Returns the server's time.")
+            .run(ServerCommands::time));
+  }
+
+  private static final int MICROS = 1_000_000;
+
+  private static CommandDefinition module() {
+    CommandDefinition command =
+        row("MODULE", -2, "server", "4.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Lists loaded modules.")
+            .container();
+    command
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(ServerCommands::moduleHelp);
+    command
+        .sub("LIST", 2, "4.0.0", ADMIN | NOSCRIPT, "")
+        .tips("nondeterministic_output_order")
+        .complexity("O(1)")
+        .summary("Lists loaded modules, of which there are none.")
+        .run((request, out) -> out.array(0));
+    return command;
+  }
+
+  private static void moduleHelp(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "MODULE",
+        """
+        LIST
+            Lists the loaded modules.
+        """);
+  }
+
+  private static void size(Request request, RespWriter out) {
+    out.integer(request.keyspace().countVisibleKeys(request.db().index()));
+  }
+
+  private void flushAll(Request request, RespWriter out) {
+    if (!isFlushMode(request)) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    boolean unused = saving.drop();
+    Database db = request.db();
+    int current = db.index();
+    for (int i = 0; i < request.keyspace().databases(); i++) {
+      db.select(i);
+      db.flush(isLazy(request));
+    }
+    db.select(current);
+    saving.saveNone();
+    request.logAsSent();
+    out.ok();
+  }
+
+  private static void flush(Request request, RespWriter out) {
+    if (!isFlushMode(request)) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    request.db().flush(isLazy(request));
+    request.logAsSent();
+    out.ok();
+  }
+
+  /** Both modes do the same: the garbage collector frees the memory, in the background. */
+  private static boolean isFlushMode(Request request) {
+    return request.argc() == 1
+        || (request.argc() == 2 && (request.is(1, "sync") || request.is(1, "async")));
+  }
+
+  /** Whether Redis frees the keys in the background: since 8.0 it does, except within EXEC. */
+  private static boolean isLazy(Request request) {
+    return request.mayBlock() || (request.argc() == 2 && request.is(1, "async"));
+  }
+
+  private static void lolwut(Request request, RespWriter out) {
+    if (request.argc() >= 3 && request.is(1, "version") && !request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    String picture = new HydraPicture(request.random()).draw();
+    out.verbatim(
+        "txt",
+        Bytes.of(
+            picture + "\nHydrion ver. " + Version.text() + ", Redis ver. " + Version.REDIS + "\n"));
+  }
+
+  private static void swap(Request request, RespWriter out) {
+    if (request.settings().clusterEnabled()) {
+      out.error("ERR SWAPDB is not allowed in cluster mode");
+    } else if (!isInt(request, 1)) {
+      out.error("ERR invalid first DB index");
+    } else if (!isInt(request, 2)) {
+      out.error("ERR invalid second DB index");
+    } else if (!isDatabase(request, 1) || !isDatabase(request, 2)) {
+      out.error(Errors.DB_INDEX);
+    } else {
+      request.db().swap((int) request.longAt(1), (int) request.longAt(2));
+      out.ok();
+    }
+  }
+
+  private static boolean isInt(Request request, int i) {
+    return request.isLong(i) && request.longAt(i) == (int) request.longAt(i);
+  }
+
+  private static boolean isDatabase(Request request, int i) {
+    return request.longAt(i) >= 0 && request.longAt(i) < request.keyspace().databases();
+  }
+
+  private static void time(Request request, RespWriter out) {
+    long micros = request.worker().nowMicros();
+    out.array(2);
+    out.bulkLong(micros / MICROS);
+    out.bulkLong(micros % MICROS);
+  }
+}

@@ -1,0 +1,147 @@
+package io.hydrion.command.server;
+
+import io.hydrion.config.Settings;
+import io.hydrion.config.ShutdownOption;
+import io.hydrion.execution.Pause;
+import io.hydrion.persistence.lifecycle.AofRewriter;
+import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.RdbSaver;
+import io.hydrion.replication.Replicas;
+import io.hydrion.script.Scripts;
+import java.util.Set;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Shutdown by SHUTDOWN or a signal: saves what has to be saved first; if that fails, the server
+ * keeps running. Thread-safe.
+ */
+public final class Shutdown {
+  private static final Logger LOG = LogManager.getLogger(Shutdown.class);
+
+  private final DatasetLoader loading;
+  private final RdbSaver saving;
+  private final AofRewriter rewriting;
+  private final Settings settings;
+  private final Pause pause;
+  private final Replicas replicas;
+  private final Scripts scripts;
+  private volatile Runnable prepared = () -> {};
+  private volatile Runnable stop = () -> {};
+  private boolean isPrepared;
+  private volatile long aborts;
+
+  public Shutdown(
+      Settings settings,
+      DatasetLoader loading,
+      RdbSaver saving,
+      AofRewriter rewriting,
+      Pause pause,
+      Replicas replicas,
+      Scripts scripts) {
+    this.scripts = scripts;
+    this.settings = settings;
+    this.pause = pause;
+    this.replicas = replicas;
+    this.loading = loading;
+    this.saving = saving;
+    this.rewriting = rewriting;
+  }
+
+  /** Sets a task to run once the shutdown is certain, before its client is disconnected. */
+  public void onPrepared(Runnable task) {
+    prepared = task;
+  }
+
+  /** Sets the task that stops the server. */
+  public void onStop(Runnable task) {
+    stop = task;
+  }
+
+  /**
+   * Saves what has to be saved before the server stops. During loading that is nothing, since the
+   * files contain more than what has been loaded.
+   *
+   * @return whether the server can stop: nothing that should be kept is lost, or the loss is
+   *     accepted
+   */
+  public boolean prepare(Set<ShutdownOption> options) {
+    if (needsSnapshot(options)) {
+      // The snapshot would wait for them, too, but then SHUTDOWN NOSAVE could not overtake it.
+      scripts.awaitRunning();
+    }
+    long abortsBefore = aborts;
+    synchronized (this) {
+      if (isPrepared || aborts != abortsBefore) { // while this call waited for another one
+        return isPrepared;
+      }
+      if (options.contains(ShutdownOption.NOW) || replicas.connected().isEmpty()) {
+        return save(options);
+      }
+      pause.holdWrites();
+      if (!replicas.awaitAll(settings.number("shutdown-timeout") * 1000)) {
+        LOG.warn("Shutdown manually aborted.");
+        aborts++;
+      } else if (save(options)) {
+        return true;
+      }
+      boolean unused = replicas.stopWaiting();
+      pause.releaseWrites();
+      return false;
+    }
+  }
+
+  private boolean save(Set<ShutdownOption> options) {
+    LOG.warn("User requested shutdown...");
+    boolean isForced = options.contains(ShutdownOption.FORCE);
+    if (loading.isRunning() || (isLogWhole(isForced) && isSaved(options, isForced))) {
+      isPrepared = true;
+      saving.settle();
+      prepared.run();
+    } else {
+      LOG.warn("Errors trying to shut down the server. Check the logs for more information.");
+    }
+    return isPrepared;
+  }
+
+  /**
+   * Aborts a shutdown that waits for replicas.
+   *
+   * @return false when there is none
+   */
+  public boolean abort() {
+    return replicas.stopWaiting();
+  }
+
+  /** Whether a shutdown has been requested and prepared. */
+  public synchronized boolean isPrepared() {
+    return isPrepared;
+  }
+
+  private boolean isLogWhole(boolean isForced) {
+    if (!rewriting.isBeginningLog()) {
+      return true;
+    }
+    LOG.warn("Writing initial AOF{}", isForced ? ". Exit anyway." : ", can't exit.");
+    return isForced;
+  }
+
+  private boolean needsSnapshot(Set<ShutdownOption> options) {
+    return options.contains(ShutdownOption.SAVE)
+        || (saving.isSavingWanted() && !options.contains(ShutdownOption.NOSAVE));
+  }
+
+  private boolean isSaved(Set<ShutdownOption> options, boolean isForced) {
+    if (!needsSnapshot(options) || saving.saveForEnd()) {
+      return true;
+    }
+    LOG.warn("Error trying to save the DB{}", isForced ? ". Exit anyway." : ", can't exit.");
+    return isForced;
+  }
+
+  /** Stops the server; call only after {@link #prepare} has succeeded. */
+  public void stop() {
+    stop.run();
+    loading.stop();
+  }
+}

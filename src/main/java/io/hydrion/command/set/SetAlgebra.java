@@ -1,0 +1,390 @@
+package io.hydrion.command.set;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.algorithm.hll.HyperLogLog;
+import io.hydrion.command.BulkList;
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.ElementVisitor;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.type.ValueDraft;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Intersection, union and difference of sets, which are returned, stored or counted. */
+public final class SetAlgebra {
+  /*
+   * One set is scanned and its members are looked up in the others. The tables of large sets are
+   * ordered by the same hash, so these lookups pass through the other table sequentially instead of
+   * at random. The result then needs no memory besides the reply; it is built as a set only if that
+   * saves most lookups, or if it is stored.
+   */
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("SDIFF", -2, "set", "1.0.0", READONLY, "key [key ...]")
+              .keys(1, -1, 1, "RO ACCESS")
+              .acl("set")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N), N = members of all the sets")
+              .summary("Returns the members of the first set that no other set has.")
+              .run((request, out) -> reply(request, Operation.DIFFERENCE, out)),
+          row("SDIFFCARD", -3, "set", "8.10.0", READONLY, "numkeys key [key ...] [LIMIT limit]")
+              .keys(KeySpec.keyNum(1, "RO ACCESS"))
+              .acl("set")
+              .complexity("O(N), N = members of all the sets")
+              .summary("Counts the members of the first set that no other set has.")
+              .run((request, out) -> count(request, Operation.DIFFERENCE, out)),
+          row("SDIFFSTORE", -3, "set", "1.0.0", WRITE | DENYOOM, "destination key [key ...]")
+              .keys(1, 1, 1, "OW UPDATE")
+              .keys(2, -1, 1, "RO ACCESS")
+              .acl("set")
+              .complexity("O(N), N = members of all the sets")
+              .summary("Stores the members of the first set that no other set has.")
+              .event("sdiffstore")
+              .run((request, out) -> store(request, Operation.DIFFERENCE, out)),
+          row("SINTER", -2, "set", "1.0.0", READONLY, "key [key ...]")
+              .keys(1, -1, 1, "RO ACCESS")
+              .acl("set")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N*M), N = members of the smallest set, M = sets")
+              .summary("Returns the members common to all sets.")
+              .run((request, out) -> reply(request, Operation.INTERSECTION, out)),
+          row("SINTERCARD", -3, "set", "7.0.0", READONLY, "numkeys key [key ...] [LIMIT limit]")
+              .keys(KeySpec.keyNum(1, "RO ACCESS"))
+              .acl("set")
+              .complexity("O(N*M), N = members of the smallest set, M = sets")
+              .summary("Counts the members common to all sets.")
+              .run((request, out) -> count(request, Operation.INTERSECTION, out)),
+          row("SINTERSTORE", -3, "set", "1.0.0", WRITE | DENYOOM, "destination key [key ...]")
+              .keys(1, 1, 1, "OW UPDATE")
+              .keys(2, -1, 1, "RO ACCESS")
+              .acl("set")
+              .complexity("O(N*M), N = members of the smallest set, M = sets")
+              .summary("Stores the members common to all sets.")
+              .event("sinterstore")
+              .run((request, out) -> store(request, Operation.INTERSECTION, out)),
+          row("SUNION", -2, "set", "1.0.0", READONLY, "key [key ...]")
+              .keys(1, -1, 1, "RO ACCESS")
+              .acl("set")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N), N = members of all the sets")
+              .summary("Returns the union of sets.")
+              .run((request, out) -> reply(request, Operation.UNION, out)),
+          row(
+                  "SUNIONCARD",
+                  -3,
+                  "set",
+                  "8.10.0",
+                  READONLY,
+                  "numkeys key [key ...] [APPROX] [LIMIT limit]")
+              .keys(KeySpec.keyNum(1, "RO ACCESS"))
+              .acl("set")
+              .complexity("O(N), N = members of all the sets")
+              .summary("Counts the members of the union of sets, exactly or approximately.")
+              .run((request, out) -> count(request, Operation.UNION, out)),
+          row("SUNIONSTORE", -3, "set", "1.0.0", WRITE | DENYOOM, "destination key [key ...]")
+              .keys(1, 1, 1, "OW UPDATE")
+              .keys(2, -1, 1, "RO ACCESS")
+              .acl("set")
+              .complexity("O(N), N = members of all the sets")
+              .summary("Stores the union of sets.")
+              .event("sunionstore")
+              .run((request, out) -> store(request, Operation.UNION, out)));
+
+  private enum Operation {
+    INTERSECTION,
+    UNION,
+    DIFFERENCE
+  }
+
+  /** The memory for accessing a set, in bytes. */
+  private static final int BYTES_A_SET = 600;
+
+  /** With up to this many sets, duplicates in a union are found by lookups in all other sets. */
+  private static final int JOINED_BY_LOOKUP_MAX = 8;
+
+  private static final Comparator<SetValue> SMALLEST_FIRST =
+      Comparator.comparingLong(SetValue::size);
+
+  private SetAlgebra() {}
+
+  private static void reply(Request request, Operation operation, RespWriter out) {
+    List<SetValue> sets = operands(request, operation, 1, request.argc() - 1, out);
+    if (sets == null) {
+      return;
+    }
+    if (sets.size() == 1) {
+      SetCommands.replyAll(sets.getFirst(), out);
+    } else if (isBuilt(operation, sets)) {
+      SetValue result = request.db().draft().set();
+      build(operation, sets, result);
+      SetCommands.replyAll(result, out);
+    } else {
+      BulkList found = new BulkList();
+      walk(operation, sets, found::add);
+      if (found.isFull()) {
+        out.error(BulkList.TOO_LARGE);
+      } else {
+        found.writeSetTo(out);
+      }
+    }
+  }
+
+  /** The result is complete before the destination changes, so that nothing is ever half done. */
+  private static void store(Request request, Operation operation, RespWriter out) {
+    List<SetValue> sets = operands(request, operation, 2, request.argc() - 2, out);
+    if (sets == null) {
+      return;
+    }
+    ValueDraft draft = request.db().draft();
+    SetValue result = draft.set();
+    build(operation, sets, result);
+    long size = result.size();
+    Entry destination = request.key(1);
+    boolean isThere = request.db().write(destination);
+    if (size > 0) {
+      request.db().storeDraft(destination, draft, Partition.NEVER, request.command().event(), 1);
+    } else if (isThere) {
+      request.db().delete(destination, "del");
+    }
+    out.integer(size);
+  }
+
+  private static void count(Request request, Operation operation, RespWriter out) {
+    if (!request.isLong(1) || request.longAt(1) < 1) {
+      out.error("ERR numkeys should be greater than 0");
+      return;
+    }
+    if (request.longAt(1) > request.argc() - 2) {
+      out.error("ERR Number of keys can't be greater than number of args");
+      return;
+    }
+    int keys = (int) request.longAt(1);
+    long limit = 0;
+    boolean isRough = false;
+    for (int i = 2 + keys; i < request.argc(); i++) {
+      if (operation == Operation.UNION && request.is(i, "approx")) {
+        isRough = true;
+        continue;
+      }
+      if (!request.is(i, "limit") || ++i == request.argc()) {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+      if (!request.isLong(i) || request.longAt(i) < 0) {
+        out.error("ERR LIMIT can't be negative");
+        return;
+      }
+      limit = request.longAt(i);
+    }
+    List<SetValue> sets = operands(request, operation, 2, keys, out);
+    if (sets != null) {
+      long most = limit == 0 ? Long.MAX_VALUE : limit;
+      long size = isRough ? estimate(sets) : count(request, operation, sets, most);
+      out.integer(Math.min(most, size));
+    }
+  }
+
+  /** The approximate size of the union, with a standard error of 0.81 %. */
+  private static long estimate(List<SetValue> sets) {
+    byte[] registers = new byte[HyperLogLog.REGISTERS];
+    for (SetValue set : sets) {
+      set.forEach(
+          (a, at, n) -> {
+            long hash = HyperLogLog.hash(a, at, n);
+            int index = HyperLogLog.index(hash);
+            registers[index] = (byte) Math.max(registers[index], HyperLogLog.rank(hash));
+          });
+    }
+    return HyperLogLog.estimate(registers);
+  }
+
+  /** The size of the result; counting may stop once it reaches the limit. */
+  private static long count(Request request, Operation operation, List<SetValue> sets, long limit) {
+    if (isBuilt(operation, sets)) {
+      SetValue result = request.db().draft().set();
+      build(operation, sets, result);
+      return result.size();
+    }
+    int walked = operation == Operation.UNION ? sets.size() : Math.min(1, sets.size());
+    long[] counted = {0};
+    for (int i = 0; i < walked && counted[0] < limit; i++) {
+      if (i == 0 && (sets.size() == 1 || operation == Operation.UNION)) {
+        counted[0] = sets.getFirst().size();
+        continue;
+      }
+      int before = i;
+      long cursor = 0;
+      do {
+        cursor =
+            sets.get(i)
+                .scan(
+                    cursor,
+                    1,
+                    (a, at, n) -> counted[0] += counts(operation, sets, before, a, at, n) ? 1 : 0);
+      } while (cursor != 0 && counted[0] < limit);
+    }
+    return counted[0];
+  }
+
+  /** Whether a member of the set at an index belongs to the result and is in no earlier set. */
+  private static boolean counts(
+      Operation operation, List<SetValue> sets, int index, byte[] a, int at, int n) {
+    return switch (operation) {
+      case INTERSECTION -> areIn(sets, 1, sets.size(), a, at, n);
+      case UNION -> !isInAny(sets, 0, index, a, at, n);
+      case DIFFERENCE -> !isInAny(sets, 1, sets.size(), a, at, n);
+    };
+  }
+
+  /**
+   * The relevant sets, in the order that {@link #walk} expects; none when the result is empty, a
+   * single one when it is the result. Null when a key has the wrong type: the error has been
+   * replied then.
+   */
+  private static @Nullable List<SetValue> operands(
+      Request request, Operation operation, int first, int count, RespWriter out) {
+    MemoryCheck.forBytes((long) count * BYTES_A_SET);
+    List<SetValue> sets = new ArrayList<>();
+    boolean isFirstThere = false;
+    Entry entry = new Entry();
+    for (int i = first; i < first + count; i++) {
+      if (!request.db().read(request.key(i, entry))) {
+        continue;
+      }
+      SetValue set = request.db().newSet(entry);
+      if (set == null) {
+        out.error(Errors.WRONG_TYPE);
+        return null;
+      }
+      isFirstThere |= i == first;
+      sets.add(set);
+      entry = new Entry();
+    }
+    return switch (operation) {
+      case INTERSECTION -> sets.size() < count ? List.of() : factors(sets);
+      case UNION -> {
+        sets.sort(SMALLEST_FIRST.reversed());
+        yield sets;
+      }
+      case DIFFERENCE -> isFirstThere ? minuendAndOthers(sets) : List.of();
+    };
+  }
+
+  /** All sets, smallest first, without duplicates of it. */
+  private static List<SetValue> factors(List<SetValue> sets) {
+    sets.sort(SMALLEST_FIRST);
+    SetValue smallest = sets.getFirst();
+    sets.subList(1, sets.size()).removeIf(smallest::isSameAs);
+    return sets;
+  }
+
+  /** The set to subtract from, and then the others, largest first. */
+  private static List<SetValue> minuendAndOthers(List<SetValue> sets) {
+    List<SetValue> others = sets.subList(1, sets.size());
+    if (others.stream().anyMatch(sets.getFirst()::isSameAs)) {
+      return List.of();
+    }
+    others.sort(SMALLEST_FIRST.reversed());
+    return sets;
+  }
+
+  /** Whether building the result takes less time than looking up each member in the other sets. */
+  private static boolean isBuilt(Operation operation, List<SetValue> sets) {
+    return switch (operation) {
+      case INTERSECTION -> false;
+      case UNION -> sets.size() > JOINED_BY_LOOKUP_MAX;
+      case DIFFERENCE -> !sets.isEmpty() && isSubtractedFromCopy(sets);
+    };
+  }
+
+  /**
+   * Redis's rule: compares half of the maximum number of lookups with the number of all members.
+   */
+  private static boolean isSubtractedFromCopy(List<SetValue> sets) {
+    long lookups = sets.getFirst().size() * sets.size() / 2;
+    return lookups > sets.stream().mapToLong(SetValue::size).sum();
+  }
+
+  /** Builds the result in an empty set. */
+  private static void build(Operation operation, List<SetValue> sets, SetValue result) {
+    if (operation == Operation.UNION && sets.size() > 1) {
+      sets.getFirst().forEach(result::addAbsent);
+      sets.stream().skip(1).forEach(set -> set.forEach(result::add));
+    } else if (isBuilt(operation, sets)) {
+      sets.getFirst().forEach(result::addAbsent);
+      for (int i = 1; i < sets.size() && !result.isEmpty(); i++) {
+        sets.get(i).forEach(result::remove);
+      }
+    } else {
+      walk(operation, sets, result::addAbsent);
+    }
+  }
+
+  /** Passes each member of the result to the visitor once. */
+  private static void walk(Operation operation, List<SetValue> sets, ElementVisitor to) {
+    if (sets.isEmpty()) {
+      return;
+    }
+    int size = sets.size();
+    SetValue first = sets.getFirst();
+    switch (operation) {
+      case INTERSECTION ->
+          first.forEach(
+              (a, at, n) -> {
+                if (areIn(sets, 1, size, a, at, n)) {
+                  to.visit(a, at, n);
+                }
+              });
+      case UNION -> {
+        for (int i = 0; i < size; i++) {
+          int before = i;
+          sets.get(i)
+              .forEach(
+                  (a, at, n) -> {
+                    if (!isInAny(sets, 0, before, a, at, n)) {
+                      to.visit(a, at, n);
+                    }
+                  });
+        }
+      }
+      case DIFFERENCE ->
+          first.forEach(
+              (a, at, n) -> {
+                if (!isInAny(sets, 1, size, a, at, n)) {
+                  to.visit(a, at, n);
+                }
+              });
+    }
+  }
+
+  /** Whether all sets of a range contain a member. */
+  private static boolean areIn(List<SetValue> sets, int from, int to, byte[] a, int at, int n) {
+    for (int i = from; i < to; i++) {
+      if (!sets.get(i).contains(a, at, n)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Whether any set of a range contains a member. */
+  private static boolean isInAny(List<SetValue> sets, int from, int to, byte[] a, int at, int n) {
+    for (int i = from; i < to; i++) {
+      if (sets.get(i).contains(a, at, n)) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

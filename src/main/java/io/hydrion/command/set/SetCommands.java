@@ -1,0 +1,448 @@
+package io.hydrion.command.set;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.command.BulkList;
+import io.hydrion.command.ElementScan;
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.command.RandomSelection;
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.type.ValueDraft;
+import it.unimi.dsi.fastutil.longs.LongOpenHashSet;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+
+/** Commands for single sets; {@link SetAlgebra} combines several. */
+public final class SetCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("SADD", -3, "set", "1.0.0", WRITE | DENYOOM | FAST, "key member [member ...]")
+              .keys(1, 1, 1, "RW INSERT")
+              .acl("set")
+              .complexity("O(N), N = members given")
+              .summary("Adds members to a set.")
+              .history("2.4.0", "takes several members")
+              .event("sadd")
+              .element(2)
+              .run(SetCommands::add),
+          row("SCARD", 2, "set", "1.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .acl("set")
+              .complexity("O(1)")
+              .summary("Counts the members of a set.")
+              .run(SetCommands::count),
+          row("SISMEMBER", 3, "set", "1.0.0", READONLY | FAST, "key member")
+              .keys(1, 1, 1, "RO")
+              .acl("set")
+              .complexity("O(1)")
+              .summary("Checks whether a set has a member.")
+              .element(2)
+              .run(SetCommands::isMember),
+          row("SMEMBERS", 2, "set", "1.0.0", READONLY, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("set")
+              .tips("nondeterministic_output_order")
+              .complexity("O(N), N = members of the set")
+              .summary("Returns all members of a set.")
+              .run(SetCommands::members),
+          row("SMISMEMBER", -3, "set", "6.2.0", READONLY | FAST, "key member [member ...]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("set")
+              .complexity("O(N), N = members asked for")
+              .summary("Checks which of several members a set has.")
+              .element(2)
+              .run(SetCommands::areMembers),
+          row("SMOVE", 4, "set", "1.0.0", WRITE | FAST, "source destination member")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .keys(2, 2, 1, "RW INSERT")
+              .acl("set")
+              .complexity("O(1)")
+              .summary("Moves a member from one set to another.")
+              .event("srem")
+              .run(SetCommands::move),
+          row("SPOP", -2, "set", "1.0.0", WRITE | FAST, "key [count]^3.2.0")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .acl("set")
+              .tips("nondeterministic_output")
+              .complexity("O(N), N = members taken")
+              .summary("Removes and returns random members of a set.")
+              .history("3.2.0", "a count")
+              .event("spop")
+              .run(SetCommands::pop),
+          row("SRANDMEMBER", -2, "set", "1.0.0", READONLY, "key [count]^2.6.0")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("set")
+              .tips("nondeterministic_output")
+              .complexity("O(N), N = members returned")
+              .summary("Returns random members of a set.")
+              .history("2.6.0", "a count")
+              .run(SetCommands::random),
+          row("SREM", -3, "set", "1.0.0", WRITE | FAST, "key member [member ...]")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("set")
+              .complexity("O(N), N = members given")
+              .summary("Removes members from a set.")
+              .history("2.4.0", "takes several members")
+              .event("srem")
+              .element(2)
+              .run(SetCommands::remove),
+          row("SSCAN", -3, "set", "2.8.0", READONLY, "key cursor [MATCH pattern] [COUNT count]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("set")
+              .tips("nondeterministic_output")
+              .complexity("O(1) a call, O(N) for a whole walk, N = members of the set")
+              .summary("Iterates over the members of a set.")
+              .run(SetCommands::scan));
+
+  /** SPOP rebuilds the set when at most one of this many members, plus one, stays. */
+  private static final int KEPT_PART = 5;
+
+  /** Members are drawn one by one when the set has more than this many per requested member. */
+  private static final int DRAWN_PART = 3;
+
+  /** In sets smaller than this, a pass over all members is as fast as drawing. */
+  private static final int DRAWN_FROM = 64;
+
+  /** The memory for remembering a drawn member, in bytes. */
+  private static final int DRAWN_BYTES = 32;
+
+  private static final String NOT_POSITIVE = "ERR value is out of range, must be positive";
+
+  private SetCommands() {}
+
+  /** Members that have been added are kept and logged even if there is no room for the rest. */
+  private static void add(Request request, RespWriter out) {
+    Database db = request.db();
+    Entry entry = request.key(1);
+    db.write(entry);
+    SetValue set = db.set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    MemoryCheck.forArguments(request);
+    long added = 0;
+    try {
+      for (int i = 2; i < request.argc(); i++) {
+        added += set.add(request.bytes(), request.offset(i), request.length(i)) ? 1 : 0;
+      }
+    } finally {
+      if (added > 0) {
+        db.changedElements(entry, set, "sadd", added);
+      }
+    }
+    out.integer(added);
+  }
+
+  private static void count(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(set.size());
+    }
+  }
+
+  private static void isMember(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(contains(set, request, 2) ? 1 : 0);
+    }
+  }
+
+  private static boolean contains(SetValue set, Request request, int i) {
+    return set.contains(request.bytes(), request.offset(i), request.length(i));
+  }
+
+  private static void members(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      replyAll(set, out);
+    }
+  }
+
+  /** Replies with all members of a set. */
+  static void replyAll(SetValue set, RespWriter out) {
+    out.set(set.size());
+    set.forEach(out::bulk);
+  }
+
+  private static void areMembers(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.array(request.argc() - 2);
+    for (int i = 2; i < request.argc(); i++) {
+      out.integer(contains(set, request, i) ? 1 : 0);
+    }
+  }
+
+  /** The member is added before it is removed, so that it is not lost when memory is short. */
+  private static void move(Request request, RespWriter out) {
+    Database db = request.db();
+    Entry from = request.key(1);
+    Entry to = request.otherKey(2);
+    db.write(from);
+    db.write(to);
+    if (!db.peek(from)) { // again: an expired key may have been removed
+      out.integer(0);
+      return;
+    }
+    SetValue source = db.set(from);
+    SetValue destination = db.otherSet(to);
+    if (source == null || destination == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    boolean isThere = contains(source, request, 3);
+    if (!isThere || (to.exists() && source.isSameAs(destination))) {
+      out.integer(isThere ? 1 : 0);
+      return;
+    }
+    boolean isNew = destination.add(request.bytes(), request.offset(3), request.length(3));
+    db.peek(from);
+    source = db.set(from);
+    if (source != null && source.remove(request.bytes(), request.offset(3), request.length(3))) {
+      db.changedElements(from, source, "srem");
+    }
+    if (isNew) {
+      db.peek(to);
+      db.changed(to, KeyspaceEvents.SET, "sadd");
+    }
+    out.integer(1);
+  }
+
+  /** How many members one SREM removes in the log and on replicas. */
+  private static final int REMOVED_MAX = 1024;
+
+  private static void pop(Request request, RespWriter out) {
+    if (request.argc() > 3) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    boolean isCounted = request.argc() == 3;
+    if (isCounted && (!request.isLong(2) || request.longAt(2) < 0)) {
+      out.error(NOT_POSITIVE);
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean isThere = request.db().write(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (isCounted) {
+      popSome(request, entry, set, request.longAt(2), out);
+    } else if (!isThere) {
+      out.nil();
+    } else {
+      popOne(request, set, 0, 1, out);
+      request.db().changedElements(entry, set, "spop");
+    }
+  }
+
+  private static void popOne(Request request, SetValue set, long i, long count, RespWriter out) {
+    set.random(request.random());
+    byte[] a = set.bytes();
+    out.bulk(a, set.offset(), set.length());
+    nameRemoval(request, i, count, a, set.offset(), set.length());
+    set.removeFound();
+  }
+
+  /** Names the removal of a member, the i-th of several, as an effect: many share a command. */
+  private static void nameRemoval(Request request, long i, long count, byte[] a, int off, int len) {
+    if (i % REMOVED_MAX == 0) {
+      int members = (int) Math.min(REMOVED_MAX, count - i);
+      Effects unused = request.effect(2 + members).word("SREM").argument(request, 1);
+    }
+    Effects unused = request.worker().effects().bytes(a, off, len);
+  }
+
+  private static void popSome(
+      Request request, Entry entry, SetValue set, long count, RespWriter out) {
+    long size = set.size();
+    if (count == 0 || size == 0) {
+      out.set(0);
+    } else if (count >= size) {
+      replyAll(set, out);
+      request.db().removedElements(entry, set, "spop");
+      request.deletionEffect(1, request.settings().lazyfreeLazyServerDel());
+    } else if ((size - count) * KEPT_PART > count) {
+      out.set(count);
+      for (long i = 0; i < count; i++) {
+        popOne(request, set, i, count, out);
+      }
+      request.db().changedElements(entry, set, "spop", count);
+    } else {
+      popMost(request, entry, set, count, out);
+    }
+  }
+
+  /** Copies the few members that stay to another set, which then replaces the value. */
+  private static void popMost(
+      Request request, Entry entry, SetValue set, long count, RespWriter out) {
+    long seed = request.random().nextLong();
+    long size = set.size();
+    ValueDraft draft = request.db().draft();
+    SetValue kept = draft.set();
+    RandomSelection keeping = new RandomSelection(count, size, new SplittableRandom(seed));
+    set.forEach(
+        (a, at, n) -> {
+          if (!keeping.takesNext()) {
+            kept.addAbsent(a, at, n);
+          }
+        });
+    request.requireHeadroom(); // once the removals are named, they are logged
+    out.set(count);
+    long[] taken = {0};
+    RandomSelection taking = new RandomSelection(count, size, new SplittableRandom(seed));
+    set.forEach(
+        (a, at, n) -> {
+          if (taking.takesNext()) {
+            out.bulk(a, at, n);
+            nameRemoval(request, taken[0]++, count, a, at, n);
+          }
+        });
+    request.db().storeDraft(entry, draft, entry.expireAt());
+    request.db().changedElements(entry, requireNonNull(request.db().set(entry)), "spop", count);
+  }
+
+  private static void random(Request request, RespWriter out) {
+    if (request.argc() > 3) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    boolean isCounted = request.argc() == 3;
+    if (isCounted && !request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    if (isCounted && request.longAt(2) == Long.MIN_VALUE) {
+      out.error(Errors.NOT_ABSOLUTE);
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean isThere = request.db().read(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (isCounted && (!isThere || request.longAt(2) == 0)) {
+      out.array(0);
+    } else if (!isThere) {
+      out.nil();
+    } else if (!isCounted) {
+      draw(set, request.random(), out);
+    } else if (request.longAt(2) > 0) {
+      drawDistinct(request, set, request.longAt(2), out);
+    } else {
+      drawEach(request, set, -request.longAt(2), out);
+    }
+  }
+
+  private static void draw(SetValue set, RandomGenerator random, RespWriter out) {
+    set.random(random);
+    byte[] a = set.bytes();
+    out.bulk(a, set.offset(), set.length());
+  }
+
+  /**
+   * Returns members that may repeat. Stops when the client has been closed for the size of its
+   * reply.
+   */
+  private static void drawEach(Request request, SetValue set, long count, RespWriter out) {
+    if (RandomSelection.isTooMany(request, count)) {
+      out.error(BulkList.TOO_LARGE);
+      return;
+    }
+    out.array(count);
+    for (long i = 0; i < count && !request.session().isCutOff(); i++) {
+      draw(set, request.random(), out);
+    }
+  }
+
+  /** Returns distinct members. */
+  private static void drawDistinct(Request request, SetValue set, long count, RespWriter out) {
+    long size = set.size();
+    long wanted = Math.min(count, size);
+    RandomGenerator random = request.random();
+    if (size >= DRAWN_FROM && wanted * DRAWN_PART <= size) {
+      MemoryCheck.forBytes(wanted * DRAWN_BYTES);
+      out.array(wanted);
+      LongOpenHashSet drawn = new LongOpenHashSet();
+      while (drawn.size() < wanted) {
+        set.random(random);
+        if (drawn.add(set.place())) {
+          byte[] a = set.bytes();
+          out.bulk(a, set.offset(), set.length());
+        }
+      }
+      return;
+    }
+    out.array(wanted);
+    RandomSelection selection = new RandomSelection(wanted, size, random);
+    set.forEach(
+        (a, at, n) -> {
+          if (selection.takesNext()) {
+            out.bulk(a, at, n);
+          }
+        });
+  }
+
+  /** Removed members are logged in any case. */
+  private static void remove(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    SetValue set = request.db().set(entry);
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long removed = 0;
+    try {
+      for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
+        removed += set.remove(request.bytes(), request.offset(i), request.length(i)) ? 1 : 0;
+      }
+    } finally {
+      if (removed > 0) {
+        request.db().changedElements(entry, set, "srem", removed);
+      }
+    }
+    out.integer(removed);
+  }
+
+  private static void scan(Request request, RespWriter out) {
+    ElementScan.run(
+        request,
+        out,
+        ValueType.SET,
+        entry -> {
+          SetValue set = request.db().newSet(entry);
+          return (cursor, scan) -> set == null ? 0 : set.scan(cursor, 1, scan::member);
+        });
+  }
+}

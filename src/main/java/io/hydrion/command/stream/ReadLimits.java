@@ -1,0 +1,87 @@
+package io.hydrion.command.stream;
+
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.stream.StreamCursor;
+import io.hydrion.util.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * MAXCOUNT and MAXSIZE of XREAD and XREADGROUP: the maximum number of entries and bytes in the
+ * reply, for all streams together. At least one entry is always returned.
+ */
+final class ReadLimits {
+  private final boolean isResp3;
+  private long entriesMax = Long.MAX_VALUE;
+  private long bytesMax = Long.MAX_VALUE;
+  private long entries;
+  private long bytes;
+
+  ReadLimits(RespWriter out) {
+    isResp3 = out.isResp3();
+  }
+
+  /**
+   * Parses the operand of an option, whose name is in upper case; returns the error if it is
+   * invalid.
+   */
+  @Nullable String parse(Request request, String option, int i) {
+    if (!request.isLong(i)) {
+      return Errors.NOT_INTEGER;
+    }
+    if (request.longAt(i) < 1) {
+      return "ERR " + option + " must be a positive integer";
+    }
+    if (option.equals("MAXCOUNT")) {
+      entriesMax = request.longAt(i);
+    } else {
+      bytesMax = request.longAt(i);
+    }
+    return null;
+  }
+
+  boolean isBelow(long count) {
+    return entriesMax < count;
+  }
+
+  /** Whether a limit has been reached. */
+  boolean isReached() {
+    return entries >= entriesMax || entries > 0 && bytes >= bytesMax;
+  }
+
+  /** Counts the bytes before a stream's entries. */
+  void begin(int keyLength) {
+    bytes += (isResp3 ? 0 : 4) + bulk(keyLength);
+  }
+
+  /** Counts the bytes for the number of entries in a stream. */
+  void end(long count) {
+    bytes += 3 + Bytes.decimalLength(count);
+  }
+
+  /**
+   * Counts the entry that a cursor is at, if it is within the limits.
+   *
+   * @param isClaimed whether its idle time and delivery count are returned too
+   */
+  boolean add(StreamCursor at, boolean isClaimed) {
+    if (isReached()) {
+      return false;
+    }
+    entries++;
+    if (bytesMax != Long.MAX_VALUE) {
+      int idLength = Bytes.unsignedLength(at.ms()) + 1 + Bytes.unsignedLength(at.seq());
+      bytes += 4 + bulk(idLength) + 3 + Bytes.decimalLength(2L * at.openFields());
+      while (at.nextField()) {
+        bytes += bulk(at.fieldLength()) + bulk(at.valueLength());
+      }
+      bytes += isClaimed ? 8 : 0;
+    }
+    return true;
+  }
+
+  private static long bulk(int length) {
+    return 5L + Bytes.decimalLength(length) + length;
+  }
+}

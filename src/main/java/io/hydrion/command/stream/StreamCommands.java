@@ -1,0 +1,396 @@
+package io.hydrion.command.stream;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.stream.StreamCursor;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.util.Bytes;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The entries of streams: adding, reading and deleting them. */
+public final class StreamCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "XADD",
+                  -5,
+                  "stream",
+                  "5.0.0",
+                  WRITE | DENYOOM | FAST,
+                  "key [NOMKSTREAM]^6.2.0 references=[KEEPREF | DELREF | ACKED]^8.2.0"
+                      + " idempotence=[IDMPAUTO pid | idmp=<IDMP pid iid>]^8.6.0"
+                      + " trim=[strategy=<MAXLEN | MINID^6.2.0> operator=[equal== |"
+                      + " approximately=~] threshold [LIMIT count]^6.2.0] id_or_auto=<auto_id=* |"
+                      + " id> field value [field value ...]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .note("it can trim the stream too")
+              .acl("stream")
+              .tips("nondeterministic_output")
+              .complexity("O(1), and O(N) to trim, N = entries cut off")
+              .summary("Appends an entry to a stream, and can trim old ones.")
+              .history("6.2.0", "options NOMKSTREAM, MINID and LIMIT")
+              .history("7.0.0", "IDs of the form ms-*")
+              .history("8.2.0", "options KEEPREF, DELREF and ACKED")
+              .history("8.6.0", "options IDMP and IDMPAUTO")
+              .event("xadd")
+              .run(StreamCommands::add),
+          row("XDEL", -3, "stream", "5.0.0", WRITE | FAST, "key id [id ...]")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("stream")
+              .complexity("O(N), N = IDs")
+              .summary("Deletes entries of a stream.")
+              .event("xdel")
+              .run(StreamCommands::delete),
+          row("XLEN", 2, "stream", "5.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .acl("stream")
+              .complexity("O(1)")
+              .summary("Counts the entries of a stream.")
+              .run(StreamCommands::length),
+          row(
+                  "XRANGE",
+                  -4,
+                  "stream",
+                  "5.0.0",
+                  READONLY,
+                  "key start:string end:string [COUNT count]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("stream")
+              .complexity("O(N), N = entries returned")
+              .summary("Returns the entries within a range of IDs.")
+              .history("6.2.0", "a bound may be left out of its range")
+              .run(StreamCommands::range),
+          row(
+                  "XREVRANGE",
+                  -4,
+                  "stream",
+                  "5.0.0",
+                  READONLY,
+                  "key end:string start:string [COUNT count]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("stream")
+              .complexity("O(N), N = entries returned")
+              .summary("Returns the entries within a range of IDs, newest first.")
+              .history("6.2.0", "a bound may be left out of its range")
+              .run(StreamCommands::reverseRange),
+          row(
+                  "XSETID",
+                  -3,
+                  "stream",
+                  "5.0.0",
+                  WRITE | DENYOOM | FAST,
+                  "key last-id [ENTRIESADDED entries-added]^7.0.0 [MAXDELETEDID"
+                      + " max-deleted-id]^7.0.0")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("stream")
+              .complexity("O(1)")
+              .summary("Sets the last ID of a stream; meant for replicas and append logs.")
+              .history("7.0.0", "options ENTRIESADDED and MAXDELETEDID")
+              .event("xsetid")
+              .run(StreamCommands::setId),
+          row(
+                  "XTRIM",
+                  -4,
+                  "stream",
+                  "5.0.0",
+                  WRITE,
+                  "key trim=<strategy=<MAXLEN | MINID^6.2.0> operator=[equal== | approximately=~]"
+                      + " threshold [LIMIT count]^6.2.0> references=[KEEPREF | DELREF |"
+                      + " ACKED]^8.2.0")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("stream")
+              .tips("nondeterministic_output")
+              .complexity("O(N), N = entries cut off")
+              .summary("Removes the oldest entries of a stream.")
+              .history("6.2.0", "options MINID and LIMIT")
+              .history("8.2.0", "options KEEPREF, DELREF and ACKED")
+              .event("xtrim")
+              .run(StreamCommands::trim));
+
+  private static final String ID_TOO_SMALL =
+      "ERR The ID specified in XADD is equal or smaller than the target stream top item";
+
+  private StreamCommands() {}
+
+  private static void add(Request request, RespWriter out) {
+    TrimOptions options = new TrimOptions();
+    int at = options.parseAdd(request, out);
+    if (at == TrimOptions.REFUSED) {
+      return;
+    }
+    int first = at + 1;
+    int words = request.argc() - first;
+    if (words < 2 || words % 2 != 0) {
+      out.error(Errors.wrongArity("xadd"));
+      return;
+    }
+    StreamId id = options.id;
+    if (options.hasId && !id.isOpen && (id.ms | id.seq) == 0) {
+      out.error("ERR The ID specified in XADD must be greater than 0-0");
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean isThere = request.db().write(entry);
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (!isThere && options.onlyIfThere) {
+      out.nil();
+      return;
+    }
+    byte[] mark =
+        options.producer == 0 ? Bytes.EMPTY : StreamIdempotencyCommands.of(request, options, first);
+    if (mark.length > 0 && StreamIdempotencyCommands.isKnown(request, out, stream, options, mark)) {
+      if (request.isLogged()) {
+        options.name(
+            request, stream,
+            at); // with the existing ID: the duplicate is only counted, as it was here
+      }
+      return;
+    }
+    if (!nextId(request, out, stream, options)) {
+      return;
+    }
+    if (StreamValue.isTooLarge(request, first, words)) {
+      out.error("ERR Elements are too large to be stored");
+      return;
+    }
+    stream.append(id.ms, id.seq, request, first, words);
+    if (mark.length > 0) {
+      StreamIdempotencyCommands.add(request, stream, options.producer, mark, id.ms, id.seq);
+    }
+    out.bulkPair(id.ms, id.seq);
+    request.db().changedValue(entry);
+    if (options.trim(stream) > 0) {
+      request.db().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
+      stream.tidy();
+    }
+    if (request.isLogged() && (options.isRough() || !options.hasId || id.isOpen)) {
+      options.name(request, stream, at);
+    }
+    request.db().ready(entry);
+  }
+
+  /**
+   * Determines the ID of a new entry; false when there is none: the error has been replied then.
+   */
+  private static boolean nextId(
+      Request request, RespWriter out, StreamValue stream, TrimOptions options) {
+    StreamId id = options.id;
+    long lastMs = stream.lastMs();
+    long lastSeq = stream.lastSeq();
+    if ((lastMs & lastSeq) == StreamId.HIGHEST) {
+      out.error("ERR The stream has exhausted the last possible ID, unable to add more items");
+      return false;
+    }
+    if (!options.hasId) {
+      id.ms = request.now();
+      id.seq = 0;
+      if (Long.compareUnsigned(id.ms, lastMs) <= 0) {
+        id.ms = lastMs;
+        id.seq = lastSeq;
+        id.increment();
+      }
+    } else if (id.isOpen && id.ms == lastMs) {
+      id.seq = lastSeq + 1; // 0 if there is no such ID
+    }
+    if (stream.compareLast(id.ms, id.seq) >= 0) {
+      out.error(ID_TOO_SMALL);
+      return false;
+    }
+    return true;
+  }
+
+  private static void delete(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().write(entry)) {
+      out.integer(0);
+      return;
+    }
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (!StreamId.areIds(request, out, 2, request.argc())) {
+      return;
+    }
+    StreamId id = new StreamId();
+    int deleted = 0;
+    for (int i = 2; i < request.argc(); i++) {
+      deleted += id.isId(request, i) && stream.delete(id.ms, id.seq) ? 1 : 0;
+    }
+    if (deleted > 0) {
+      stream.tidy();
+      request.db().changedValue(entry, deleted);
+    }
+    out.integer(deleted);
+  }
+
+  private static void length(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(stream.size());
+    }
+  }
+
+  private static void range(Request request, RespWriter out) {
+    range(request, out, 2, 3, false);
+  }
+
+  private static void reverseRange(Request request, RespWriter out) {
+    range(request, out, 3, 2, true);
+  }
+
+  private static void range(
+      Request request, RespWriter out, int startAt, int endAt, boolean reverse) {
+    StreamId start = new StreamId();
+    StreamId end = new StreamId();
+    if (!start.parseStart(request, out, startAt) || !end.parseEnd(request, out, endAt)) {
+      return;
+    }
+    long count = Long.MAX_VALUE;
+    for (int i = 4; i < request.argc(); i += 2) {
+      if (!request.is(i, "count") || i + 1 >= request.argc()) {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+      if (!request.isLong(i + 1)) {
+        out.error(Errors.NOT_INTEGER);
+        return;
+      }
+      count = Math.max(0, request.longAt(i + 1));
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.array(0);
+      return;
+    }
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (count == 0) {
+      out.nilArray();
+    } else {
+      StreamReplies.range(out, stream, start, end, count, reverse);
+    }
+  }
+
+  private static void setId(Request request, RespWriter out) {
+    StreamId id = new StreamId();
+    StreamId deleted = new StreamId();
+    long added = -1;
+    if (!id.parse(request, out, 2)) {
+      return;
+    }
+    for (int i = 3; i < request.argc(); i += 2) {
+      boolean hasValue = i + 1 < request.argc();
+      if (hasValue && request.is(i, "entriesadded")) {
+        if (!request.isLong(i + 1)) {
+          out.error(Errors.NOT_INTEGER);
+          return;
+        }
+        added = request.longAt(i + 1);
+        if (added < 0) {
+          out.error("ERR entries_added must be positive");
+          return;
+        }
+      } else if (hasValue && request.is(i, "maxdeletedid")) {
+        if (!deleted.parse(request, out, i + 1)) {
+          return;
+        }
+        if (StreamValue.compareIds(id.ms, id.seq, deleted.ms, deleted.seq) < 0) {
+          out.error(
+              "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+          return;
+        }
+      } else {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+    }
+    Entry entry = request.key(1);
+    if (!request.db().write(entry)) {
+      out.error(Errors.NO_SUCH_KEY);
+      return;
+    }
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    String error = setIdError(stream, id, added);
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    stream.setLastId(id.ms, id.seq);
+    if (added >= 0) {
+      stream.setEntriesAdded(added);
+    }
+    if ((deleted.ms | deleted.seq) != 0) {
+      stream.setDeletedId(deleted.ms, deleted.seq);
+    }
+    request.db().changedGroups(entry, "xsetid");
+    out.ok();
+  }
+
+  /** Why a stream cannot have this last ID and number of entries ever added; null when it can. */
+  private static @Nullable String setIdError(StreamValue stream, StreamId id, long added) {
+    if (StreamValue.compareIds(id.ms, id.seq, stream.deletedMs(), stream.deletedSeq()) < 0) {
+      return "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id";
+    }
+    if (stream.size() == 0) {
+      return null;
+    }
+    StreamCursor cursor = stream.cursor();
+    cursor.seek(0, 0, StreamId.HIGHEST, StreamId.HIGHEST, true);
+    cursor.next();
+    if (StreamValue.compareIds(id.ms, id.seq, cursor.ms(), cursor.seq()) < 0) {
+      return "ERR The ID specified in XSETID is smaller than the target stream top item";
+    }
+    return added >= 0 && stream.size() > added
+        ? "ERR The entries_added specified in XSETID is smaller than the target stream length"
+        : null;
+  }
+
+  private static void trim(Request request, RespWriter out) {
+    TrimOptions options = new TrimOptions();
+    if (!options.parseTrim(request, out)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().write(entry)) {
+      out.integer(0);
+      return;
+    }
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long deleted = options.trim(stream);
+    if (deleted > 0) {
+      stream.tidy();
+      request.db().changedValue(entry, deleted);
+      if (request.isLogged() && options.isRough()) {
+        options.name(request, stream, request.argc());
+      }
+    }
+    out.integer(deleted);
+  }
+}

@@ -1,0 +1,199 @@
+package io.hydrion.command.stream;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamValue;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Deletes entries, with a choice of how to treat consumer groups' references to them. */
+public final class StreamDeleteCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "XACKDEL",
+                  -6,
+                  "stream",
+                  "8.2.0",
+                  WRITE | FAST,
+                  "key group condition=[KEEPREF | DELREF | ACKED] ids=<IDS numids:integer id [id"
+                      + " ...]>")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("stream")
+              .complexity("O(N), N = IDs")
+              .summary("Acknowledges entries and deletes them from the stream.")
+              .event("xdel")
+              .run(StreamDeleteCommands::acknowledgeAndDelete),
+          row(
+                  "XDELEX",
+                  -5,
+                  "stream",
+                  "8.2.0",
+                  WRITE | FAST,
+                  "key condition=[KEEPREF | DELREF | ACKED] ids=<IDS numids:integer id [id ...]>")
+              .keys(1, 1, 1, "RW DELETE")
+              .acl("stream")
+              .complexity("O(N), N = IDs")
+              .summary(
+                  "Deletes entries of a stream, with a choice of how to treat consumer groups'"
+                      + " references.")
+              .event("xdel")
+              .run(StreamDeleteCommands::delete));
+
+  /** The reply for a missing entry. */
+  private static final int NOT_THERE = -1;
+
+  private static final int DELETED = 1;
+
+  /** The entry has not been deleted, since a group still references it. */
+  private static final int REFERENCED = 2;
+
+  private StreamDeleteCommands() {}
+
+  /** The options of XACKDEL and XDELEX. */
+  private static final class DeleteOptions {
+    @Nullable EntryReferences references;
+    int first;
+    int end;
+
+    /** Parses the arguments from one on; false: the error has been replied. */
+    boolean parse(Request request, RespWriter out, int from) {
+      for (int i = from; i < request.argc(); i++) {
+        EntryReferences policy = EntryReferences.at(request, i);
+        if (policy != null && references == null) {
+          references = policy;
+        } else if (request.is(i, "ids") && i + 1 < request.argc()) {
+          if (!ids(request, out, i + 1)) {
+            return false;
+          }
+          i = end - 1;
+        } else {
+          out.error(Errors.SYNTAX);
+          return false;
+        }
+      }
+      if (first == 0) {
+        out.error("ERR IDS option is required");
+        return false;
+      }
+      return StreamId.areIds(request, out, first, end);
+    }
+
+    private boolean ids(Request request, RespWriter out, int i) {
+      if (!request.isLong(i) || request.longAt(i) < 1) {
+        out.error("ERR Number of IDs must be a positive integer");
+        return false;
+      }
+      first = i + 1;
+      if (request.longAt(i) > request.argc() - first) {
+        out.error("ERR The `numids` parameter must match the number of arguments");
+        return false;
+      }
+      end = first + (int) request.longAt(i);
+      return true;
+    }
+
+    int count() {
+      return end - first;
+    }
+  }
+
+  private static void acknowledgeAndDelete(Request request, RespWriter out) {
+    DeleteOptions options = new DeleteOptions();
+    if (!options.parse(request, out, 3)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.array(options.count());
+    StreamId id = new StreamId();
+    boolean isChanged = false;
+    boolean isDeleted = false;
+    for (int i = options.first; i < options.end; i++) {
+      ConsumerGroup group = stream.group(request.bytes(), request.offset(2), request.length(2));
+      int result = NOT_THERE;
+      if (id.isId(request, i) && group != null && group.findPending(id.ms, id.seq)) {
+        group.removePending();
+        isChanged = true;
+        result = DELETED;
+        if (mustStay(stream, id, options)) {
+          result = REFERENCED;
+        } else {
+          isDeleted |= stream.delete(id.ms, id.seq);
+        }
+      }
+      out.integer(result);
+    }
+    if (isChanged) {
+      stream.tidy();
+      if (isDeleted) {
+        request.db().changedValue(entry);
+      } else {
+        request.db().changedGroups(entry, "");
+      }
+    }
+  }
+
+  private static boolean mustStay(StreamValue stream, StreamId id, DeleteOptions options) {
+    EntryReferences references = options.references;
+    return references != null && !references.allow(stream, id.ms, id.seq);
+  }
+
+  private static void delete(Request request, RespWriter out) {
+    DeleteOptions options = new DeleteOptions();
+    if (!options.parse(request, out, 2)) {
+      return;
+    }
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.array(options.count());
+    StreamId id = new StreamId();
+    boolean isChanged = false;
+    boolean isDeleted = false;
+    for (int i = options.first; i < options.end; i++) {
+      int result = NOT_THERE;
+      if (entry.exists() && id.isId(request, i)) {
+        boolean isThere = stream.cursor().find(id.ms, id.seq);
+        boolean stays = false;
+        if (options.references == EntryReferences.DELETE) {
+          isChanged |= stream.removeReferences(id.ms, id.seq);
+        } else {
+          stays = mustStay(stream, id, options);
+        }
+        if (isThere && stays) {
+          result = REFERENCED;
+        } else if (isThere) {
+          stream.delete(id.ms, id.seq);
+          isDeleted = true;
+          result = DELETED;
+        }
+      }
+      out.integer(result);
+    }
+    if (isDeleted || isChanged) {
+      stream.tidy();
+      if (isDeleted) {
+        request.db().changedValue(entry);
+      } else {
+        request.db().changedGroups(entry, "");
+      }
+    }
+  }
+}

@@ -1,0 +1,290 @@
+package io.hydrion.command.stream;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamValue;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** XGROUP: the consumer groups of streams. */
+public final class StreamGroupCommands {
+  public static final List<CommandDefinition> TABLE = List.of(group());
+
+  private static final String NO_KEY =
+      "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to"
+          + " use the MKSTREAM option to create an empty stream automatically.";
+
+  private static final String HELP =
+      """
+      CREATE <key> <groupname> <id|$> [option]
+          Creates a group that reads the entries after an ID. Options are:
+          * MKSTREAM
+            Creates an empty stream if the key does not exist.
+          * ENTRIESREAD entries_read
+            Sets how many entries the group has read.
+      CREATECONSUMER <key> <groupname> <consumer>
+          Creates a consumer in a group.
+      DELCONSUMER <key> <groupname> <consumer>
+          Deletes a consumer and its pending entries.
+      DESTROY <key> <groupname>
+          Deletes a group.
+      SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]
+          Sets the last delivered ID of a group.
+      """;
+
+  private StreamGroupCommands() {}
+
+  private static CommandDefinition group() {
+    CommandDefinition command =
+        row("XGROUP", -2, "stream", "5.0.0", 0, "")
+            .complexity("by subcommand")
+            .summary("Manages the consumer groups of a stream.")
+            .container();
+    command
+        .sub(
+            "CREATE",
+            -5,
+            "5.0.0",
+            WRITE | DENYOOM,
+            "key group id=<id | new_id=$> [MKSTREAM] [ENTRIESREAD entries-read]")
+        .keys(2, 2, 1, "RW INSERT")
+        .acl("stream")
+        .complexity("O(1)")
+        .summary("Creates a consumer group.")
+        .history("7.0.0", "option ENTRIESREAD")
+        .event("xgroup-create")
+        .run(StreamGroupCommands::create);
+    command
+        .sub("CREATECONSUMER", 5, "6.2.0", WRITE | DENYOOM, "key group consumer")
+        .keys(2, 2, 1, "RW INSERT")
+        .acl("stream")
+        .complexity("O(1)")
+        .summary("Creates a consumer in a group.")
+        .event("xgroup-createconsumer")
+        .run(StreamGroupCommands::createConsumer);
+    command
+        .sub("DELCONSUMER", 5, "5.0.0", WRITE, "key group consumer")
+        .keys(2, 2, 1, "RW DELETE")
+        .acl("stream")
+        .complexity("O(1)")
+        .summary("Deletes a consumer from its group.")
+        .event("xgroup-delconsumer")
+        .run(StreamGroupCommands::deleteConsumer);
+    command
+        .sub("DESTROY", 4, "5.0.0", WRITE, "key group")
+        .keys(2, 2, 1, "RW DELETE")
+        .acl("stream")
+        .complexity("O(N), N = pending entries of the group")
+        .summary("Deletes a consumer group.")
+        .event("xgroup-destroy")
+        .run(StreamGroupCommands::destroy);
+    command
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+        .acl("stream")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(StreamGroupCommands::help);
+    command
+        .sub("SETID", -5, "5.0.0", WRITE, "key group id=<id | new_id=$> [ENTRIESREAD entries-read]")
+        .keys(2, 2, 1, "RW UPDATE")
+        .acl("stream")
+        .complexity("O(1)")
+        .summary("Sets the last delivered ID of a consumer group.")
+        .history("7.0.0", "option ENTRIESREAD")
+        .event("xgroup-setid")
+        .run(StreamGroupCommands::setId);
+    return command;
+  }
+
+  /** The options of CREATE and SETID. */
+  private static final class Options {
+    boolean createsStream;
+    long entriesRead = ConsumerGroup.UNKNOWN;
+
+    /** Parses the options; false: the error has been replied. */
+    boolean parse(Request request, RespWriter out, boolean isCreate) {
+      for (int i = 5; i < request.argc(); i++) {
+        if (isCreate && request.is(i, "mkstream")) {
+          createsStream = true;
+        } else if (request.is(i, "entriesread") && i + 1 < request.argc()) {
+          if (!request.isLong(++i)) {
+            out.error(Errors.NOT_INTEGER);
+            return false;
+          }
+          entriesRead = request.longAt(i);
+          if (entriesRead < ConsumerGroup.UNKNOWN) {
+            out.error("ERR value for ENTRIESREAD must be positive or -1");
+            return false;
+          }
+        } else {
+          StreamReplies.misuse(request, out, "XGROUP");
+          return false;
+        }
+      }
+      return true;
+    }
+
+    /**
+     * At most the number of entries ever added, otherwise the group would be ahead of the stream.
+     */
+    long entriesRead(Entry entry, StreamValue stream) {
+      return Math.min(entriesRead, entry.exists() ? stream.entriesAdded() : 0);
+    }
+  }
+
+  /** The stream of a subcommand; null: the error has been replied. */
+  private static @Nullable StreamValue stream(
+      Request request, RespWriter out, Entry entry, boolean mayBeAbsent) {
+    boolean isThere = request.db().write(entry);
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+    } else if (!isThere && !mayBeAbsent) {
+      out.error(NO_KEY);
+      return null;
+    }
+    return stream;
+  }
+
+  /** The group of a subcommand; null: the error has been replied. */
+  private static @Nullable ConsumerGroup group(
+      Request request, RespWriter out, StreamValue stream) {
+    ConsumerGroup group = stream.group(request.bytes(), request.offset(3), request.length(3));
+    if (group == null) {
+      StreamReplies.noGroupOfKey(request, out, 2, 3);
+    }
+    return group;
+  }
+
+  private static boolean isLastId(Request request) {
+    return request.length(4) == 1 && request.bytes()[request.offset(4)] == '$';
+  }
+
+  private static void create(Request request, RespWriter out) {
+    Options options = new Options();
+    if (!options.parse(request, out, true)) {
+      return;
+    }
+    Entry entry = request.key(2);
+    StreamValue stream = stream(request, out, entry, options.createsStream);
+    if (stream == null) {
+      return;
+    }
+    if (request.argc() > 8) {
+      StreamReplies.misuse(request, out, "XGROUP");
+      return;
+    }
+    StreamId id = new StreamId();
+    if (isLastId(request)) {
+      id.ms = stream.lastMs();
+      id.seq = stream.lastSeq();
+    } else if (!id.parse(request, out, 4)) {
+      return;
+    }
+    if (stream.group(request.bytes(), request.offset(3), request.length(3)) != null) {
+      out.error("BUSYGROUP Consumer Group name already exists");
+      return;
+    }
+    boolean isNew = !entry.exists();
+    long read = options.entriesRead(entry, stream);
+    stream.createGroup(request.bytes(), request.offset(3), request.length(3), id.ms, id.seq, read);
+    stream.tidy();
+    if (isNew) {
+      request.db().changedValue(entry);
+      request.db().ready(entry);
+    } else {
+      request.db().changedGroups(entry, "xgroup-create");
+    }
+    out.ok();
+  }
+
+  private static void createConsumer(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    StreamValue stream = stream(request, out, entry, false);
+    ConsumerGroup group = stream == null ? null : group(request, out, stream);
+    if (stream == null || group == null) {
+      return;
+    }
+    boolean isNew = group.consumer(request.bytes(), request.offset(4), request.length(4)) == 0;
+    if (isNew) {
+      group.createConsumer(request.bytes(), request.offset(4), request.length(4), request.now());
+      stream.tidy();
+      request.db().changedGroups(entry, "xgroup-createconsumer");
+    }
+    out.integer(isNew ? 1 : 0);
+  }
+
+  private static void deleteConsumer(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    StreamValue stream = stream(request, out, entry, false);
+    ConsumerGroup group = stream == null ? null : group(request, out, stream);
+    if (stream == null || group == null) {
+      return;
+    }
+    int consumer = group.consumer(request.bytes(), request.offset(4), request.length(4));
+    long pending = 0;
+    if (consumer != 0) {
+      pending = group.pendingOf(consumer);
+      group.deleteConsumer(consumer);
+      stream.tidy();
+      request.db().changedGroups(entry, "xgroup-delconsumer");
+    }
+    out.integer(pending);
+  }
+
+  /** Clients blocked on the group are notified that it no longer exists. */
+  private static void destroy(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    StreamValue stream = stream(request, out, entry, false);
+    if (stream == null) {
+      return;
+    }
+    boolean isThere = stream.destroyGroup(request.bytes(), request.offset(3), request.length(3));
+    if (isThere) {
+      stream.tidy();
+      request.db().changedGroups(entry, "xgroup-destroy");
+      request.db().ready(entry);
+    }
+    out.integer(isThere ? 1 : 0);
+  }
+
+  private static void help(Request request, RespWriter out) {
+    Help.reply(out, "XGROUP", HELP);
+  }
+
+  private static void setId(Request request, RespWriter out) {
+    Options options = new Options();
+    if (!options.parse(request, out, false)) {
+      return;
+    }
+    Entry entry = request.key(2);
+    StreamValue stream = stream(request, out, entry, false);
+    ConsumerGroup group = stream == null ? null : group(request, out, stream);
+    if (stream == null || group == null) {
+      return;
+    }
+    if (request.argc() > 7) {
+      StreamReplies.misuse(request, out, "XGROUP");
+      return;
+    }
+    StreamId id = new StreamId();
+    if (isLastId(request)) {
+      id.ms = stream.lastMs();
+      id.seq = stream.lastSeq();
+    } else if (!id.parseAny(request, out, 4)) {
+      return;
+    }
+    group.setLastId(id.ms, id.seq);
+    group.setEntriesRead(options.entriesRead(entry, stream));
+    request.db().changedGroups(entry, "xgroup-setid");
+    out.ok();
+  }
+}

@@ -1,0 +1,232 @@
+package io.hydrion.command.stream;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import com.dynatrace.hash4j.hashing.HashStream128;
+import com.dynatrace.hash4j.hashing.HashValue128;
+import com.dynatrace.hash4j.hashing.Hashing;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.stream.StreamProducers;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.util.Bytes;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Idempotent IDs, with which producers mark entries (XADD with IDMP or IDMPAUTO), so that an entry
+ * that is sent twice is added only once.
+ */
+public final class StreamIdempotencyCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "XCFGSET",
+                  -2,
+                  "stream",
+                  "8.6.0",
+                  WRITE | FAST,
+                  "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("stream")
+              .complexity("O(N) when something changes, N = marks kept")
+              .summary("Sets how long, and how many, idempotent IDs are kept.")
+              .run(StreamIdempotencyCommands::configure),
+          row("XIDMPRECORD", 5, "stream", "8.6.2", WRITE | DENYOOM | FAST, "key pid iid id:string")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("stream")
+              .syscmd()
+              .complexity("O(1)")
+              .summary("Restores the idempotent ID of an entry; meant for append logs.")
+              .run(StreamIdempotencyCommands::record));
+
+  private static final int DURATION_MAX = 86_400;
+  private static final int SIZE_MAX = 10_000;
+
+  private StreamIdempotencyCommands() {}
+
+  /** The idempotent ID of an entry whose fields and values begin at an argument. */
+  static byte[] of(Request request, TrimOptions options, int first) {
+    return options.isMarkedByContent
+        ? ofContent(request, first)
+        : request.copy(options.producer + 1);
+  }
+
+  /** Computed as in Redis: the XXH3 of each field with its value, independent of their order. */
+  private static byte[] ofContent(Request request, int first) {
+    long sumLow = 0;
+    long sumHigh = 0;
+    long xorLow = 0;
+    long xorHigh = 0;
+    HashStream128 hash = Hashing.xxh3_128().hashStream();
+    for (int i = first; i + 1 < request.argc(); i += 2) {
+      hash.reset();
+      hash.putBytes(request.bytes(), request.offset(i), request.length(i))
+          .putLong(request.length(i));
+      HashValue128 pair =
+          hash.putBytes(request.bytes(), request.offset(i + 1), request.length(i + 1)).get();
+      sumLow += pair.getLeastSignificantBits();
+      sumHigh += pair.getMostSignificantBits();
+      xorLow ^= pair.getLeastSignificantBits();
+      xorHigh ^= pair.getMostSignificantBits();
+    }
+    byte[] mark = new byte[16];
+    Bytes.putLong(mark, 0, sumLow ^ Long.rotateLeft(xorHigh, 1));
+    Bytes.putLong(mark, 8, sumHigh ^ Long.rotateLeft(xorLow, 1));
+    return mark;
+  }
+
+  /**
+   * Whether the producer has already added an entry with this idempotent ID; then the entry's ID is
+   * replied. During replay, idempotent IDs expire by the time in the entry's ID, so that it is new
+   * again.
+   */
+  static boolean isKnown(
+      Request request, RespWriter out, StreamValue stream, TrimOptions options, byte[] mark) {
+    StreamProducers producers = stream.producers();
+    if (!stream.entry().exists() || !producers.exists()) {
+      return false;
+    }
+    int at = request.offset(options.producer);
+    int length = request.length(options.producer);
+    long now = request.isReplaying() ? options.id.ms : request.now();
+    producers.expire(request.bytes(), at, length, now - producers.duration() * 1000L);
+    int found = producers.find(request.bytes(), at, length, mark, 0, mark.length);
+    if (found == 0) {
+      return false;
+    }
+    producers.countDuplicate();
+    options.id.ms = producers.ms(found);
+    options.id.seq = producers.seq(found);
+    out.bulkPair(options.id.ms, options.id.seq);
+    return true;
+  }
+
+  /** Stores the idempotent ID of a new entry. */
+  static void add(
+      Request request, StreamValue stream, int producer, byte[] mark, long ms, long seq) {
+    StreamProducers producers = stream.producers();
+    open(request, producers);
+    int at = request.offset(producer);
+    producers.add(request.bytes(), at, request.length(producer), mark, 0, mark.length, ms, seq);
+  }
+
+  private static void open(Request request, StreamProducers producers) {
+    if (!producers.exists()) {
+      producers.configure(
+          (int) request.settings().number("stream-idmp-duration"),
+          (int) request.settings().number("stream-idmp-maxsize"));
+    }
+  }
+
+  private static @Nullable StreamValue stream(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().write(entry)) {
+      out.error(Errors.NO_SUCH_KEY);
+      return null;
+    }
+    StreamValue stream = request.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+    }
+    return stream;
+  }
+
+  private static void configure(Request request, RespWriter out) {
+    StreamValue stream = stream(request, out);
+    if (stream == null) {
+      return;
+    }
+    int duration = 0;
+    int size = 0;
+    for (int i = 2; i < request.argc(); i += 2) {
+      boolean isDuration = request.is(i, "idmp-duration");
+      if (!isDuration && !request.is(i, "idmp-maxsize") || i + 1 == request.argc()) {
+        out.error(Errors.SYNTAX);
+        return;
+      }
+      String error =
+          isDuration
+              ? error(request, i + 1, "IDMP-DURATION", duration != 0, DURATION_MAX, "seconds")
+              : error(request, i + 1, "IDMP-MAXSIZE", size != 0, SIZE_MAX, "entries");
+      if (error != null) {
+        out.error(error);
+        return;
+      }
+      duration = isDuration ? (int) request.longAt(i + 1) : duration;
+      size = isDuration ? size : (int) request.longAt(i + 1);
+    }
+    if (duration + size == 0) {
+      out.error("ERR At least one parameter must be specified");
+      return;
+    }
+    StreamProducers producers = stream.producers();
+    open(request, producers);
+    duration = duration == 0 ? producers.duration() : duration;
+    size = size == 0 ? producers.sizeMax() : size;
+    if (duration != producers.duration() || size != producers.sizeMax()) {
+      producers.clear();
+      producers.configure(duration, size);
+      stream.tidy();
+      request.db().changedGroups(stream.entry(), "");
+    }
+    out.ok();
+  }
+
+  private static @Nullable String error(
+      Request request, int i, String option, boolean isGiven, int most, String unit) {
+    if (isGiven) {
+      return "ERR " + option + " specified multiple times";
+    }
+    if (!request.isLong(i)) {
+      return Errors.NOT_INTEGER;
+    }
+    return request.longAt(i) < 1 || request.longAt(i) > most
+        ? "ERR " + option + " must be between 1 and " + most + " " + unit
+        : null;
+  }
+
+  private static void record(Request request, RespWriter out) {
+    StreamId id = new StreamId();
+    if (!id.parse(request, out, 4)) {
+      return;
+    }
+    if (request.length(2) == 0 || request.length(3) == 0) {
+      out.error(
+          "ERR " + (request.length(2) == 0 ? "producer" : "idempotent") + " ID must be non-empty");
+      return;
+    }
+    StreamValue stream = stream(request, out);
+    if (stream == null) {
+      return;
+    }
+    if (!stream.cursor().find(id.ms, id.seq)) {
+      out.error("ERR No such message in stream");
+      return;
+    }
+    StreamProducers producers = stream.producers();
+    open(request, producers);
+    int at = request.offset(2);
+    int found =
+        producers.find(
+            request.bytes(),
+            at,
+            request.length(2),
+            request.bytes(),
+            request.offset(3),
+            request.length(3));
+    if (found == 0) {
+      add(request, stream, 2, request.copy(3), id.ms, id.seq);
+      stream.tidy();
+      request.db().changedGroups(stream.entry(), "");
+    } else if (producers.ms(found) != id.ms || producers.seq(found) != id.seq) {
+      out.error("ERR IID already exists for this producer with a different stream ID");
+      return;
+    }
+    out.ok();
+  }
+}

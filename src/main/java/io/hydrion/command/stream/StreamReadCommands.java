@@ -1,0 +1,675 @@
+package io.hydrion.command.stream;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.command.BlockingOptions;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamCursor;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * XREAD and XREADGROUP: the entries of several streams after given IDs, waiting for them if
+ * necessary.
+ */
+public final class StreamReadCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "XREAD",
+                  -4,
+                  "stream",
+                  "5.0.0",
+                  READONLY | BLOCKING,
+                  "[COUNT count] [MAXCOUNT maxcount:integer]^8.10.0 [MAXSIZE"
+                      + " maxsize:integer]^8.10.0 [BLOCK milliseconds] streams=<STREAMS key [key"
+                      + " ...] id [id ...]>")
+              .keys(KeySpec.keyword("STREAMS", 1, -1, 1, 2, "RO ACCESS"))
+              .acl("stream")
+              .complexity("O(N), N = entries returned")
+              .summary(
+                  "Returns the entries of streams after the given IDs, and can wait for new ones.")
+              .history("8.10.0", "options MAXCOUNT and MAXSIZE")
+              .run(StreamReadCommands::read),
+          row(
+                  "XREADGROUP",
+                  -7,
+                  "stream",
+                  "5.0.0",
+                  WRITE | BLOCKING,
+                  "<GROUP group consumer> [COUNT count] [MAXCOUNT maxcount:integer]^8.10.0 [MAXSIZE"
+                      + " maxsize:integer]^8.10.0 [BLOCK milliseconds] [CLAIM"
+                      + " min-idle-time:integer]^8.4.0 [NOACK] streams=<STREAMS key [key ...] id"
+                      + " [id ...]>")
+              .keys(KeySpec.keyword("STREAMS", 4, -1, 1, 2, "RO ACCESS"))
+              .acl("stream")
+              .complexity("O(N), N = entries returned")
+              .summary("Reads streams as a consumer of a group, and can wait for new entries.")
+              .history("8.4.0", "option CLAIM")
+              .history("8.10.0", "options MAXCOUNT and MAXSIZE")
+              .run(StreamReadCommands::readGroup));
+
+  private static final String NEW_WITHOUT_GROUP =
+      "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group>"
+          + " <consumer> option.";
+
+  /** The kinds of a stream's result. */
+  private static final int NOTHING = 0;
+
+  private static final int ENTRIES = 1;
+  private static final int HISTORY = 2;
+
+  private final Request q;
+  private final RespWriter out;
+  private final boolean isGroup;
+  private final StreamId id = new StreamId();
+  private long timeout = -1;
+  private long count;
+  private int first;
+  private int streams;
+  private int group;
+  private boolean noAck;
+
+  /** How long an entry must have been pending to be claimed; negative: nothing is claimed. */
+  private long minIdle = -1;
+
+  private @Nullable ReadLimits limits;
+
+  /** The claimed entries by stream: ms, seq, and idle time and delivery count before the claim. */
+  private @Nullable LongArrayList[] claimed = {};
+
+  // The result by stream: its kind, the first ID, the number of entries.
+  private final int[] kinds;
+  private final long[] starts;
+  private int served;
+
+  /** The stream, if it is the only one. */
+  private @Nullable StreamValue only;
+
+  private StreamReadCommands(Request request, RespWriter out, boolean isGroup) {
+    this.q = request;
+    this.out = out;
+    this.isGroup = isGroup;
+    boolean parsed = parse();
+    streams = parsed ? streams : 0;
+    kinds = new int[streams];
+    starts = new long[3 * streams];
+    if (minIdle >= 0) {
+      claimed = new LongArrayList[streams];
+    }
+  }
+
+  private static void read(Request request, RespWriter out) {
+    new StreamReadCommands(request, out, false).run();
+  }
+
+  private static void readGroup(Request request, RespWriter out) {
+    request.logOnlyNamed(); // only the named effects
+    new StreamReadCommands(request, out, true).run();
+  }
+
+  private void run() {
+    if (streams == 0) {
+      return; // the error has been replied
+    }
+    for (int i = 0; i < streams; i++) {
+      if (!check(i)) {
+        return;
+      }
+    }
+    for (int i = 0; i < streams; i++) {
+      prepare(i);
+    }
+    if (served > 0) {
+      reply();
+    } else if (timeout >= 0 && q.mayBlock()) {
+      q.block(first, first + streams - 1, timeout, RespWriter::nilArray, this::rewritten);
+      planClaims();
+    } else {
+      out.nilArray();
+    }
+  }
+
+  // ---- arguments
+
+  /** Parses everything but the IDs; false: the error has been replied. */
+  private boolean parse() {
+    for (int i = 1; i < q.argc(); i++) {
+      int more = q.argc() - i - 1;
+      if (more > 0 && q.is(i, "block")) {
+        timeout = BlockingOptions.millis(q, out, ++i);
+        if (timeout == BlockingOptions.REFUSED) {
+          return false;
+        }
+      } else if (more > 0 && q.is(i, "count")) {
+        if (!q.isLong(++i)) {
+          return refuse(Errors.NOT_INTEGER);
+        }
+        count = Math.max(0, q.longAt(i));
+      } else if (more > 0 && (q.is(i, "maxcount") || q.is(i, "maxsize"))) {
+        limits = limits == null ? new ReadLimits(out) : limits;
+        String error = limits.parse(q, q.is(i, "maxcount") ? "MAXCOUNT" : "MAXSIZE", ++i);
+        if (error != null) {
+          return refuse(error);
+        }
+      } else if (more > 0 && q.is(i, "claim")) {
+        if (!isGroup) {
+          return refuseOption("CLAIM");
+        }
+        if (!q.isLong(++i)) {
+          return refuse("ERR min-idle-time is not an integer or out of range");
+        }
+        minIdle = q.longAt(i);
+        if (minIdle < 0) {
+          return refuse("ERR min-idle-time must be a positive integer");
+        }
+      } else if (more > 0 && q.is(i, "streams")) {
+        first = i + 1;
+        break;
+      } else if (more > 1 && q.is(i, "group")) {
+        if (!isGroup) {
+          return refuseOption("GROUP");
+        }
+        group = i + 1;
+        i += 2;
+      } else if (q.is(i, "noack")) {
+        if (!isGroup) {
+          return refuseOption("NOACK");
+        }
+        noAck = true;
+      } else {
+        return refuse(Errors.SYNTAX);
+      }
+    }
+    if (first == 0) {
+      return refuse(Errors.SYNTAX);
+    }
+    if (limits != null && limits.isBelow(count)) {
+      return refuse("ERR MAXCOUNT must be greater than or equal to COUNT");
+    }
+    if ((q.argc() - first) % 2 != 0) {
+      String ids = isGroup ? "an ID or '>'" : "an ID, '+', or '$'";
+      return refuse(
+          "ERR Unbalanced '"
+              + (isGroup ? "xreadgroup" : "xread")
+              + "' list of streams: for each stream key "
+              + ids
+              + " must be specified.");
+    }
+    if (isGroup && group == 0) {
+      return refuse("ERR Missing GROUP option for XREADGROUP");
+    }
+    streams = (q.argc() - first) / 2;
+    return true;
+  }
+
+  private boolean refuse(String error) {
+    out.error(error);
+    return false;
+  }
+
+  private boolean refuseOption(String option) {
+    return refuse(
+        "ERR The " + option + " option is only supported by XREADGROUP. You called XREAD instead.");
+  }
+
+  private int keyAt(int i) {
+    return first + i;
+  }
+
+  private int idAt(int i) {
+    return first + streams + i;
+  }
+
+  private boolean isSign(int i, char sign) {
+    return q.length(i) == 1 && q.bytes()[q.offset(i)] == sign;
+  }
+
+  /** Checks the key, the group and the ID of a stream; false: the error has been replied. */
+  private boolean check(int i) {
+    Entry entry = q.key(keyAt(i));
+    boolean isThere = q.db().read(entry);
+    StreamValue stream = q.db().stream(entry);
+    if (stream == null) {
+      return (q.isRetry() && !isGroup) || refuse(Errors.WRONG_TYPE); // it waits for a stream
+    }
+    if (isGroup && (!isThere || groupOf(stream) == null)) {
+      StreamReplies.noGroup(q, out, keyAt(i), group, " in XREADGROUP with GROUP option");
+      return false;
+    }
+    int at = idAt(i);
+    if (isSign(at, '$')) {
+      return !isGroup || refuse(meaningless('$'));
+    }
+    if (isSign(at, '+')) {
+      return !isGroup || refuse(meaningless('+'));
+    }
+    if (isSign(at, '>')) {
+      return isGroup || refuse(NEW_WITHOUT_GROUP);
+    }
+    return id.parse(q, out, at);
+  }
+
+  private static String meaningless(char sign) {
+    return "ERR The "
+        + sign
+        + " ID is meaningless in the context of XREADGROUP: you want to read the history of this"
+        + " consumer by specifying a proper ID, or use the > ID to get new messages. The "
+        + sign
+        + " ID would just return an empty result set.";
+  }
+
+  private @Nullable ConsumerGroup groupOf(StreamValue stream) {
+    return stream.group(q.bytes(), q.offset(group), q.length(group));
+  }
+
+  /** The replacement of an argument for retries: $ becomes the current last ID. */
+  private byte @Nullable [] rewritten(int i) {
+    if (i < first + streams || !isSign(i, '$')) {
+      return null;
+    }
+    Entry entry = q.key(i - streams);
+    q.db().peek(entry);
+    StreamValue stream = q.db().stream(entry);
+    if (stream == null) {
+      return null;
+    }
+    return Bytes.of(
+        Long.toUnsignedString(stream.lastMs()) + "-" + Long.toUnsignedString(stream.lastSeq()));
+  }
+
+  // ---- finding entries
+
+  /** Determines the result of a stream; entries for a consumer are taken from the group. */
+  private void prepare(int i) {
+    if (limits != null && limits.isReached()) {
+      return;
+    }
+    Entry entry = q.key(keyAt(i));
+    if (q.db().read(entry)) {
+      StreamValue stream = q.db().stream(entry);
+      if (stream != null) {
+        prepare(i, entry, stream, count == 0 ? Long.MAX_VALUE : count);
+      }
+    }
+  }
+
+  private void prepare(int i, Entry entry, StreamValue stream, long most) {
+    ConsumerGroup from = isGroup ? groupOf(stream) : null;
+    boolean isHistory = from != null && !isNew(i);
+    LongArrayList claims = from == null || isHistory ? null : claimable(stream, from, most);
+    readId(i, stream, from);
+    id.increment();
+    boolean hasNew = !isHistory && hasEntries(stream);
+    boolean isGiven = hasNew || claims != null;
+    if (limits != null && (isGiven || isHistory)) {
+      limits.begin(q.length(keyAt(i)));
+    }
+    long n = most;
+    if (from == null) {
+      n = limits == null || !hasNew ? most : fitting(stream, most);
+    } else {
+      try {
+        int consumer = consumer(i, entry, from, isGiven);
+        if (isHistory) {
+          n = limits == null ? most : fitting(stream, from, consumer, most);
+        } else if (isGiven) {
+          n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
+          hasNew &= n > 0 && (claims == null || hasEntries(stream));
+          n = hasNew ? deliver(i, stream, from, consumer, n) : 0;
+          q.db().changedGroups(entry, "");
+        }
+      } catch (StoreFullException full) {
+        if (served == 0) {
+          throw full;
+        }
+        return; // what has been claimed must be returned
+      }
+    }
+    if (!isHistory && !isGiven) {
+      return;
+    }
+    if (limits != null) {
+      limits.end(n + (claims == null ? 0 : claims.size() / CLAIM));
+    }
+    kinds[i] = isHistory ? HISTORY : ENTRIES;
+    starts[3 * i] = id.ms;
+    starts[3 * i + 1] = id.seq;
+    starts[3 * i + 2] = n;
+    only = stream;
+    served++;
+  }
+
+  /** How many entries, starting at the cursor, the limits allow. */
+  private long fitting(StreamValue stream, long most) {
+    ReadLimits within = requireNonNull(limits);
+    StreamCursor cursor = stream.cursor();
+    long n = 0;
+    do {
+      if (!within.add(cursor, false)) {
+        break;
+      }
+      n++;
+    } while (n < most && cursor.next());
+    return n;
+  }
+
+  /** As above for the consumer's pending entries, starting at the current ID. */
+  private long fitting(StreamValue stream, ConsumerGroup from, int consumer, long most) {
+    ReadLimits within = requireNonNull(limits);
+    long n = 0;
+    for (boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
+        more && n < most;
+        more = from.nextPendingOfConsumer()) {
+      boolean isThere = stream.cursor().find(from.pendingMs(), from.pendingSeq());
+      if (isThere && !within.add(stream.cursor(), false)) {
+        break;
+      }
+      n++;
+    }
+    return n;
+  }
+
+  // ---- claiming
+
+  private static final int CLAIM = 4;
+
+  /** Finds entries that have been pending for long enough, longest first; null: none. */
+  private @Nullable LongArrayList claimable(StreamValue stream, ConsumerGroup from, long most) {
+    if (minIdle < 0 || from.pendingCount() == 0) {
+      return null;
+    }
+    LongArrayList found = new LongArrayList();
+    for (boolean more = from.firstWaiting();
+        more && found.size() / CLAIM < most && q.now() - from.waitingSince() >= minIdle;
+        more = from.nextWaiting()) {
+      if (stream.cursor().find(from.waitingMs(), from.waitingSeq())) {
+        found.add(from.waitingMs());
+        found.add(from.waitingSeq());
+        found.add(q.now() - from.waitingSince());
+        found.add(0);
+      }
+    }
+    return found.isEmpty() ? null : found;
+  }
+
+  /** Transfers claimable entries to the consumer, as far as the limits allow; returns how many. */
+  private long claim(
+      int i, StreamValue stream, ConsumerGroup from, int consumer, LongArrayList claims) {
+    int end = 0;
+    for (; end < claims.size(); end += CLAIM) {
+      long ms = claims.getLong(end);
+      long seq = claims.getLong(end + 1);
+      boolean isThere = stream.cursor().find(ms, seq) && from.findPending(ms, seq);
+      assert isThere;
+      if (limits != null && !limits.add(stream.cursor(), true)) {
+        break;
+      }
+      long times = from.deliveries();
+      claims.set(end + 3, times);
+      try {
+        from.addPending(ms, seq, consumer, q.now(), ConsumerGroup.oneMore(times));
+      } catch (StoreFullException full) {
+        if (end == 0) {
+          throw full;
+        }
+        break;
+      }
+      StreamEffects.claim(q, keyAt(i), group, from, 0);
+    }
+    claims.size(end);
+    claimed[i] = claims;
+    from.setActive(consumer, q.now());
+    return end / CLAIM;
+  }
+
+  /** Makes a blocked client retry when an entry will have been pending for long enough. */
+  private void planClaims() {
+    for (int i = 0; minIdle >= 0 && i < streams; i++) {
+      Entry entry = q.key(keyAt(i));
+      StreamValue stream = q.db().peek(entry) ? q.db().stream(entry) : null;
+      ConsumerGroup from = stream == null ? null : groupOf(stream);
+      if (stream == null || from == null || !isNew(i)) {
+        continue;
+      }
+      long since = q.now();
+      for (boolean more = from.pendingCount() > 0 && from.firstWaiting();
+          more;
+          more = from.nextWaiting()) {
+        if (stream.cursor().find(from.waitingMs(), from.waitingSeq())) {
+          since = from.waitingSince();
+          break;
+        }
+      }
+      long at = since + minIdle;
+      q.tryAgainAt(keyAt(i), at < 0 ? Long.MAX_VALUE : at);
+    }
+  }
+
+  /** Whether a consumer requests new entries; the highest ID means the same as {@code >}. */
+  private boolean isNew(int i) {
+    return isSign(idAt(i), '>') || (id.isId(q, idAt(i)) && id.isHighest());
+  }
+
+  /** Parses the ID after which entries are wanted. */
+  private void readId(int i, StreamValue stream, @Nullable ConsumerGroup from) {
+    int at = idAt(i);
+    if (from != null && isNew(i)) {
+      id.ms = from.lastMs();
+      id.seq = from.lastSeq();
+    } else if (isSign(at, '$')) {
+      id.ms = stream.lastMs();
+      id.seq = stream.lastSeq();
+    } else if (isSign(at, '+')) {
+      StreamCursor cursor = stream.cursor();
+      cursor.seek(0, 0, StreamId.HIGHEST, StreamId.HIGHEST, true);
+      boolean found = cursor.next();
+      id.ms = found ? cursor.ms() : 0;
+      id.seq = found ? cursor.seq() : 0;
+      if (found) {
+        id.decrement();
+      }
+    } else {
+      id.isId(q, at);
+    }
+  }
+
+  /** Whether there are entries from the current ID on; the cursor is then at the first one. */
+  private boolean hasEntries(StreamValue stream) {
+    if ((id.ms | id.seq) == 0) {
+      return false; // beyond the highest ID
+    }
+    StreamCursor cursor = stream.cursor();
+    cursor.seek(id.ms, id.seq, StreamId.HIGHEST, StreamId.HIGHEST, false);
+    boolean found = cursor.next();
+    cursor.mark();
+    return found;
+  }
+
+  private int consumer(int i, Entry entry, ConsumerGroup of, boolean isGiven) {
+    int name = group + 1;
+    // Replaying a claim creates the consumer, too.
+    boolean isToBeNamed =
+        (noAck || !isGiven) && of.consumer(q.bytes(), q.offset(name), q.length(name)) == 0;
+    int consumer = consumer(q, entry, of, name, q.now());
+    if (isToBeNamed) {
+      StreamEffects.consumer(q, keyAt(i), group, name);
+    }
+    return consumer;
+  }
+
+  /** The consumer with a name, created if necessary; updates when it was last seen. */
+  static int consumer(Request request, Entry entry, ConsumerGroup of, int name, long at) {
+    int consumer = of.consumer(request.bytes(), request.offset(name), request.length(name));
+    if (consumer != 0) {
+      of.setSeen(consumer, request.isReplaying() ? Math.max(at, of.seen(consumer)) : at);
+      return consumer;
+    }
+    consumer = of.createConsumer(request.bytes(), request.offset(name), request.length(name), at);
+    request.db().changedGroups(entry, "xgroup-createconsumer");
+    return consumer;
+  }
+
+  /** Delivers entries to a consumer, starting at the cursor; returns how many. */
+  private long deliver(int i, StreamValue stream, ConsumerGroup from, int consumer, long most) {
+    StreamCursor cursor = stream.cursor();
+    long n = 0;
+    do {
+      if (limits != null && !limits.add(cursor, minIdle >= 0)) {
+        break;
+      }
+      long ms = cursor.ms();
+      long seq = cursor.seq();
+      if (!noAck) {
+        try {
+          from.addPending(ms, seq, consumer, q.now(), 1);
+        } catch (StoreFullException full) {
+          if (n == 0) {
+            throw full;
+          }
+          break;
+        }
+      }
+      from.setEntriesRead(stream.entriesReadWith(from, ms, seq));
+      from.setLastId(ms, seq);
+      if (!noAck) {
+        StreamEffects.claim(q, keyAt(i), group, from, 0);
+      }
+      n++;
+    } while (n < most && cursor.next());
+    if (n == 0) {
+      return 0;
+    }
+    StreamEffects.lastId(
+        q, keyAt(i), group, from); // claims do not log how many entries have been read
+    if (!noAck) {
+      from.setActive(consumer, q.now());
+    }
+    return n;
+  }
+
+  // ---- replies
+
+  private void reply() {
+    if (out.isResp3()) {
+      out.map(served);
+    } else {
+      out.array(served);
+    }
+    if (streams == 1 && only != null) {
+      reply(0, only);
+      return;
+    }
+    for (int i = 0; i < streams; i++) {
+      if (kinds[i] != NOTHING) {
+        Entry entry = q.key(keyAt(i));
+        q.db().peek(entry);
+        StreamValue stream = q.db().stream(entry);
+        if (stream != null) {
+          reply(i, stream);
+        }
+      }
+    }
+  }
+
+  private void reply(int i, StreamValue stream) {
+    if (!out.isResp3()) {
+      out.array(2);
+    }
+    out.bulk(q.bytes(), q.offset(keyAt(i)), q.length(keyAt(i)));
+    id.ms = starts[3 * i];
+    id.seq = starts[3 * i + 1];
+    long n = starts[3 * i + 2];
+    ConsumerGroup from = kinds[i] == HISTORY ? groupOf(stream) : null;
+    if (from != null) {
+      replyHistory(i, stream, from, n);
+    } else {
+      replyEntries(stream, n, minIdle >= 0 ? claimed[i] : null);
+    }
+    if (isGroup) {
+      stream.tidy();
+    }
+  }
+
+  /** Writes at most this many entries; for a group, exactly this many. */
+  private void replyEntries(StreamValue stream, long most, @Nullable LongArrayList claims) {
+    StreamCursor cursor = stream.cursor();
+    int claimCount = claims == null ? 0 : claims.size() / CLAIM;
+    if (claims != null) {
+      out.array(most + claimCount);
+      for (int k = 0; k < claims.size(); k += CLAIM) {
+        boolean found = cursor.find(claims.getLong(k), claims.getLong(k + 1));
+        assert found;
+        StreamReplies.entry(out, cursor, claims.getLong(k + 2), claims.getLong(k + 3));
+      }
+    }
+    if (most == 0) {
+      if (claims == null) {
+        out.array(0);
+      }
+      return;
+    }
+    if (streams == 1 && claims == null) {
+      cursor.rewind();
+    } else {
+      cursor.seek(id.ms, id.seq, StreamId.HIGHEST, StreamId.HIGHEST, false);
+      cursor.next();
+      cursor.mark();
+      cursor.rewind();
+    }
+    long n = most;
+    if (!isGroup) {
+      n = cursor.count(most);
+      cursor.rewind();
+    }
+    if (claims == null) {
+      out.array(n);
+    }
+    for (long k = 0; k < n && cursor.next(); k++) {
+      if (minIdle < 0) {
+        StreamReplies.entry(out, cursor);
+      } else {
+        StreamReplies.entry(out, cursor, 0, 0);
+      }
+    }
+  }
+
+  /** Writes the consumer's pending entries, and counts a further delivery of each. */
+  private void replyHistory(int i, StreamValue stream, ConsumerGroup from, long most) {
+    int name = group + 1;
+    int consumer = from.consumer(q.bytes(), q.offset(name), q.length(name));
+    long n = 0;
+    for (boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
+        more && n < most;
+        more = from.nextPendingOfConsumer()) {
+      n++;
+    }
+    out.array(n);
+    StreamCursor cursor = stream.cursor();
+    boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
+    for (long k = 0; k < n && more; k++) {
+      if (cursor.find(from.pendingMs(), from.pendingSeq())) {
+        from.setDelivery(q.now(), ConsumerGroup.oneMore(from.deliveries()));
+        StreamEffects.claim(q, keyAt(i), group, from, 0);
+        StreamReplies.entry(out, cursor);
+      } else {
+        out.array(2);
+        out.bulkPair(from.pendingMs(), from.pendingSeq());
+        out.nilArray();
+      }
+      more = from.nextPendingOfConsumer();
+    }
+  }
+}

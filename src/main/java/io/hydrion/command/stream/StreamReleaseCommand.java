@@ -1,0 +1,152 @@
+package io.hydrion.command.stream;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.stream.ConsumerGroup;
+import io.hydrion.store.stream.StreamValue;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** XNACK: a consumer releases entries that it cannot process, so that others can claim them. */
+public final class StreamReleaseCommand {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "XNACK",
+                  -7,
+                  "stream",
+                  "8.8.0",
+                  WRITE | FAST,
+                  "key group mode=<SILENT | FAIL | FATAL> ids=<IDS numids:integer id [id ...]>"
+                      + " [RETRYCOUNT count] [FORCE]")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("stream")
+              .complexity("O(N), N = IDs")
+              .summary("Releases pending entries, so that other consumers can claim them.")
+              .run((request, out) -> new StreamReleaseCommand(request).run(out)));
+
+  /** How to change the delivery count. */
+  private enum Mode {
+    /** The last delivery is not counted. */
+    SILENT,
+
+    FAIL,
+
+    /** The delivery count is set to the maximum: the entry should not be retried. */
+    FATAL
+  }
+
+  private static final long NOT_GIVEN = -1;
+
+  private final Request q;
+  private Mode mode = Mode.FAIL;
+  private int first;
+  private int end;
+  private long deliveries = NOT_GIVEN;
+  private boolean isForced;
+
+  private StreamReleaseCommand(Request request) {
+    this.q = request;
+  }
+
+  private void run(RespWriter out) {
+    Entry entry = q.key(1);
+    q.db().write(entry);
+    StreamValue stream = q.db().stream(entry);
+    if (stream == null) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    ConsumerGroup group = stream.group(q.bytes(), q.offset(2), q.length(2));
+    if (group == null) {
+      StreamReplies.noGroup(q, out, 1, 2, "");
+      return;
+    }
+    String error = parse();
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    if (!StreamId.areIds(q, out, first, end)) {
+      return;
+    }
+    StreamId id = new StreamId();
+    int released = 0;
+    for (int i = first; i < end; i++) {
+      released += id.isId(q, i) && release(stream, group, id) ? 1 : 0;
+    }
+    if (released > 0) {
+      stream.tidy();
+      q.db().changedGroups(entry, "");
+      q.db().ready(entry);
+    }
+    out.integer(released);
+  }
+
+  private @Nullable String parse() {
+    try {
+      mode = Mode.valueOf(q.text(3, 10).toUpperCase(Locale.ROOT));
+    } catch (IllegalArgumentException none) {
+      return "ERR mode must be SILENT, FAIL, or FATAL";
+    }
+    for (int i = 4; i < q.argc(); i++) {
+      boolean hasOperand = i + 1 < q.argc();
+      if (q.is(i, "ids") && hasOperand) {
+        if (!q.isLong(i + 1) || q.longAt(i + 1) < 1 || q.longAt(i + 1) > Integer.MAX_VALUE) {
+          return "ERR numids must be a positive integer";
+        }
+        first = i + 2;
+        if (q.longAt(i + 1) > q.argc() - first) {
+          return "ERR number of IDs doesn't match numids";
+        }
+        end = first + (int) q.longAt(i + 1);
+        i = end - 1;
+      } else if (q.is(i, "force")) {
+        isForced = true;
+      } else if (q.is(i, "retrycount") && hasOperand) {
+        i++;
+        if (!q.isLong(i)) {
+          return Errors.NOT_INTEGER;
+        }
+        deliveries = q.longAt(i);
+        if (deliveries < 0) {
+          return "ERR Invalid RETRYCOUNT value, must be >= 0";
+        }
+      } else {
+        return "ERR Unrecognized XNACK option '" + q.textOfC(i) + "'";
+      }
+    }
+    return first == 0 ? "ERR syntax error, expected IDS keyword" : null;
+  }
+
+  /** Releases an entry if it is pending, or may become so. */
+  private boolean release(StreamValue stream, ConsumerGroup group, StreamId id) {
+    if (group.findPending(id.ms, id.seq)) {
+      group.release(count(group.deliveries()));
+      return true;
+    }
+    if (isForced && stream.cursor().find(id.ms, id.seq)) {
+      group.addReleased(id.ms, id.seq, count(0));
+      return true;
+    }
+    return false;
+  }
+
+  private long count(long before) {
+    if (deliveries != NOT_GIVEN) {
+      return deliveries;
+    }
+    return switch (mode) {
+      case SILENT -> Math.max(0, before - 1);
+      case FAIL -> before;
+      case FATAL -> Long.MAX_VALUE;
+    };
+  }
+}

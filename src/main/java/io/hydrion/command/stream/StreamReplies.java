@@ -1,0 +1,81 @@
+package io.hydrion.command.stream;
+
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.stream.StreamCursor;
+import io.hydrion.store.stream.StreamValue;
+
+/** Replies shared by several stream commands. */
+final class StreamReplies {
+  private StreamReplies() {}
+
+  /** The entry at a cursor: its ID, its fields and values. */
+  static void entry(RespWriter out, StreamCursor at) {
+    out.array(2);
+    idAndFields(out, at);
+  }
+
+  /** As above, with its idle time in ms and its delivery count. */
+  static void entry(RespWriter out, StreamCursor at, long idle, long deliveries) {
+    out.array(4);
+    idAndFields(out, at);
+    out.integer(idle);
+    out.integer(deliveries);
+  }
+
+  private static void idAndFields(RespWriter out, StreamCursor at) {
+    out.bulkPair(at.ms(), at.seq());
+    out.array(2L * at.openFields());
+    while (at.nextField()) {
+      out.bulk(at.bytes(), at.fieldOffset(), at.fieldLength());
+      out.bulk(at.bytes(), at.valueOffset(), at.valueLength());
+    }
+  }
+
+  /** At most this many entries within an inclusive range of IDs. */
+  static void range(
+      RespWriter out,
+      StreamValue stream,
+      StreamId start,
+      StreamId end,
+      long most,
+      boolean reverse) {
+    StreamCursor cursor = stream.cursor();
+    cursor.seek(start.ms, start.seq, end.ms, end.seq, false);
+    long n = cursor.count(most);
+    out.array(n);
+    cursor.seek(start.ms, start.seq, end.ms, end.seq, reverse);
+    for (long i = 0; i < n && cursor.next(); i++) {
+      entry(out, cursor);
+    }
+  }
+
+  static void noGroup(Request request, RespWriter out, int key, int group, String rest) {
+    out.error(
+        "NOGROUP No such key '"
+            + request.textOfC(key)
+            + "' or consumer group '"
+            + request.textOfC(group)
+            + "'"
+            + rest);
+  }
+
+  static void noGroupOfKey(Request request, RespWriter out, int key, int group) {
+    out.error(
+        "NOGROUP No such consumer group '"
+            + request.textOfC(group)
+            + "' for key name '"
+            + request.textOfC(key)
+            + "'");
+  }
+
+  /** Replies with the error for a subcommand with the wrong arguments. */
+  static void misuse(Request request, RespWriter out, String container) {
+    out.error(
+        "ERR unknown subcommand or wrong number of arguments for '"
+            + request.textOfC(1)
+            + "'. Try "
+            + container
+            + " HELP.");
+  }
+}

@@ -1,0 +1,300 @@
+package io.hydrion.command.stream;
+
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.stream.StreamValue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The options of XADD and XTRIM: how to trim the stream, and for XADD also the new entry's ID and
+ * idempotent ID.
+ */
+final class TrimOptions {
+  private static final String TWO_STRATEGIES =
+      "ERR syntax error, MAXLEN and MINID options at the same time are not compatible";
+
+  /** The default LIMIT of approximate trimming, in full blocks. */
+  private static final long BLOCKS = 100;
+
+  private static final long LIMIT_DEFAULT = 10_000;
+  private static final long LIMIT_MAX = 1_000_000;
+
+  /** Returned by a parser that has replied an error. */
+  static final int REFUSED = -1;
+
+  private static final String MARKED_TWICE =
+      "ERR syntax error, IDMP/IDMPAUTO specified multiple times";
+
+  private enum Strategy {
+    NONE,
+    LENGTH,
+    ID
+  }
+
+  /** The ID of the new entry, unless it is {@code *}. */
+  final StreamId id = new StreamId();
+
+  boolean hasId;
+  boolean onlyIfThere;
+
+  /** The position of the producer's name after IDMP or IDMPAUTO; 0: none. */
+  int producer;
+
+  /** Whether the server computes the idempotent ID from the content. */
+  boolean isMarkedByContent;
+
+  private @Nullable EntryReferences references;
+  private Strategy strategy = Strategy.NONE;
+  private boolean isRough;
+  private boolean hasLimit;
+  private long limit;
+  private long length;
+  private final StreamId lowest = new StreamId();
+
+  /** Parses the options of XADD after the key; returns the position of the ID, or REFUSED. */
+  int parseAdd(Request request, RespWriter out) {
+    int i = 2;
+    for (; i < request.argc() && !request.is(i, "*"); i++) {
+      if (request.is(i, "nomkstream")) {
+        onlyIfThere = true;
+        continue;
+      }
+      if (references == null && EntryReferences.at(request, i) != null) {
+        references = EntryReferences.at(request, i);
+        continue;
+      }
+      int markEnd = mark(request, out, i);
+      if (markEnd != i) {
+        if (markEnd == REFUSED) {
+          return REFUSED;
+        }
+        i = markEnd;
+        continue;
+      }
+      int end = option(request, out, i);
+      if (end == REFUSED) {
+        return REFUSED;
+      }
+      if (end == i) {
+        if (!id.parseOpen(request, out, i)) {
+          return REFUSED;
+        }
+        hasId = true;
+        if (producer != 0 && !request.isReplaying()) {
+          out.error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+          return REFUSED;
+        }
+        break;
+      }
+      i = end;
+    }
+    return isSensible(request, out, true) ? i : REFUSED;
+  }
+
+  /**
+   * Parses IDMP or IDMPAUTO; returns its last argument, {@code i} if it is another word, or
+   * REFUSED.
+   */
+  private int mark(Request request, RespWriter out, int i) {
+    boolean isAuto = request.is(i, "idmpauto");
+    int operands = isAuto ? 1 : 2;
+    if (!isAuto && !request.is(i, "idmp") || i + operands >= request.argc()) {
+      return i;
+    }
+    String error = null;
+    String option = isAuto ? "IDMPAUTO" : "IDMP";
+    if (producer != 0) {
+      error = MARKED_TWICE;
+    } else if (request.length(i + 1) == 0) {
+      error = "ERR syntax error, " + option + " requires a non-empty producer ID";
+    } else if (!isAuto && request.length(i + 2) == 0) {
+      error = "ERR syntax error, IDMP requires a non-empty idempotent ID";
+    }
+    if (error != null) {
+      out.error(error);
+      return REFUSED;
+    }
+    producer = i + 1;
+    isMarkedByContent = isAuto;
+    return i + operands;
+  }
+
+  /** Parses the options of XTRIM after the key; false: the error has been replied. */
+  boolean parseTrim(Request request, RespWriter out) {
+    for (int i = 2; i < request.argc(); i++) {
+      if (references == null && EntryReferences.at(request, i) != null) {
+        references = EntryReferences.at(request, i);
+        continue;
+      }
+      int end = option(request, out, i);
+      if (end == REFUSED) {
+        return false;
+      }
+      if (end == i) {
+        out.error(Errors.SYNTAX);
+        return false;
+      }
+      i = end;
+    }
+    return isSensible(request, out, false);
+  }
+
+  /** Parses an option; returns its last argument, {@code i} if it is another word, or REFUSED. */
+  private int option(Request request, RespWriter out, int i) {
+    if (i + 1 >= request.argc()) {
+      return i;
+    }
+    if (request.is(i, "limit")) {
+      return limit(request, out, i + 1) ? i + 1 : REFUSED;
+    }
+    boolean byLength = request.is(i, "maxlen");
+    if (!byLength && !request.is(i, "minid")) {
+      return i;
+    }
+    if (strategy != Strategy.NONE) {
+      out.error(TWO_STRATEGIES);
+      return REFUSED;
+    }
+    int at = i + 1;
+    if (at + 1 < request.argc() && (request.is(at, "~") || request.is(at, "="))) {
+      isRough = request.is(at, "~");
+      at++;
+    }
+    strategy = byLength ? Strategy.LENGTH : Strategy.ID;
+    boolean parsed = byLength ? length(request, out, at) : lowest.parse(request, out, at);
+    return parsed ? at : REFUSED;
+  }
+
+  private boolean length(Request request, RespWriter out, int i) {
+    if (!request.isLong(i)) {
+      out.error(Errors.NOT_INTEGER);
+      return false;
+    }
+    length = request.longAt(i);
+    if (length < 0) {
+      out.error("ERR The MAXLEN argument must be >= 0.");
+      return false;
+    }
+    return true;
+  }
+
+  private boolean limit(Request request, RespWriter out, int i) {
+    if (!request.isLong(i)) {
+      out.error(Errors.NOT_INTEGER);
+      return false;
+    }
+    limit = request.longAt(i);
+    if (limit < 0) {
+      out.error("ERR The LIMIT argument must be >= 0.");
+      return false;
+    }
+    hasLimit = true;
+    return true;
+  }
+
+  private boolean isSensible(Request request, RespWriter out, boolean isAdd) {
+    String error = null;
+    if (limit != 0 && strategy == Strategy.NONE) {
+      error = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
+    } else if (!isAdd && strategy == Strategy.NONE) {
+      error = "ERR syntax error, XTRIM must be called with a trimming strategy";
+    } else if (hasLimit && !isRough && !request.isReplaying()) {
+      error = "ERR syntax error, LIMIT cannot be used without the special ~ option";
+    }
+    if (error != null) {
+      out.error(error);
+      return false;
+    }
+    if (request.isReplaying()) {
+      limit = 0; // Redis keeps LIMIT in its log, although the exact result has been logged
+    } else if (!hasLimit && isRough) {
+      long entries = request.settings().streamNodeMaxEntries();
+      limit = entries <= 0 ? LIMIT_DEFAULT : Math.min(entries, LIMIT_MAX / BLOCKS) * BLOCKS;
+    }
+    return true;
+  }
+
+  /** Whether the result of trimming depends on the stream's memory layout. */
+  boolean isRough() {
+    return isRough;
+  }
+
+  /**
+   * Logs the result of the command: the length or first ID that the stream has been trimmed to, and
+   * the ID of the new entry.
+   *
+   * @param idAt the position of the ID; the number of all arguments when there is none
+   */
+  void name(Request request, StreamValue stream, int idAt) {
+    int limits = 0;
+    for (int i = 2; i < idAt; i = end(request, i)) {
+      limits += request.is(i, "limit") ? 1 : 0;
+    }
+    Effects effect = request.effect(request.argc() - 2 * limits).name(request).argument(request, 1);
+    for (int i = 2; i < idAt; i = end(request, i)) {
+      int end = end(request, i);
+      if (isRough && end == i + 3 && !request.is(i, "idmp")) {
+        effect.argument(request, i).word("=");
+        if (isSelective()) {
+          effect.argument(request, end - 1);
+        } else {
+          nameThreshold(effect, stream);
+        }
+      } else if (!request.is(i, "limit")) {
+        effect.arguments(request, i, end);
+      }
+    }
+    if (idAt < request.argc()) {
+      effect.id(id.ms, id.seq).arguments(request, idAt + 1, request.argc());
+    }
+  }
+
+  private void nameThreshold(Effects effect, StreamValue stream) {
+    if (strategy == Strategy.LENGTH) {
+      effect.number(stream.size());
+    } else if (stream.size() > 0) {
+      effect.id(stream.firstMs(), stream.firstSeq());
+    } else {
+      effect.id(StreamId.HIGHEST, StreamId.HIGHEST);
+    }
+  }
+
+  /** The end of the option that begins at a position. */
+  private static int end(Request request, int i) {
+    if (request.is(i, "nomkstream") || EntryReferences.at(request, i) != null) {
+      return i + 1;
+    }
+    if (request.is(i, "idmp") || request.is(i, "idmpauto")) {
+      return request.is(i, "idmp") ? i + 3 : i + 2;
+    }
+    return request.is(i + 1, "~") || request.is(i + 1, "=") ? i + 3 : i + 2;
+  }
+
+  /**
+   * Whether consumer groups determine what is deleted: each entry is checked, and trimming is
+   * exact.
+   */
+  private boolean isSelective() {
+    return references == EntryReferences.DELETE || references == EntryReferences.RESPECT;
+  }
+
+  /** Trims a stream; returns how many entries were deleted. */
+  long trim(StreamValue stream) {
+    EntryReferences policy = references;
+    if (policy != null && isSelective() && strategy != Strategy.NONE) {
+      return stream.trimAllowed(
+          strategy == Strategy.ID,
+          length,
+          lowest.ms,
+          lowest.seq,
+          (ms, seq) -> policy.allow(stream, ms, seq));
+    }
+    return switch (strategy) {
+      case NONE -> 0;
+      case LENGTH -> stream.trimTo(length, isRough, limit);
+      case ID -> stream.trimBelow(lowest.ms, lowest.seq, isRough, limit);
+    };
+  }
+}

@@ -1,0 +1,643 @@
+package io.hydrion.command.string;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.algorithm.BitField;
+import io.hydrion.algorithm.BitField.Overflow;
+import io.hydrion.algorithm.Bits;
+import io.hydrion.commandspec.KeyFinders;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.memory.Heap;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.ElementVisitor;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Bitmaps: strings as arrays of bits, starting with the highest bit of the first byte. */
+public final class BitmapCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "BITCOUNT",
+                  -2,
+                  "bitmap",
+                  "2.6.0",
+                  READONLY,
+                  "key index=[start [end [BYTE | BIT]^7.0.0]]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("bitmap")
+              .complexity("O(N), N = bytes looked at")
+              .summary("Counts the bits that are set in a string.")
+              .history("7.0.0", "ranges in bytes or bits")
+              .history("8.0.0", "ranges without an end, as in Valkey")
+              .run(BitmapCommands::bitcount),
+          row(
+                  "BITFIELD",
+                  -2,
+                  "bitmap",
+                  "3.2.0",
+                  WRITE | DENYOOM,
+                  "key operation=[GET encoding offset | write=<[OVERFLOW <WRAP | SAT | FAIL>]"
+                      + " write_operation=<SET encoding offset value:integer | INCRBY encoding"
+                      + " offset increment>>] [...]")
+              .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
+              .note("its operations can read and write")
+              .keysBy(KeyFinders::bitfield)
+              .acl("bitmap")
+              .complexity("O(1) an operation")
+              .summary("Reads and changes integers of any bit width in a string.")
+              .event("setbit")
+              .run(BitmapCommands::bitfield),
+          row(
+                  "BITFIELD_RO",
+                  -2,
+                  "bitmap",
+                  "6.0.0",
+                  READONLY | FAST,
+                  "key [GET encoding offset [GET encoding offset ...]]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("bitmap")
+              .complexity("O(1) an operation")
+              .summary("Reads integers of any bit width in a string.")
+              .run(BitmapCommands::bitfieldRo),
+          row(
+                  "BITOP",
+                  -4,
+                  "bitmap",
+                  "2.6.0",
+                  WRITE | DENYOOM,
+                  "operation=<AND | OR | XOR | NOT | DIFF^8.2.0 | DIFF1^8.2.0 | ANDOR^8.2.0 |"
+                      + " ONE^8.2.0> destkey key [key ...]")
+              .keys(2, 2, 1, "OW UPDATE")
+              .keys(3, -1, 1, "RO ACCESS")
+              .acl("bitmap")
+              .complexity("O(N), N = bytes of the longest string")
+              .summary("Applies a bitwise operation to strings and stores the result.")
+              .history("8.2.0", "operations DIFF, DIFF1, ANDOR and ONE")
+              .event("set")
+              .run(BitmapCommands::bitop),
+          row(
+                  "BITPOS",
+                  -3,
+                  "bitmap",
+                  "2.8.7",
+                  READONLY,
+                  "key bit index=[start end_index=[end [BYTE | BIT]^7.0.0]]")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("bitmap")
+              .complexity("O(N), N = bytes looked at")
+              .summary("Finds the first bit that is 0 or 1.")
+              .history("7.0.0", "ranges in bytes or bits")
+              .run(BitmapCommands::bitpos),
+          row("GETBIT", 3, "bitmap", "2.2.0", READONLY | FAST, "key offset")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("bitmap")
+              .complexity("O(1)")
+              .summary("Reads the bit at an offset.")
+              .run(BitmapCommands::getbit),
+          row("SETBIT", 4, "bitmap", "2.2.0", WRITE | DENYOOM, "key offset value:integer")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("bitmap")
+              .complexity("O(1)")
+              .summary("Sets or clears the bit at an offset and returns its old value.")
+              .event("setbit")
+              .run(BitmapCommands::setbit));
+
+  private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";
+  private static final String BAD_BIT = "ERR bit is not an integer or out of range";
+  private static final String BAD_TYPE =
+      "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but"
+          + " i64 is.";
+
+  /** No argument for an offset. */
+  private static final long NONE = -1;
+
+  private BitmapCommands() {}
+
+  private static void bitcount(Request request, RespWriter out) {
+    int argc = request.argc();
+    if (argc > 5) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    if ((argc > 2 && !request.isLong(2)) || (argc > 3 && !request.isLong(3))) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    boolean inBits = argc == 5 && request.is(4, "bit");
+    if (argc == 5 && !inBits && !request.is(4, "byte")) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+      return;
+    }
+    if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    int at = entry.valueOffset();
+    int length = entry.valueLength();
+    if (argc == 2) {
+      out.integer(Bits.count(entry.bytes(), at, at + length));
+      return;
+    }
+    long start = request.longAt(2);
+    long end = argc == 3 ? -1 : request.longAt(3);
+    if (start < 0 && end < 0 && start > end) {
+      out.integer(0);
+      return;
+    }
+    long total = inBits ? length * 8L : length;
+    start = first(start, total);
+    end = last(end, total);
+    if (start > end) {
+      out.integer(0);
+    } else if (inBits) {
+      out.integer(Bits.countBits(entry.bytes(), at, start, end));
+    } else {
+      out.integer(Bits.count(entry.bytes(), at + (int) start, at + (int) end + 1));
+    }
+  }
+
+  /** The index at which a range starts; negative indexes count from the end. */
+  private static long first(long start, long total) {
+    return start < 0 ? Math.max(0, start + total) : start;
+  }
+
+  /** The index at which a range ends. */
+  private static long last(long end, long total) {
+    return Math.min(total - 1, end < 0 ? Math.max(0, end + total) : end);
+  }
+
+  private static void bitfield(Request request, RespWriter out) {
+    List<FieldOperation> operations = parseOperations(request, out);
+    if (operations == null) {
+      return;
+    }
+    if (operations.stream().allMatch(operation -> operation.kind == Kind.GET)) {
+      readFields(request, out, operations);
+    } else {
+      changeFields(request, out, operations);
+    }
+  }
+
+  private static void bitfieldRo(Request request, RespWriter out) {
+    List<FieldOperation> operations = parseOperations(request, out);
+    if (operations == null) {
+      return;
+    }
+    if (operations.stream().allMatch(operation -> operation.kind == Kind.GET)) {
+      readFields(request, out, operations);
+    } else {
+      out.error("ERR BITFIELD_RO only supports the GET subcommand");
+    }
+  }
+
+  private enum Kind {
+    GET,
+    SET,
+    INCREMENT
+  }
+
+  /** One operation of BITFIELD. */
+  private record FieldOperation(
+      Kind kind, Overflow overflow, boolean signed, int bits, long offset, long operand) {
+    long last() {
+      return offset + bits - 1;
+    }
+
+    long read(byte[] a, int off, int len) {
+      long value = BitField.get(a, off, len, offset, bits);
+      return signed ? BitField.signed(value, bits) : value;
+    }
+  }
+
+  /**
+   * Parses the operations after the key; null when they are invalid, and then the error has been
+   * replied.
+   */
+  private static @Nullable List<FieldOperation> parseOperations(Request request, RespWriter out) {
+    List<FieldOperation> operations = new ArrayList<>();
+    Overflow overflow = Overflow.WRAP;
+    int i = 2;
+    while (i < request.argc()) {
+      int rest = request.argc() - i - 1;
+      if (request.is(i, "overflow") && rest >= 1) {
+        Overflow given = overflow(request, i + 1);
+        if (given == null) {
+          out.error("ERR Invalid OVERFLOW type specified");
+          return null;
+        }
+        overflow = given;
+        i += 2;
+        continue;
+      }
+      Kind kind = kind(request, i, rest);
+      if (kind == null) {
+        out.error(Errors.SYNTAX);
+        return null;
+      }
+      FieldOperation operation = parseOperation(request, out, i, kind, overflow);
+      if (operation == null) {
+        return null;
+      }
+      operations.add(operation);
+      i += kind == Kind.GET ? 3 : 4;
+    }
+    return operations;
+  }
+
+  private static @Nullable Overflow overflow(Request request, int i) {
+    if (request.is(i, "wrap")) {
+      return Overflow.WRAP;
+    }
+    if (request.is(i, "sat")) {
+      return Overflow.SATURATE;
+    }
+    return request.is(i, "fail") ? Overflow.FAIL : null;
+  }
+
+  private static @Nullable Kind kind(Request request, int i, int rest) {
+    if (request.is(i, "get") && rest >= 2) {
+      return Kind.GET;
+    }
+    if (request.is(i, "set") && rest >= 3) {
+      return Kind.SET;
+    }
+    return request.is(i, "incrby") && rest >= 3 ? Kind.INCREMENT : null;
+  }
+
+  private static @Nullable FieldOperation parseOperation(
+      Request request, RespWriter out, int i, Kind kind, Overflow overflow) {
+    int type = request.length(i + 1) == 0 ? 0 : request.bytes()[request.offset(i + 1)];
+    boolean signed = type == 'i';
+    int at = request.offset(i + 1) + 1;
+    int length = request.length(i + 1) - 1;
+    long bits =
+        (signed || type == 'u') && Bytes.isLong(request.bytes(), at, length)
+            ? Bytes.parseLong(request.bytes(), at, length)
+            : 0;
+    if (bits < 1 || bits > (signed ? 64 : 63)) {
+      out.error(BAD_TYPE);
+      return null;
+    }
+    long offset = bitOffset(request, i + 2, (int) bits);
+    if (offset == NONE) {
+      out.error(BAD_OFFSET);
+      return null;
+    }
+    if (kind != Kind.GET && !request.isLong(i + 3)) {
+      out.error(Errors.NOT_INTEGER);
+      return null;
+    }
+    long operand = kind == Kind.GET ? 0 : request.longAt(i + 3);
+    return new FieldOperation(kind, overflow, signed, (int) bits, offset, operand);
+  }
+
+  /**
+   * The bit offset at an argument, or NONE.
+   *
+   * @param bits if not 0, an offset after a # counts integers of this many bits
+   */
+  private static long bitOffset(Request request, int i, int bits) {
+    int at = request.offset(i);
+    int length = request.length(i);
+    boolean counts = bits > 0 && length > 0 && request.bytes()[at] == '#';
+    if (counts) {
+      at++;
+      length--;
+    }
+    if (!Bytes.isLong(request.bytes(), at, length)) {
+      return NONE;
+    }
+    long offset = Bytes.parseLong(request.bytes(), at, length);
+    if (counts) {
+      offset *= bits; // may overflow, as in Redis
+    }
+    return offset >= 0 && offset >>> 3 < request.settings().protoMaxBulkLen() ? offset : NONE;
+  }
+
+  private static void readFields(Request request, RespWriter out, List<FieldOperation> operations) {
+    Entry entry = request.key(1);
+    boolean found = request.db().read(entry);
+    if (found && !request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    out.array(operations.size());
+    for (FieldOperation operation : operations) {
+      out.integer(
+          found ? operation.read(entry.bytes(), entry.valueOffset(), entry.valueLength()) : 0);
+    }
+  }
+
+  private static void changeFields(
+      Request request, RespWriter out, List<FieldOperation> operations) {
+    long last = 0;
+    for (FieldOperation operation : operations) {
+      if (operation.kind != Kind.GET) {
+        last = Math.max(last, operation.last());
+      }
+    }
+    Entry entry = request.key(1);
+    if (request.db().write(entry) && !request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (isBeyondRecord(last)) {
+      out.error(Errors.STRING_TOO_LONG);
+      return;
+    }
+    boolean grown = reach(request, entry, last);
+    out.array(operations.size());
+    int changes = 0;
+    for (FieldOperation operation : operations) {
+      changes += perform(out, entry, operation, grown) ? 1 : 0;
+    }
+    if (changes > 0) {
+      request.db().changedValue(entry, changes);
+    } else if (grown) {
+      request.logAsSent(); // failed operations may have extended the string, as in Redis
+    }
+  }
+
+  /** Runs an operation and replies with its result; returns whether it counts as a change. */
+  private static boolean perform(
+      RespWriter out, Entry entry, FieldOperation operation, boolean grown) {
+    byte[] a = entry.bytes();
+    int at = entry.valueOffset();
+    int bits = operation.bits;
+    long old = operation.read(a, at, entry.valueLength());
+    if (operation.kind == Kind.GET) {
+      out.integer(old);
+      return false;
+    }
+    boolean increments = operation.kind == Kind.INCREMENT;
+    long base = increments ? old : operation.operand;
+    long increment = increments ? operation.operand : 0;
+    int overflow = BitField.overflow(operation.signed, base, increment, bits);
+    if (overflow != 0 && operation.overflow == Overflow.FAIL) {
+      out.nil();
+      return false;
+    }
+    long value =
+        BitField.result(operation.signed, base, increment, bits, operation.overflow, overflow);
+    out.integer(increments ? value : old);
+    BitField.set(a, at, operation.offset, bits, value);
+    return grown || value != old;
+  }
+
+  private static boolean isBeyondRecord(long bit) {
+    return bit >>> 3 > Integer.MAX_VALUE - (1 << 20);
+  }
+
+  /** Extends a string with zeros to include a bit; returns whether it has grown. */
+  private static boolean reach(Request request, Entry entry, long bit) {
+    int length = entry.exists() ? entry.valueLength() : 0;
+    int needed = (int) (bit >>> 3) + 1;
+    boolean grows = needed > length;
+    request.db().resizeQuietly(entry, Math.max(needed, length), Encoding.EDITED);
+    if (grows) {
+      int start = entry.valueOffset();
+      Arrays.fill(entry.bytes(), start + length, start + needed, (byte) 0);
+    }
+    return grows;
+  }
+
+  /** The operations of BITOP; those that treat one source differently take the first. */
+  private enum Combination {
+    AND(1),
+    OR(1),
+    XOR(1),
+    NOT(1),
+    DIFF(2),
+    DIFF1(2),
+    ANDOR(2),
+    ONE(1);
+
+    final int sourcesMin;
+
+    Combination(int sourcesMin) {
+      this.sourcesMin = sourcesMin;
+    }
+  }
+
+  private static void bitop(Request request, RespWriter out) {
+    Combination combination = combination(request);
+    if (combination == null) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    if (combination == Combination.NOT && request.argc() != 4) {
+      out.error("ERR BITOP NOT must be called with a single source key.");
+      return;
+    }
+    if (request.argc() - 3 < combination.sourcesMin) {
+      out.error("ERR BITOP " + combination + " must be called with at least two source keys.");
+      return;
+    }
+    int longest = 0;
+    for (int i = 3; i < request.argc(); i++) {
+      Entry entry = request.key(i);
+      if (request.db().read(entry)) {
+        if (!request.isString(entry)) {
+          out.error(Errors.WRONG_TYPE);
+          return;
+        }
+        longest = Math.max(longest, entry.valueLength());
+      }
+    }
+    byte[] result = combine(request, combination, longest);
+    Entry target = request.key(2);
+    if (longest > 0) {
+      request.db().write(target);
+      request.db().newString(target, longest, Encoding.EDITED, Partition.NEVER);
+      System.arraycopy(result, 0, target.bytes(), target.valueOffset(), longest);
+    } else if (request.db().peek(target)) {
+      request.db().delete(target, "del");
+    }
+    out.integer(longest);
+  }
+
+  private static @Nullable Combination combination(Request request) {
+    for (Combination one : Combination.values()) {
+      if (request.is(1, one.name().toLowerCase(Locale.ROOT))) {
+        return one;
+      }
+    }
+    return null;
+  }
+
+  private static byte[] combine(Request request, Combination combination, int length) {
+    byte[] result = zeros(length);
+    switch (combination) {
+      case AND -> combine(request, Bits.Operator.AND, result, 3);
+      case OR -> combine(request, Bits.Operator.OR, result, 3);
+      case XOR -> combine(request, Bits.Operator.XOR, result, 3);
+      case NOT -> {
+        combine(request, Bits.Operator.OR, result, 3);
+        Bits.invert(result, length);
+      }
+      case DIFF -> combine(request, Bits.Operator.AND_NOT, result, 3);
+      case DIFF1 -> {
+        combine(request, Bits.Operator.OR, result, 4);
+        add(request, 3, (a, at, n) -> Bits.combine(Bits.Operator.AND_NOT, result, a, at, n));
+      }
+      case ANDOR -> {
+        combine(request, Bits.Operator.OR, result, 4);
+        add(request, 3, (a, at, n) -> Bits.combine(Bits.Operator.AND, result, a, at, n));
+      }
+      case ONE -> {
+        byte[] again = zeros(length);
+        for (int i = 3; i < request.argc(); i++) {
+          add(request, i, (a, at, n) -> Bits.countOnce(result, again, a, at, n));
+        }
+        Bits.combine(Bits.Operator.AND_NOT, result, again, 0, length);
+      }
+    }
+    return result;
+  }
+
+  /** Combines sources, starting at an argument; the first one is copied to the result. */
+  private static void combine(Request request, Bits.Operator operator, byte[] result, int from) {
+    add(request, from, (a, at, n) -> System.arraycopy(a, at, result, 0, n));
+    for (int i = from + 1; i < request.argc(); i++) {
+      add(request, i, (a, at, n) -> Bits.combine(operator, result, a, at, n));
+    }
+  }
+
+  /** Passes on a source, an empty one for a missing key. */
+  private static void add(Request request, int i, ElementVisitor to) {
+    Entry entry = request.key(i);
+    boolean found = request.db().peek(entry);
+    to.visit(
+        found ? entry.bytes() : Bytes.EMPTY,
+        found ? entry.valueOffset() : 0,
+        found ? entry.valueLength() : 0);
+  }
+
+  private static byte[] zeros(int length) {
+    byte[] zeros = Heap.tryBytes(length);
+    if (zeros == null) {
+      throw new StoreFullException(length);
+    }
+    return zeros;
+  }
+
+  private static void bitpos(Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    long bit = request.longAt(2);
+    if (bit != 0 && bit != 1) {
+      out.error("ERR The bit argument must be 1 or 0.");
+      return;
+    }
+    int argc = request.argc();
+    if (argc > 6) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    if (argc > 3 && !request.isLong(3)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    boolean inBits = argc == 6 && request.is(5, "bit");
+    if (argc == 6 && !inBits && !request.is(5, "byte")) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    if (argc > 4 && !request.isLong(4)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(bit == 0 ? 0 : -1);
+      return;
+    }
+    if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long total = inBits ? entry.valueLength() * 8L : entry.valueLength();
+    long start = first(argc > 3 ? request.longAt(3) : 0, total);
+    long end = last(argc > 4 ? request.longAt(4) : -1, total);
+    out.integer(position(entry, start, end, inBits, bit == 1, argc > 4));
+  }
+
+  /**
+   * The position of the first bit with the given value in a range, or -1. Without an explicit end,
+   * zeros are assumed to follow the string.
+   */
+  private static long position(
+      Entry entry, long start, long end, boolean inBits, boolean one, boolean endGiven) {
+    if (start > end) {
+      return -1;
+    }
+    long firstBit = inBits ? start : start * 8;
+    long lastBit = inBits ? end : end * 8 + 7;
+    long found = Bits.find(entry.bytes(), entry.valueOffset(), firstBit, lastBit, one);
+    return found < 0 && !one && !endGiven ? lastBit + 1 : found;
+  }
+
+  private static void getbit(Request request, RespWriter out) {
+    long offset = bitOffset(request, 2, 0);
+    if (offset == NONE) {
+      out.error(BAD_OFFSET);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+    } else if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(BitField.get(entry.bytes(), entry.valueOffset(), entry.valueLength(), offset, 1));
+    }
+  }
+
+  private static void setbit(Request request, RespWriter out) {
+    long offset = bitOffset(request, 2, 0);
+    if (offset == NONE) {
+      out.error(BAD_OFFSET);
+      return;
+    }
+    if (!request.isLong(3) || (request.longAt(3) & ~1) != 0) {
+      out.error(BAD_BIT);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (request.db().write(entry) && !request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    if (isBeyondRecord(offset)) {
+      out.error(Errors.STRING_TOO_LONG);
+      return;
+    }
+    boolean grown = reach(request, entry, offset);
+    long bit = request.longAt(3);
+    long old = BitField.get(entry.bytes(), entry.valueOffset(), entry.valueLength(), offset, 1);
+    if (grown || bit != old) {
+      BitField.set(entry.bytes(), entry.valueOffset(), offset, 1, bit);
+      request.db().changedValue(entry);
+    }
+    out.integer(old);
+  }
+}

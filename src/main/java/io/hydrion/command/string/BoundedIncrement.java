@@ -1,0 +1,290 @@
+package io.hydrion.command.string;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.LongDouble;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** INCREX: adds to a number within bounds, and sets the key's expiry. */
+public final class BoundedIncrement {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "INCREX",
+                  -2,
+                  "string",
+                  "8.8.0",
+                  WRITE | DENYOOM | FAST,
+                  "key increment=[BYFLOAT float:double | BYINT integer:integer] [LBOUND lowerbound]"
+                      + " [UBOUND upperbound] [SATURATE] expiration=[EX seconds | PX milliseconds |"
+                      + " EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Adds to a number within optional bounds, and can set its expiry.")
+              .event("incrby")
+              .run((request, out) -> new BoundedIncrement(request, out).run()));
+
+  private final Request q;
+  private final RespWriter out;
+
+  /** The position of each option's operand; 0: not given. */
+  private int byInteger;
+
+  private int byFloat;
+  private int lower;
+  private int upper;
+  private int time;
+  private int unit;
+  private boolean saturates;
+  private boolean persists;
+  private boolean onlyWithoutExpiry;
+
+  private BoundedIncrement(Request request, RespWriter out) {
+    this.q = request;
+    this.out = out;
+  }
+
+  private void run() {
+    String error = parse();
+    if (error != null) {
+      out.error(error);
+      return;
+    }
+    long deadline = Partition.NEVER;
+    if (time != 0) {
+      deadline = ExpireOptions.deadline(q, out, time, unit);
+      if (deadline == ExpireOptions.REFUSED) {
+        return;
+      }
+    }
+    Entry entry = q.key(1);
+    if (q.db().write(entry) && !q.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    byte[] sum = byFloat == 0 ? addInteger(entry) : addFloat(entry);
+    if (sum != null) {
+      store(entry, sum, deadline);
+    }
+  }
+
+  // ---- options
+
+  /** Parses the options; returns the error if they are invalid. */
+  private @Nullable String parse() {
+    for (int i = 2; i < q.argc(); i++) {
+      boolean hasOperand = i + 1 < q.argc();
+      if (q.is(i, "saturate") && !saturates) {
+        saturates = true;
+      } else if (q.is(i, "enx") && !onlyWithoutExpiry && !persists) {
+        onlyWithoutExpiry = true;
+      } else if (q.is(i, "persist") && time == 0 && !persists && !onlyWithoutExpiry) {
+        persists = true;
+      } else if (!hasOperand || !parseOperand(i)) {
+        return Errors.SYNTAX;
+      } else {
+        i++;
+        String error = i == byInteger || i == byFloat ? incrementError() : null;
+        if (error != null) {
+          return error;
+        }
+      }
+    }
+    String error = boundsError();
+    if (error == null && onlyWithoutExpiry && time == 0) {
+      error = "ERR ENX flag requires an expiration";
+    }
+    return error;
+  }
+
+  private boolean parseOperand(int i) {
+    boolean isFirst = byInteger + byFloat == 0;
+    if (q.is(i, "byint") && isFirst) {
+      byInteger = i + 1;
+    } else if (q.is(i, "byfloat") && isFirst) {
+      byFloat = i + 1;
+    } else if (q.is(i, "lbound") && lower == 0) {
+      lower = i + 1;
+    } else if (q.is(i, "ubound") && upper == 0) {
+      upper = i + 1;
+    } else if (ExpireOptions.unit(q, i) != 0 && time == 0 && !persists) {
+      unit = ExpireOptions.unit(q, i);
+      time = i + 1;
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  private @Nullable String incrementError() {
+    if (byInteger != 0) {
+      return q.isLong(byInteger) ? null : "ERR Increment is not an integer or out of range";
+    }
+    LongDouble increment = floatAt(byFloat);
+    if (increment == null) {
+      return "ERR Increment is not a valid float";
+    }
+    return increment.finite() ? null : "ERR BYFLOAT increment cannot be Infinity";
+  }
+
+  private @Nullable String boundsError() {
+    String wrong = byFloat == 0 ? " is not an integer or out of range" : " is not a valid float";
+    if (lower != 0 && !isNumber(lower)) {
+      return "ERR LBOUND" + wrong;
+    }
+    if (upper != 0 && !isNumber(upper)) {
+      return "ERR UBOUND" + wrong;
+    }
+    boolean isInverted =
+        byFloat == 0 ? leastInteger() > mostInteger() : leastFloat().isAbove(mostFloat());
+    return isInverted ? "ERR LBOUND can't be greater than UBOUND" : null;
+  }
+
+  private boolean isNumber(int i) {
+    return byFloat == 0 ? q.isLong(i) : floatAt(i) != null;
+  }
+
+  private @Nullable LongDouble floatAt(int i) {
+    return LongDouble.parse(q.bytes(), q.offset(i), q.length(i));
+  }
+
+  private long leastInteger() {
+    return lower == 0 ? Long.MIN_VALUE : q.longAt(lower);
+  }
+
+  private long mostInteger() {
+    return upper == 0 ? Long.MAX_VALUE : q.longAt(upper);
+  }
+
+  private LongDouble leastFloat() {
+    LongDouble given = lower == 0 ? null : floatAt(lower);
+    return given == null ? LongDouble.MAX.negated() : given;
+  }
+
+  private LongDouble mostFloat() {
+    LongDouble given = upper == 0 ? null : floatAt(upper);
+    return given == null ? LongDouble.MAX : given;
+  }
+
+  // ---- sums
+
+  /** Replies with the sum and the amount added; returns the sum, or null when nothing changes. */
+  private byte @Nullable [] addInteger(Entry entry) {
+    long old = 0;
+    if (entry.exists()) {
+      if (!Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+        out.error(Errors.NOT_INTEGER);
+        return null;
+      }
+      old = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    }
+    long increment = byInteger == 0 ? 1 : q.longAt(byInteger);
+    long sum = old + increment;
+    boolean overflows = ((old ^ sum) & (increment ^ sum)) < 0;
+    if (overflows || sum > mostInteger() || sum < leastInteger()) {
+      if (!saturates) {
+        replyIntegers(old, 0);
+        return null;
+      }
+      boolean isAbove = overflows ? increment >= 0 : sum > mostInteger();
+      sum = isAbove ? mostInteger() : leastInteger();
+    }
+    long added = sum - old;
+    if (((sum ^ old) & (sum ^ added)) < 0) {
+      out.error("ERR applied increment would overflow");
+      return null;
+    }
+    replyIntegers(sum, added);
+    return Bytes.of(Long.toString(sum));
+  }
+
+  private void replyIntegers(long value, long added) {
+    out.array(2);
+    out.integer(value);
+    out.integer(added);
+  }
+
+  /** As {@link #addInteger}. */
+  private byte @Nullable [] addFloat(Entry entry) {
+    LongDouble old =
+        entry.exists()
+            ? LongDouble.parse(entry.bytes(), entry.valueOffset(), entry.valueLength())
+            : LongDouble.ZERO;
+    LongDouble increment = floatAt(byFloat);
+    if (old == null || increment == null) {
+      out.error(Errors.NOT_FLOAT);
+      return null;
+    }
+    if (!old.finite()) {
+      out.error("ERR value cannot be Infinity");
+      return null;
+    }
+    LongDouble sum = old.plus(increment);
+    boolean isAbove = sum.finite() ? sum.isAbove(mostFloat()) : !sum.negative();
+    if (isAbove || !sum.finite() || leastFloat().isAbove(sum)) {
+      if (!saturates) {
+        replyFloats(old, LongDouble.ZERO);
+        return null;
+      }
+      sum = isAbove ? mostFloat() : leastFloat();
+    }
+    LongDouble added = sum.plus(old.negated());
+    if (!added.finite()) {
+      out.error("ERR applied increment would be Infinity");
+      return null;
+    }
+    replyFloats(sum, added);
+    return Bytes.of(sum.toFixed());
+  }
+
+  private void replyFloats(LongDouble value, LongDouble added) {
+    out.array(2);
+    out.bulk(value.toFixed());
+    out.bulk(added.toFixed());
+  }
+
+  // ---- writing
+
+  private void store(Entry entry, byte[] sum, long deadline) {
+    boolean hasExpiry = entry.exists() && entry.hasExpiry();
+    boolean setsExpiry = time != 0 && !(onlyWithoutExpiry && hasExpiry);
+    if (setsExpiry && q.isPast(deadline)) {
+      if (entry.exists()) {
+        q.db().delete(entry, "del");
+        q.deletionEffect(1, q.settings().lazyfreeLazyExpire());
+      }
+      return;
+    }
+    q.db().resizeQuietly(entry, sum.length, byFloat == 0 ? Encoding.INT : Encoding.RAW);
+    System.arraycopy(sum, 0, entry.bytes(), entry.valueOffset(), sum.length);
+    if (setsExpiry || persists && hasExpiry) {
+      q.db().partition(entry).setExpiry(entry, deadline);
+    }
+    q.db().changed(entry, KeyspaceEvents.STRING, byFloat == 0 ? "incrby" : "incrbyfloat");
+    if (setsExpiry) {
+      q.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
+    } else if (persists && hasExpiry) {
+      q.db().signalChange(entry, KeyspaceEvents.GENERIC, "persist");
+    }
+    Effects effect = q.effect(setsExpiry ? 5 : persists ? 3 : 4);
+    effect.word("SET").argument(q, 1).bytes(sum);
+    if (setsExpiry) {
+      effect.word("PXAT").number(deadline);
+    } else if (!persists) {
+      effect.word("KEEPTTL");
+    }
+  }
+}

@@ -1,0 +1,444 @@
+package io.hydrion.command.string;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.algorithm.hll.HyperLogLog;
+import io.hydrion.algorithm.hll.SparseRegisters;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.util.Bytes;
+import java.util.Arrays;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** HyperLogLogs: strings that estimate the number of distinct elements added to them. */
+public final class HyperLogLogCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "PFADD",
+                  -2,
+                  "hyperloglog",
+                  "2.8.9",
+                  WRITE | DENYOOM | FAST,
+                  "key [element [element ...]]")
+              .keys(1, 1, 1, "RW INSERT")
+              .acl("hyperloglog")
+              .complexity("O(N), N = elements given")
+              .summary("Adds elements to a HyperLogLog.")
+              .event("pfadd")
+              .run(HyperLogLogCommands::pfadd),
+          row("PFCOUNT", -2, "hyperloglog", "2.8.9", READONLY | MAY_REPLICATE, "key [key ...]")
+              .keys(1, -1, 1, "RW ACCESS")
+              .note("it may store the value in another form")
+              .acl("hyperloglog")
+              .complexity("O(N), N = keys")
+              .summary("Estimates the number of distinct elements in HyperLogLogs.")
+              .run(HyperLogLogCommands::pfcount),
+          row("PFDEBUG", 3, "hyperloglog", "2.8.9", WRITE | DENYOOM | ADMIN, "subcommand key")
+              .keys(2, 2, 1, "RW ACCESS")
+              .acl("hyperloglog")
+              .complexity("by subcommand")
+              .summary("Provides tools for testing HyperLogLogs.")
+              .syscmd()
+              .run(HyperLogLogCommands::pfdebug),
+          row(
+                  "PFMERGE",
+                  -2,
+                  "hyperloglog",
+                  "2.8.9",
+                  WRITE | DENYOOM,
+                  "destkey [sourcekey [sourcekey ...]]")
+              .keys(1, 1, 1, "RW ACCESS INSERT")
+              .keys(2, -1, 1, "RO ACCESS")
+              .acl("hyperloglog")
+              .complexity("O(N), N = keys")
+              .summary("Merges HyperLogLogs and stores the result.")
+              .event("pfadd")
+              .run(HyperLogLogCommands::pfmerge),
+          row("PFSELFTEST", 1, "hyperloglog", "2.8.9", ADMIN, "")
+              .acl("hyperloglog")
+              .complexity("by the size of the test")
+              .summary("Runs a self-test of the HyperLogLog code.")
+              .syscmd()
+              .run(HyperLogLogCommands::pfselftest));
+
+  private static final String NOT_ONE = "WRONGTYPE Key is not a valid HyperLogLog string value.";
+  private static final String CORRUPTED = "INVALIDOBJ Corrupted HLL object detected";
+
+  /** Returned by {@link #add} for a corrupt value. */
+  private static final int INVALID = -1;
+
+  private HyperLogLogCommands() {}
+
+  /** Whether an existing key holds a HyperLogLog; if not, the error has been replied. */
+  private static boolean isOne(RespWriter out, Entry entry) {
+    if (!entry.isString()) {
+      out.error(Errors.WRONG_TYPE);
+      return false;
+    }
+    if (!HyperLogLog.isOne(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+      out.error(NOT_ONE);
+      return false;
+    }
+    return true;
+  }
+
+  /** Marks the value as partially written, as Redis does even for reads. */
+  private static void markEdited(Request request, Entry entry) {
+    if (entry.encoding() != Encoding.EDITED) {
+      request.db().resizeQuietly(entry, entry.valueLength(), Encoding.EDITED);
+    }
+  }
+
+  private static void pfadd(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    int changes = 0;
+    if (!request.db().write(entry)) {
+      request.db().resizeQuietly(entry, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
+      HyperLogLog.putEmpty(entry.bytes(), entry.valueOffset());
+      changes = 1;
+    } else if (isOne(out, entry)) {
+      markEdited(request, entry);
+    } else {
+      return;
+    }
+    for (int i = 2; i < request.argc(); i++) {
+      int added =
+          add(
+              request,
+              entry,
+              HyperLogLog.hash(request.bytes(), request.offset(i), request.length(i)));
+      if (added == INVALID) {
+        out.error(CORRUPTED);
+        return;
+      }
+      changes += added;
+    }
+    if (changes > 0) {
+      HyperLogLog.invalidate(entry.bytes(), entry.valueOffset());
+      request.db().changedValue(entry, changes);
+    }
+    out.integer(changes > 0 ? 1 : 0);
+  }
+
+  /** Adds an element; returns 1 when a register has changed, else 0 or INVALID. */
+  private static int add(Request request, Entry entry, long hash) {
+    int index = HyperLogLog.index(hash);
+    int rank = HyperLogLog.rank(hash);
+    byte[] a = entry.bytes();
+    int off = entry.valueOffset();
+    if (HyperLogLog.isDense(a, off)) {
+      return HyperLogLog.denseRaise(a, off, index, rank) ? 1 : 0;
+    }
+    if (rank > SparseRegisters.VALUE_MAX) {
+      return addDense(request, entry, index, rank);
+    }
+    int from = off + HyperLogLog.HEADER;
+    int length = entry.valueLength();
+    long place = SparseRegisters.find(a, from, off + length, index, SparseRegisters.START);
+    if (place == SparseRegisters.NONE) {
+      return INVALID;
+    }
+    if (SparseRegisters.valueAt(a, from, place) >= rank) {
+      return 0;
+    }
+    int growth = SparseRegisters.growth(a, from, off + length, place, index);
+    if (growth > 0) {
+      if (length + growth > request.settings().hllSparseMaxBytes()) {
+        return addDense(request, entry, index, rank);
+      }
+      request.db().resizeQuietly(entry, length + growth, Encoding.EDITED);
+      a = entry.bytes();
+      off = entry.valueOffset();
+      from = off + HyperLogLog.HEADER;
+    }
+    int end = SparseRegisters.set(a, from, off + length, place, index, rank);
+    HyperLogLog.invalidate(a, off);
+    if (end - off != entry.valueLength()) {
+      request.db().resizeQuietly(entry, end - off, Encoding.EDITED);
+    }
+    return 1;
+  }
+
+  private static int addDense(Request request, Entry entry, int index, int rank) {
+    if (!toDense(request, entry)) {
+      return INVALID;
+    }
+    return HyperLogLog.denseRaise(entry.bytes(), entry.valueOffset(), index, rank) ? 1 : 0;
+  }
+
+  /**
+   * Converts a sparse HyperLogLog to a dense one; returns false, and leaves it, when it is corrupt.
+   */
+  private static boolean toDense(Request request, Entry entry) {
+    byte[] registers =
+        HyperLogLog.registers(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    if (registers == null) {
+      return false;
+    }
+    putDense(request, entry, registers);
+    return true;
+  }
+
+  /** Replaces all registers of a HyperLogLog and keeps its header. */
+  private static void putDense(Request request, Entry entry, byte[] registers) {
+    request.db().resizeQuietly(entry, HyperLogLog.DENSE_LENGTH, Encoding.EDITED);
+    HyperLogLog.setDense(entry.bytes(), entry.valueOffset());
+    HyperLogLog.densePut(entry.bytes(), entry.valueOffset(), registers);
+  }
+
+  private static void pfcount(Request request, RespWriter out) {
+    if (request.argc() > 2) {
+      byte[] registers = new byte[HyperLogLog.REGISTERS];
+      for (int i = 1; i < request.argc(); i++) {
+        if (!merge(request, out, i, registers)) {
+          return;
+        }
+      }
+      out.integer(HyperLogLog.estimate(registers));
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+      return;
+    }
+    if (!isOne(out, entry)) {
+      return;
+    }
+    markEdited(request, entry);
+    byte[] a = entry.bytes();
+    int off = entry.valueOffset();
+    long estimate = HyperLogLog.cached(a, off);
+    if (estimate < 0) {
+      estimate = HyperLogLog.estimate(a, off, entry.valueLength());
+      if (estimate == HyperLogLog.INVALID) {
+        out.error(CORRUPTED);
+        return;
+      }
+      HyperLogLog.setCached(a, off, estimate);
+      request.db().changed(entry, 0, ""); // invalidates WATCH without publishing an event
+    }
+    out.integer(estimate);
+  }
+
+  /** Raises registers to those of a key, if it exists; false when an error has been replied. */
+  private static boolean merge(Request request, RespWriter out, int i, byte[] registers) {
+    Entry entry = request.key(i);
+    if (!request.db().read(entry)) {
+      return true;
+    }
+    if (!isOne(out, entry)) {
+      return false;
+    }
+    if (!HyperLogLog.merge(registers, entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+      out.error(CORRUPTED);
+      return false;
+    }
+    return true;
+  }
+
+  private static void pfdebug(Request request, RespWriter out) {
+    Entry entry = request.key(2);
+    if (!request.db().write(entry)) {
+      out.error("ERR The specified key does not exist");
+      return;
+    }
+    if (!isOne(out, entry)) {
+      return;
+    }
+    markEdited(request, entry);
+    boolean dense = HyperLogLog.isDense(entry.bytes(), entry.valueOffset());
+    if (request.is(1, "getreg")) {
+      if (makeDense(request, out, entry)) {
+        out.array(HyperLogLog.REGISTERS);
+        for (int i = 0; i < HyperLogLog.REGISTERS; i++) {
+          out.integer(HyperLogLog.denseGet(entry.bytes(), entry.valueOffset(), i));
+        }
+      }
+    } else if (request.is(1, "decode")) {
+      if (dense) {
+        out.error("ERR HLL encoding is not sparse");
+      } else {
+        int off = entry.valueOffset();
+        int from = off + HyperLogLog.HEADER;
+        out.bulk(SparseRegisters.describe(entry.bytes(), from, off + entry.valueLength()));
+      }
+    } else if (request.is(1, "encoding")) {
+      out.simple(dense ? "dense" : "sparse");
+    } else if (request.is(1, "todense")) {
+      if (makeDense(request, out, entry)) {
+        out.integer(dense ? 0 : 1);
+      }
+    } else {
+      out.error("ERR Unknown PFDEBUG subcommand '" + request.textOfC(1) + "'");
+    }
+  }
+
+  /**
+   * Makes sure that a HyperLogLog is dense; false when it is corrupt: the error has been replied
+   * then.
+   */
+  private static boolean makeDense(Request request, RespWriter out, Entry entry) {
+    if (HyperLogLog.isDense(entry.bytes(), entry.valueOffset())) {
+      return true;
+    }
+    if (!toDense(request, entry)) {
+      out.error(CORRUPTED);
+      return false;
+    }
+    request.countChanges(1);
+    return true;
+  }
+
+  private static void pfmerge(Request request, RespWriter out) {
+    byte[] registers = new byte[HyperLogLog.REGISTERS];
+    boolean dense = false;
+    for (int i = 1; i < request.argc(); i++) {
+      if (!merge(request, out, i, registers)) {
+        return;
+      }
+      Entry entry = request.key(i);
+      dense |= request.db().peek(entry) && HyperLogLog.isDense(entry.bytes(), entry.valueOffset());
+    }
+    Entry target = request.key(1);
+    byte[] sparse = emptySparse();
+    if (request.db().write(target)) {
+      sparse = dense ? sparse : target.copyValue();
+      markEdited(request, target);
+    } else {
+      request.db().resizeQuietly(target, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
+      HyperLogLog.putEmpty(target.bytes(), target.valueOffset());
+    }
+    byte[] raised = dense ? null : raise(sparse, registers, request.settings().hllSparseMaxBytes());
+    if (raised == null) {
+      putDense(request, target, registers);
+    } else {
+      request.db().resizeQuietly(target, raised.length, Encoding.EDITED);
+      System.arraycopy(raised, 0, target.bytes(), target.valueOffset(), raised.length);
+    }
+    HyperLogLog.invalidate(target.bytes(), target.valueOffset());
+    request.db().changedValue(target);
+    out.ok();
+  }
+
+  private static byte[] emptySparse() {
+    byte[] a = new byte[HyperLogLog.EMPTY_LENGTH];
+    HyperLogLog.putEmpty(a, 0);
+    return a;
+  }
+
+  /**
+   * A sparse HyperLogLog with its registers raised one by one; null when it has to become dense.
+   * The order determines its runs, so it is that of Redis.
+   */
+  private static byte @Nullable [] raise(byte[] sparse, byte[] registers, long bytesMax) {
+    int from = HyperLogLog.HEADER;
+    int end = sparse.length;
+    byte[] a = sparse;
+    long place = SparseRegisters.START;
+    for (int i = 0; i < HyperLogLog.REGISTERS; i++) {
+      int rank = registers[i];
+      if (rank == 0) {
+        continue;
+      }
+      if (rank > SparseRegisters.VALUE_MAX) {
+        return null;
+      }
+      long found = SparseRegisters.find(a, from, end, i, place);
+      if (found == SparseRegisters.NONE) {
+        continue; // it has been verified to have all registers
+      }
+      place = SparseRegisters.before(a, from, end, found, place);
+      if (SparseRegisters.valueAt(a, from, found) >= rank) {
+        continue;
+      }
+      int growth = SparseRegisters.growth(a, from, end, found, i);
+      if (growth > 0 && end + growth > bytesMax) {
+        return null;
+      }
+      if (end + growth > a.length) {
+        a = Arrays.copyOf(a, 2 * (end + growth));
+      }
+      end = SparseRegisters.set(a, from, end, found, i, rank);
+    }
+    return Arrays.copyOf(a, end);
+  }
+
+  private static void pfselftest(Request request, RespWriter out) {
+    String failure = testRegisters(request.random());
+    if (failure == null) {
+      failure = testEstimates(request);
+    }
+    if (failure == null) {
+      out.ok();
+    } else {
+      out.error("TESTFAILED " + failure);
+    }
+  }
+
+  private static final int TEST_CYCLES = 100;
+
+  /** Checks that dense registers keep their values and do not affect each other. */
+  private static @Nullable String testRegisters(RandomGenerator random) {
+    byte[] a = new byte[HyperLogLog.DENSE_LENGTH];
+    byte[] expected = new byte[HyperLogLog.REGISTERS];
+    for (int cycle = 0; cycle < TEST_CYCLES; cycle++) {
+      for (int i = 0; i < expected.length; i++) {
+        expected[i] = (byte) random.nextInt(64);
+      }
+      HyperLogLog.densePut(a, 0, new byte[HyperLogLog.REGISTERS]);
+      for (int i = 0; i < expected.length; i++) {
+        HyperLogLog.denseRaise(a, 0, i, expected[i]);
+      }
+      for (int i = 0; i < expected.length; i++) {
+        int value = HyperLogLog.denseGet(a, 0, i);
+        if (value != expected[i]) {
+          return "Register " + i + " should be " + expected[i] + " but is " + value;
+        }
+      }
+    }
+    return null;
+  }
+
+  private static final int TEST_ELEMENTS = 1_000_000;
+
+  /** Six times the standard error, which chance practically never exceeds. */
+  private static final double TEST_ERROR_MAX = 6 * 1.04 / 128;
+
+  /** Checks that estimates are accurate. */
+  private static @Nullable String testEstimates(Request request) {
+    byte[] a = new byte[HyperLogLog.DENSE_LENGTH];
+    byte[] registers = new byte[HyperLogLog.REGISTERS];
+    byte[] element = new byte[8];
+    long seed = request.random().nextLong();
+    int checkpoint = 1;
+    for (int n = 1; n <= TEST_ELEMENTS; n++) {
+      Bytes.putLong(element, 0, n ^ seed);
+      long hash = HyperLogLog.hash(element, 0, 8);
+      int index = HyperLogLog.index(hash);
+      HyperLogLog.denseRaise(a, 0, index, HyperLogLog.rank(hash));
+      registers[index] = (byte) Math.max(registers[index], HyperLogLog.rank(hash));
+      if (n == checkpoint) {
+        long estimate = HyperLogLog.estimate(a, 0, a.length);
+        byte[] sparse = raise(emptySparse(), registers, Long.MAX_VALUE);
+        if (sparse != null && HyperLogLog.estimate(sparse, 0, sparse.length) != estimate) {
+          return "dense/sparse disagree";
+        }
+        long error = Math.abs(estimate - n);
+        if (error > (n == 10 ? 1 : Math.ceil(TEST_ERROR_MAX * n))) {
+          return "Too big error. card:" + n + " abserr:" + error;
+        }
+        checkpoint *= 10;
+      }
+    }
+    return null;
+  }
+}

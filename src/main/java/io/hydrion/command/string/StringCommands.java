@@ -1,0 +1,667 @@
+package io.hydrion.command.string;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.MemoryCheck;
+import io.hydrion.commandspec.KeyFinders;
+import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.table.service.TableAccess;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.text.LongDouble;
+import java.util.Arrays;
+import java.util.List;
+
+/** Strings. */
+public final class StringCommands {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("APPEND", 3, "string", "2.0.0", WRITE | DENYOOM | FAST, "key value")
+              .keys(1, 1, 1, "RW INSERT")
+              .acl("string")
+              .complexity("O(1) amortized")
+              .summary("Appends bytes to a string.")
+              .event("append")
+              .run(StringCommands::append),
+          row("DECR", 2, "string", "1.0.0", WRITE | DENYOOM | FAST, "key")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Subtracts one from a number.")
+              .event("incrby")
+              .run(StringCommands::decr),
+          row("DECRBY", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key decrement")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Subtracts an integer from a number.")
+              .event("incrby")
+              .run(StringCommands::decrby),
+          row("GET", 2, "string", "1.0.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Reads a string.")
+              .run(StringCommands::get),
+          row("GETDEL", 2, "string", "6.2.0", WRITE | FAST, "key")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Reads a string and deletes its key.")
+              .run(StringCommands::getdel),
+          row(
+                  "GETEX",
+                  -2,
+                  "string",
+                  "6.2.0",
+                  WRITE | FAST,
+                  "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT"
+                      + " unix-time-milliseconds | PERSIST]")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .note("it changes the expiry")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Reads a string and sets or removes its expiry.")
+              .run(StringCommands::getex),
+          row("GETRANGE", 4, "string", "2.4.0", READONLY, "key start end")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("string")
+              .complexity("O(N), N = bytes returned")
+              .summary("Returns a substring.")
+              .run(StringCommands::getrange),
+          row("GETSET", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key value")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Sets a string and returns the old one.")
+              .deprecated("6.2.0", "`SET` with the `GET` option")
+              .event("set")
+              .run(StringCommands::getset),
+          row("INCR", 2, "string", "1.0.0", WRITE | DENYOOM | FAST, "key")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Adds one to a number.")
+              .event("incrby")
+              .run(StringCommands::incr),
+          row("INCRBY", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key increment")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Adds an integer to a number.")
+              .event("incrby")
+              .run(StringCommands::incrby),
+          row("INCRBYFLOAT", 3, "string", "2.6.0", WRITE | DENYOOM | FAST, "key increment:double")
+              .keys(1, 1, 1, "RW ACCESS UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Adds a floating-point number to a number.")
+              .event("incrbyfloat")
+              .run(StringCommands::incrbyfloat),
+          row(
+                  "LCS",
+                  -3,
+                  "string",
+                  "7.0.0",
+                  READONLY,
+                  "key1 key2#0 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]")
+              .keys(1, 2, 1, "RO ACCESS")
+              .acl("string")
+              .complexity("O(N*M), N and M = lengths of the strings")
+              .summary("Finds the longest common subsequence of two strings.")
+              .run(LcsCommand::run),
+          row("MGET", -2, "string", "1.0.0", READONLY | FAST, "key [key ...]")
+              .keys(1, -1, 1, "RO ACCESS")
+              .acl("string")
+              .tips("request_policy:multi_shard")
+              .complexity("O(N), N = keys")
+              .summary("Reads several strings.")
+              .run(StringCommands::mget),
+          row("MSET", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
+              .keys(1, -1, 2, "OW UPDATE")
+              .acl("string")
+              .tips("request_policy:multi_shard", "response_policy:all_succeeded")
+              .complexity("O(N), N = keys")
+              .summary("Sets several strings at once.")
+              .event("set")
+              .run(StringCommands::mset),
+          row("MSETNX", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
+              .keys(1, -1, 2, "OW INSERT")
+              .acl("string")
+              .complexity("O(N), N = keys")
+              .summary("Sets several strings at once unless any of the keys exists.")
+              .event("set")
+              .run(StringCommands::msetnx),
+          row("PSETEX", 4, "string", "2.6.0", WRITE | DENYOOM | BRIEF, "key milliseconds value")
+              .keys(1, 1, 1, "OW UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Sets a string with a time to live in milliseconds.")
+              .event("set")
+              .deprecated("2.6.12", "`SET` with the `PX` argument")
+              .run(StringCommands::psetex),
+          row(
+                  "SET",
+                  -3,
+                  "string",
+                  "1.0.0",
+                  WRITE | DENYOOM | BRIEF,
+                  "key value condition=[NX | XX | IFEQ ifeq-value^8.4.0 | IFNE ifne-value^8.4.0 |"
+                      + " IFDEQ ifdeq-digest^8.4.0 | IFDNE ifdne-digest^8.4.0]^2.6.12"
+                      + " [GET]^6.2.0 [EX seconds^2.6.12 | PX"
+                      + " milliseconds^2.6.12 | EXAT unix-time-seconds^6.2.0 | PXAT"
+                      + " unix-time-milliseconds^6.2.0 | KEEPTTL^6.0.0]")
+              .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
+              .note("GET reads the old value")
+              .keysBy(KeyFinders::set)
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Sets a string, optionally under a condition or with an expiry.")
+              .history("2.6.12", "options EX, PX, NX and XX")
+              .history("6.0.0", "option KEEPTTL")
+              .history("6.2.0", "options GET, EXAT and PXAT")
+              .history("7.0.0", "NX and GET go together")
+              .history("8.4.0", "options IFEQ, IFNE, IFDEQ and IFDNE")
+              .event("set")
+              .run(StringCommands::set),
+          row("SETEX", 4, "string", "2.0.0", WRITE | DENYOOM | BRIEF, "key seconds value")
+              .keys(1, 1, 1, "OW UPDATE")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Sets a string with a time to live in seconds.")
+              .event("set")
+              .deprecated("2.6.12", "`SET` with the `EX` argument")
+              .run(StringCommands::setex),
+          row("SETNX", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key value")
+              .keys(1, 1, 1, "OW INSERT")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Sets a string unless the key exists.")
+              .event("set")
+              .deprecated("2.6.12", "`SET` with the `NX` argument")
+              .run(StringCommands::setnx),
+          row("SETRANGE", 4, "string", "2.2.0", WRITE | DENYOOM, "key offset value")
+              .keys(1, 1, 1, "RW UPDATE")
+              .acl("string")
+              .complexity("O(1) for short values, else O(M), M = bytes written")
+              .summary("Overwrites part of a string, starting at an offset.")
+              .event("setrange")
+              .run(StringCommands::setrange),
+          row("STRLEN", 2, "string", "2.2.0", READONLY | FAST, "key")
+              .keys(1, 1, 1, "RO")
+              .acl("string")
+              .complexity("O(1)")
+              .summary("Returns the length of a string in bytes.")
+              .run(StringCommands::strlen),
+          row("SUBSTR", 4, "string", "1.0.0", READONLY, "key start end")
+              .keys(1, 1, 1, "RO ACCESS")
+              .acl("string")
+              .complexity("O(N), N = bytes returned")
+              .summary("Returns a substring (the old name of GETRANGE).")
+              .deprecated("2.0.0", "`GETRANGE`")
+              .run(StringCommands::getrange));
+
+  private StringCommands() {}
+
+  private static void append(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    int more = request.length(2);
+    if (!request.db().write(entry)) {
+      request.db().setString(entry, request.bytes(), request.offset(2), more, Partition.NEVER);
+      out.integer(more);
+      return;
+    }
+    if (!request.isString(entry) && !TableAccess.isNextChange(request, 2, entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    int length = entry.valueLength();
+    if (MemoryCheck.isTooLong(request, length, more)) {
+      out.error(Errors.STRING_TOO_LONG);
+      return;
+    }
+    request.db().resizeString(entry, length + more, Encoding.EDITED);
+    System.arraycopy(
+        request.bytes(), request.offset(2), entry.bytes(), entry.valueOffset() + length, more);
+    out.integer(length + more);
+  }
+
+  private static void decr(Request request, RespWriter out) {
+    add(request, out, -1);
+  }
+
+  private static void decrby(Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+    } else if (request.longAt(2) == Long.MIN_VALUE) {
+      out.error("ERR decrement would overflow");
+    } else {
+      add(request, out, -request.longAt(2));
+    }
+  }
+
+  private static void add(Request request, RespWriter out, long increment) {
+    Entry entry = request.key(1);
+    long value = 0;
+    if (request.db().write(entry)) {
+      if (!request.isString(entry)) {
+        out.error(Errors.WRONG_TYPE);
+        return;
+      }
+      if (!entry.isInteger()
+          && !Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+        out.error(Errors.NOT_INTEGER);
+        return;
+      }
+      value = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    }
+    long sum = value + increment;
+    if (((value ^ sum) & (increment ^ sum)) < 0) {
+      out.error(Errors.OVERFLOW);
+      return;
+    }
+    request.db().setInteger(entry, sum);
+    out.integer(sum);
+  }
+
+  private static void get(Request request, RespWriter out) {
+    replyValue(request, out, request.key(1));
+  }
+
+  /** Replies with the string at a key, or nil. Returns false when it has another type. */
+  private static boolean replyValue(Request request, RespWriter out, Entry entry) {
+    if (!request.db().read(entry)) {
+      out.nil();
+    } else if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return false;
+    } else {
+      out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    }
+    return true;
+  }
+
+  private static void getdel(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (replyValue(request, out, entry) && entry.exists()) {
+      request.db().delete(entry, "del");
+      request.deletionEffect(1, request.settings().lazyfreeLazyUserDel());
+    }
+  }
+
+  private static void getex(Request request, RespWriter out) {
+    long options = ExpireOptions.ofGet(request);
+    if (options == ExpireOptions.MALFORMED) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.nil();
+      return;
+    }
+    if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long deadline = Partition.NEVER;
+    if (ExpireOptions.hasTime(options)) {
+      deadline = ExpireOptions.deadline(request, out, options);
+      if (deadline == ExpireOptions.REFUSED) {
+        return;
+      }
+    }
+    out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    if (ExpireOptions.isAbsolute(options) && request.isPast(deadline)) {
+      request.db().delete(entry, "del");
+      request.deletionEffect(1, request.settings().lazyfreeLazyExpire());
+    } else if (deadline != Partition.NEVER) {
+      request.db().setExpiry(entry, deadline);
+      request.effect(3).word("PEXPIREAT").argument(request, 1).number(deadline);
+    } else if ((options & ExpireOptions.PERSIST) != 0 && entry.hasExpiry()) {
+      request.db().persist(entry);
+      request.effect(2).word("PERSIST").argument(request, 1);
+    }
+  }
+
+  private static void getrange(Request request, RespWriter out) {
+    if (!request.isLong(2) || !request.isLong(3)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.bulk(Bytes.EMPTY);
+      return;
+    }
+    if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    long start = request.longAt(2);
+    long end = request.longAt(3);
+    int length = entry.valueLength();
+    boolean isBackwards = start < 0 && end < 0 && start > end;
+    start = Math.max(0, start < 0 ? start + length : start);
+    end = Math.min(length - 1, Math.max(0, end < 0 ? end + length : end));
+    if (isBackwards || start > end) {
+      out.bulk(Bytes.EMPTY);
+    } else {
+      out.bulk(entry.bytes(), entry.valueOffset() + (int) start, (int) (end - start) + 1);
+    }
+  }
+
+  private static void getset(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (replyValue(request, out, entry)) {
+      request
+          .db()
+          .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+      request.effect(3).word("SET").arguments(request, 1, 3);
+    }
+  }
+
+  private static void incr(Request request, RespWriter out) {
+    add(request, out, 1);
+  }
+
+  private static void incrby(Request request, RespWriter out) {
+    if (request.isLong(2)) {
+      add(request, out, request.longAt(2));
+    } else {
+      out.error(Errors.NOT_INTEGER);
+    }
+  }
+
+  private static void incrbyfloat(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    LongDouble value = LongDouble.ZERO;
+    if (request.db().write(entry)) {
+      if (!request.isString(entry)) {
+        out.error(Errors.WRONG_TYPE);
+        return;
+      }
+      value = LongDouble.parse(entry.bytes(), entry.valueOffset(), entry.valueLength());
+    }
+    LongDouble increment = LongDouble.parse(request.bytes(), request.offset(2), request.length(2));
+    if (value == null || increment == null) {
+      out.error(Errors.NOT_FLOAT);
+      return;
+    }
+    LongDouble sum = value.plus(increment);
+    if (!sum.finite()) {
+      out.error("ERR increment would produce NaN or Infinity");
+      return;
+    }
+    byte[] text = Bytes.of(sum.toFixed());
+    request.db().resizeString(entry, text.length, Encoding.RAW);
+    System.arraycopy(text, 0, entry.bytes(), entry.valueOffset(), text.length);
+    request.effect(4).word("SET").argument(request, 1).bytes(text).word("KEEPTTL");
+    out.bulk(text);
+  }
+
+  private static void mget(Request request, RespWriter out) {
+    out.array(request.argc() - 1);
+    for (int i = 1; i < request.argc(); i++) {
+      Entry entry = request.key(i);
+      if (request.db().read(entry) && request.isString(entry)) {
+        out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
+      } else {
+        out.nil();
+      }
+    }
+  }
+
+  private static void mset(Request request, RespWriter out) {
+    if (request.argc() % 2 == 0) {
+      out.error(Errors.wrongArity(request.command().name()));
+      return;
+    }
+    setAll(request);
+    out.ok();
+  }
+
+  /** Sets all keys or none: memory is checked before, not shard by shard. */
+  private static void setAll(Request request) {
+    MemoryCheck.forArguments(request);
+    for (int i = 1; i < request.argc(); i += 2) {
+      Entry entry = request.key(i);
+      request.db().write(entry);
+      request
+          .db()
+          .setString(
+              entry,
+              request.bytes(),
+              request.offset(i + 1),
+              request.length(i + 1),
+              Partition.NEVER);
+    }
+  }
+
+  private static void msetnx(Request request, RespWriter out) {
+    if (request.argc() % 2 == 0) {
+      out.error(Errors.wrongArity(request.command().name()));
+      return;
+    }
+    for (int i = 1; i < request.argc(); i += 2) {
+      if (request.db().write(request.key(i))) {
+        out.integer(0);
+        return;
+      }
+    }
+    setAll(request);
+    out.integer(1);
+  }
+
+  private static void psetex(Request request, RespWriter out) {
+    setUntil(request, out, ExpireOptions.MILLIS);
+  }
+
+  private static void set(Request request, RespWriter out) {
+    if (request.argc() == 3) {
+      Entry entry = request.key(1);
+      request.db().write(entry);
+      request
+          .db()
+          .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+      out.ok();
+    } else {
+      setWithOptions(request, out);
+    }
+  }
+
+  private static void setWithOptions(Request request, RespWriter out) {
+    long options = ExpireOptions.ofSet(request);
+    if (options == ExpireOptions.MALFORMED) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    long deadline = Partition.NEVER;
+    if (ExpireOptions.hasTime(options)) {
+      deadline = ExpireOptions.deadline(request, out, options);
+      if (deadline == ExpireOptions.REFUSED) {
+        return;
+      }
+    }
+    Entry entry = request.key(1);
+    int comparison = ExpireOptions.comparison(options);
+    if (comparison != 0
+        && !isComparable(request, out, entry, comparison, ExpireOptions.operand(options))) {
+      return;
+    }
+    boolean wantsOld = (options & ExpireOptions.GET_OLD) != 0;
+    if (wantsOld && !replyValue(request, out, entry)) {
+      return;
+    }
+    boolean found = request.db().write(entry);
+    if (isHindered(request, entry, found, options)) {
+      if (!wantsOld) {
+        out.nil();
+      }
+      return;
+    }
+    if ((options & ExpireOptions.KEEP) != 0 && found) {
+      request
+          .db()
+          .setString(
+              entry, request.bytes(), request.offset(2), request.length(2), entry.expireAt());
+    } else {
+      put(request, entry, 2, deadline);
+    }
+    if (!wantsOld) {
+      out.ok();
+    }
+    if (deadline == Partition.NEVER && request.isLogged()) {
+      if (comparison != 0) {
+        nameWithoutComparison(request, (options & ExpireOptions.KEEP) != 0);
+      } else if (wantsOld) {
+        nameWithoutGet(request);
+      }
+    }
+  }
+
+  /** Whether a key is missing, or has a string to compare; otherwise the error has been replied. */
+  private static boolean isComparable(
+      Request request, RespWriter out, Entry entry, int comparison, int operand) {
+    if (!request.db().peek(entry)) {
+      return true;
+    }
+    String error =
+        request.isString(entry)
+            ? ValueComparison.error(request, comparison, operand)
+            : Errors.WRONG_TYPE;
+    if (error != null) {
+      out.error(error);
+    }
+    return error == null;
+  }
+
+  private static boolean isHindered(Request request, Entry entry, boolean found, long options) {
+    int comparison = ExpireOptions.comparison(options);
+    if (found) {
+      return (options & ExpireOptions.IF_MISSING) != 0
+          || comparison != 0
+              && !ValueComparison.holds(request, comparison, ExpireOptions.operand(options), entry);
+    }
+    int presence = ExpireOptions.IF_PRESENT | ExpireOptions.IF_EQUAL | ExpireOptions.IF_DIGEST;
+    return (options & presence) != 0;
+  }
+
+  /** Logs a SET whose comparison has succeeded as one that older servers understand. */
+  private static void nameWithoutComparison(Request request, boolean keepsExpiry) {
+    Effects effect = request.effect(keepsExpiry ? 4 : 3).word("SET").arguments(request, 1, 3);
+    if (keepsExpiry) {
+      effect.word("KEEPTTL");
+    }
+  }
+
+  /** Logs a SET without its GET option. */
+  private static void nameWithoutGet(Request request) {
+    int rest = request.argc();
+    for (int i = 3; i < request.argc(); i++) {
+      rest -= request.is(i, "get") ? 1 : 0;
+    }
+    Effects effect = request.effect(rest).name(request);
+    for (int i = 1; i < request.argc(); i++) {
+      if (i < 3 || !request.is(i, "get")) {
+        effect.argument(request, i);
+      }
+    }
+  }
+
+  /** Sets a key to an argument, with or without an expiry. */
+  private static void put(Request request, Entry entry, int argument, long deadline) {
+    request
+        .db()
+        .setString(
+            entry, request.bytes(), request.offset(argument), request.length(argument), deadline);
+    if (deadline != Partition.NEVER) {
+      request.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
+      Effects effect =
+          request.effect(5).word("SET").argument(request, 1).argument(request, argument);
+      effect.word("PXAT").number(deadline);
+    }
+  }
+
+  private static void setex(Request request, RespWriter out) {
+    setUntil(request, out, ExpireOptions.SECONDS);
+  }
+
+  private static void setUntil(Request request, RespWriter out, int unit) {
+    long deadline = ExpireOptions.deadline(request, out, 2, unit);
+    if (deadline != ExpireOptions.REFUSED) {
+      Entry entry = request.key(1);
+      request.db().write(entry);
+      put(request, entry, 3, deadline);
+      out.ok();
+    }
+  }
+
+  private static void setnx(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (request.db().write(entry)) {
+      out.integer(0);
+    } else {
+      request
+          .db()
+          .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+      out.integer(1);
+    }
+  }
+
+  private static void setrange(Request request, RespWriter out) {
+    if (!request.isLong(2)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    long offset = request.longAt(2);
+    if (offset < 0) {
+      out.error("ERR offset is out of range");
+      return;
+    }
+    Entry entry = request.key(1);
+    boolean found = request.db().write(entry);
+    if (found && !request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+      return;
+    }
+    int length = found ? entry.valueLength() : 0;
+    int n = request.length(3);
+    if (n == 0) {
+      out.integer(length);
+      return;
+    }
+    if (MemoryCheck.isTooLong(request, offset, n)) {
+      out.error(Errors.STRING_TOO_LONG);
+      return;
+    }
+    int at = (int) offset;
+    int longer = Math.max(length, at + n);
+    request.db().resizeString(entry, longer, Encoding.EDITED);
+    int start = entry.valueOffset();
+    if (at > length) {
+      Arrays.fill(entry.bytes(), start + length, start + at, (byte) 0);
+    }
+    System.arraycopy(request.bytes(), request.offset(3), entry.bytes(), start + at, n);
+    out.integer(longer);
+  }
+
+  private static void strlen(Request request, RespWriter out) {
+    Entry entry = request.key(1);
+    if (!request.db().read(entry)) {
+      out.integer(0);
+    } else if (!request.isString(entry)) {
+      out.error(Errors.WRONG_TYPE);
+    } else {
+      out.integer(entry.valueLength());
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/** Commands for strings, bitmaps and HyperLogLogs. */
+@NullMarked
+package io.hydrion.command.string;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,215 @@
+package io.hydrion.command.zset;
+
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.text.DoubleText;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A range of a sorted set as in ZRANGE and similar commands: two bounds after the key, then
+ * options. Ranges of scores and members are converted to ranges of ranks.
+ */
+final class ScoreRange {
+  /** The type of the bounds. */
+  enum By {
+    RANK,
+    SCORE,
+    MEMBER
+  }
+
+  /** The order of the members; ANY: as an option says, by default forward. */
+  enum Direction {
+    ANY,
+    FORWARD,
+    REVERSE
+  }
+
+  private static final long NO_LIMIT = -1;
+
+  private final Request q;
+  private final int key;
+  private @Nullable By option;
+  private By by = By.RANK;
+  private Direction direction;
+  private boolean withScores;
+  private long offset;
+  private long limit = NO_LIMIT;
+
+  // The parsed bounds: ranks or scores, and which of them are exclusive.
+  private long start;
+  private long stop;
+  private double lowest;
+  private double highest;
+  private int low;
+  private int high;
+  private boolean isLowOpen;
+  private boolean isHighOpen;
+
+  private long first;
+  private long count;
+
+  /**
+   * @param key the position of the sorted set's key
+   * @param by null: as an option says, by default by rank
+   */
+  ScoreRange(Request request, int key, @Nullable By by, Direction direction) {
+    this.q = request;
+    this.key = key;
+    this.option = by;
+    this.direction = direction;
+  }
+
+  boolean withScores() {
+    return withScores;
+  }
+
+  boolean isReverse() {
+    return direction == Direction.REVERSE;
+  }
+
+  /** The lowest rank in the range. */
+  long first() {
+    return first;
+  }
+
+  long count() {
+    return count;
+  }
+
+  /**
+   * Parses the options after the bounds; false when they are invalid: the error has been replied
+   * then.
+   */
+  boolean readOptions(boolean scoresAllowed, RespWriter out) {
+    for (int i = key + 3; i < q.argc(); i++) {
+      if (scoresAllowed && q.is(i, "withscores")) {
+        withScores = true;
+      } else if (q.is(i, "limit") && i + 2 < q.argc()) {
+        if (!q.isLong(i + 1) || !q.isLong(i + 2)) {
+          out.error(Errors.NOT_INTEGER);
+          return false;
+        }
+        offset = q.longAt(i + 1);
+        limit = q.longAt(i + 2);
+        i += 2;
+      } else if (direction == Direction.ANY && q.is(i, "rev")) {
+        direction = Direction.REVERSE;
+      } else if (option == null && q.is(i, "bylex")) {
+        option = By.MEMBER;
+      } else if (option == null && q.is(i, "byscore")) {
+        option = By.SCORE;
+      } else {
+        out.error(Errors.SYNTAX);
+        return false;
+      }
+    }
+    if (limit != NO_LIMIT && (option == null || option == By.RANK)) {
+      out.error(
+          "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
+      return false;
+    }
+    if (withScores && option == By.MEMBER) {
+      out.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
+      return false;
+    }
+    return true;
+  }
+
+  /** Parses the bounds; false when they are invalid: the error has been replied then. */
+  boolean readBounds(RespWriter out) {
+    by = option == null ? By.RANK : option;
+    boolean isSwapped = isReverse() && by != By.RANK;
+    low = isSwapped ? key + 2 : key + 1;
+    high = isSwapped ? key + 1 : key + 2;
+    return switch (by) {
+      case RANK -> {
+        boolean isValid = q.isLong(low) && q.isLong(high);
+        if (isValid) {
+          start = q.longAt(low);
+          stop = q.longAt(high);
+        } else {
+          out.error(Errors.NOT_INTEGER);
+        }
+        yield isValid;
+      }
+      case SCORE -> {
+        isLowOpen = isOpen(low);
+        isHighOpen = isOpen(high);
+        lowest = score(low, isLowOpen);
+        highest = score(high, isHighOpen);
+        boolean isValid = !Double.isNaN(lowest) && !Double.isNaN(highest);
+        if (!isValid) {
+          out.error("ERR min or max is not a float");
+        }
+        yield isValid;
+      }
+      case MEMBER -> {
+        isLowOpen = isOpen(low);
+        isHighOpen = isOpen(high);
+        boolean isValid = isMember(low) && isMember(high);
+        if (!isValid) {
+          out.error("ERR min or max not valid string range item");
+        }
+        yield isValid;
+      }
+    };
+  }
+
+  private int firstByte(int i) {
+    return q.length(i) == 0 ? 0 : q.bytes()[q.offset(i)];
+  }
+
+  private boolean isOpen(int i) {
+    return firstByte(i) == '(';
+  }
+
+  private double score(int i, boolean isOpen) {
+    int skipped = isOpen ? 1 : 0;
+    return DoubleText.parseBound(q.bytes(), q.offset(i) + skipped, q.length(i) - skipped);
+  }
+
+  /** Whether an argument is a valid bound for a range of members. */
+  private boolean isMember(int i) {
+    return switch (firstByte(i)) {
+      case '(', '[' -> true;
+      case '+', '-' -> q.length(i) == 1 || q.bytes()[q.offset(i) + 1] == 0;
+      default -> false;
+    };
+  }
+
+  /** Determines the range's ranks in a sorted set. */
+  void resolve(SortedSetValue set) {
+    long size = set.size();
+    if (by == By.RANK) {
+      long from = Math.max(start < 0 ? start + size : start, 0);
+      long to = Math.min(stop < 0 ? stop + size : stop, size - 1);
+      first = isReverse() ? size - 1 - to : from;
+      count = from > to ? 0 : to - from + 1;
+      return;
+    }
+    first = size == 0 ? 0 : countBelow(set, low, lowest, isLowOpen);
+    long end = first == size ? size : countBelow(set, high, highest, !isHighOpen);
+    count = Math.max(end - first, 0);
+    applyLimit();
+  }
+
+  private long countBelow(SortedSetValue set, int i, double score, boolean includesBound) {
+    if (by == By.SCORE) {
+      return set.countBelow(score, includesBound);
+    }
+    return switch (firstByte(i)) {
+      case '-' -> 0;
+      case '+' -> set.size();
+      default -> set.countBelow(q.bytes(), q.offset(i) + 1, q.length(i) - 1, includesBound);
+    };
+  }
+
+  private void applyLimit() {
+    long skipped = offset < 0 ? count : Math.min(offset, count);
+    long wanted = limit < 0 ? count - skipped : Math.min(limit, count - skipped);
+    first += isReverse() ? count - skipped - wanted : skipped;
+    count = wanted;
+  }
+}

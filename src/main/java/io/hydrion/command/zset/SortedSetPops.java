@@ -1,0 +1,277 @@
+package io.hydrion.command.zset;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.BlockingOptions;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.Entry;
+import io.hydrion.store.zset.SortedSetValue;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Sorted sets: popping the members with the lowest or highest scores. */
+public final class SortedSetPops {
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row(
+                  "BZMPOP",
+                  -5,
+                  "sorted-set",
+                  "7.0.0",
+                  WRITE | BLOCKING,
+                  "timeout:double numkeys key [key ...] <MIN | MAX> [COUNT count]")
+              .keys(KeySpec.keyNum(2, "RW ACCESS DELETE"))
+              .acl("sortedset")
+              .complexity(
+                  "O(K)+O(M*log(N)), K = keys, N = members of the sorted set, M = members taken")
+              .summary(
+                  "Removes and returns members of the first non-empty sorted set, and waits if all"
+                      + " are empty.")
+              .run(SortedSetPops::awaitSome),
+          row(
+                  "BZPOPMAX",
+                  -3,
+                  "sorted-set",
+                  "5.0.0",
+                  WRITE | BLOCKING | FAST,
+                  "key [key ...] timeout:double")
+              .keys(1, -2, 1, "RW ACCESS DELETE")
+              .acl("sortedset")
+              .complexity("O(log(N)), N = members of the sorted set")
+              .summary(
+                  "Removes and returns the highest-scored member of the first non-empty sorted set,"
+                      + " and waits if all are empty.")
+              .history("6.0.0", "the timeout may have a fraction")
+              .event("zpopmax")
+              .run((request, out) -> awaitOne(request, true, out)),
+          row(
+                  "BZPOPMIN",
+                  -3,
+                  "sorted-set",
+                  "5.0.0",
+                  WRITE | BLOCKING | FAST,
+                  "key [key ...] timeout:double")
+              .keys(1, -2, 1, "RW ACCESS DELETE")
+              .acl("sortedset")
+              .complexity("O(log(N)), N = members of the sorted set")
+              .summary(
+                  "Removes and returns the lowest-scored member of the first non-empty sorted set,"
+                      + " and waits if all are empty.")
+              .history("6.0.0", "the timeout may have a fraction")
+              .event("zpopmin")
+              .run((request, out) -> awaitOne(request, false, out)),
+          row(
+                  "ZMPOP",
+                  -4,
+                  "sorted-set",
+                  "7.0.0",
+                  WRITE,
+                  "numkeys key [key ...] <MIN | MAX> [COUNT count]")
+              .keys(KeySpec.keyNum(1, "RW ACCESS DELETE"))
+              .acl("sortedset")
+              .complexity(
+                  "O(K)+O(M*log(N)), K = keys, N = members of the sorted set, M = members taken")
+              .summary(
+                  "Removes and returns the lowest- or highest-scored members of the first non-empty"
+                      + " sorted set.")
+              .run(SortedSetPops::popSome),
+          row("ZPOPMAX", -2, "sorted-set", "5.0.0", WRITE | FAST, "key [count]")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .acl("sortedset")
+              .complexity("O(M*log(N)), M = members taken, N = members of the sorted set")
+              .summary("Removes and returns the highest-scored members of a sorted set.")
+              .event("zpopmax")
+              .run((request, out) -> pop(request, true, out)),
+          row("ZPOPMIN", -2, "sorted-set", "5.0.0", WRITE | FAST, "key [count]")
+              .keys(1, 1, 1, "RW ACCESS DELETE")
+              .acl("sortedset")
+              .complexity("O(M*log(N)), M = members taken, N = members of the sorted set")
+              .summary("Removes and returns the lowest-scored members of a sorted set.")
+              .event("zpopmin")
+              .run((request, out) -> pop(request, false, out)));
+
+  private SortedSetPops() {}
+
+  /** The options of ZMPOP and BZMPOP. */
+  private record Options(int firstKey, int keys, boolean isMax, long count) {}
+
+  /** Parses the arguments from the number of keys on; null when the error has been replied. */
+  private static @Nullable Options options(Request request, int at, RespWriter out) {
+    if (!request.isLong(at) || request.longAt(at) < 1) {
+      out.error("ERR numkeys should be greater than 0");
+      return null;
+    }
+    if (request.longAt(at) >= request.argc() - at - 1) {
+      out.error(Errors.SYNTAX);
+      return null;
+    }
+    int keys = (int) request.longAt(at);
+    int where = at + keys + 1;
+    boolean isMax = request.is(where, "max");
+    if (!isMax && !request.is(where, "min")) {
+      out.error(Errors.SYNTAX);
+      return null;
+    }
+    long count = 1;
+    int behind = where + 1;
+    if (behind < request.argc()) {
+      if (!request.is(behind, "count") || behind + 1 == request.argc()) {
+        out.error(Errors.SYNTAX);
+        return null;
+      }
+      if (!request.isLong(behind + 1) || request.longAt(behind + 1) < 1) {
+        out.error("ERR count should be greater than 0");
+        return null;
+      }
+      if (behind + 2 < request.argc()) {
+        out.error(Errors.SYNTAX);
+        return null;
+      }
+      count = request.longAt(behind + 1);
+    }
+    return new Options(at + 1, keys, isMax, count);
+  }
+
+  private static void awaitSome(Request request, RespWriter out) {
+    Options options = options(request, 2, out);
+    if (options == null) {
+      return;
+    }
+    long timeout = BlockingOptions.seconds(request, out, 1);
+    if (timeout != BlockingOptions.REFUSED && !popFirst(request, options, out)) {
+      await(request, options.firstKey, options.firstKey + options.keys - 1, timeout, out);
+    }
+  }
+
+  private static void await(
+      Request request, int firstKey, int lastKey, long timeout, RespWriter out) {
+    if (request.mayBlock()) {
+      request.block(firstKey, lastKey, timeout, RespWriter::nilArray);
+    } else {
+      out.nilArray();
+    }
+  }
+
+  private static void awaitOne(Request request, boolean isMax, RespWriter out) {
+    int last = request.argc() - 2;
+    long timeout = BlockingOptions.seconds(request, out, last + 1);
+    if (timeout == BlockingOptions.REFUSED) {
+      return;
+    }
+    for (int i = 1; i <= last; i++) {
+      Entry entry = request.key(i);
+      SortedSetValue set = find(request, entry, out);
+      if (set == null) {
+        return;
+      }
+      if (!set.isEmpty()) {
+        out.array(3);
+        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        take(request, entry, set, isMax, 1, false, out);
+        request.effect(2).word(isMax ? "ZPOPMAX" : "ZPOPMIN").argument(request, i);
+        return;
+      }
+    }
+    await(request, 1, last, timeout, out);
+  }
+
+  /**
+   * The sorted set at a key, empty when there is none. Null when the key has another type: the
+   * error has been replied, or a client that is already waiting continues to wait for a sorted set.
+   */
+  private static @Nullable SortedSetValue find(Request request, Entry entry, RespWriter out) {
+    request.db().write(entry);
+    SortedSetValue set = request.db().sortedSet(entry);
+    if (set == null && request.isRetry()) {
+      entry.absent();
+      return request.db().sortedSet(entry);
+    }
+    if (set == null) {
+      out.error(Errors.WRONG_TYPE);
+    }
+    return set;
+  }
+
+  /** Pops members of the first non-empty key; true when there is a reply. */
+  private static boolean popFirst(Request request, Options options, RespWriter out) {
+    for (int i = options.firstKey; i < options.firstKey + options.keys; i++) {
+      Entry entry = request.key(i);
+      SortedSetValue set = find(request, entry, out);
+      if (set == null) {
+        return true;
+      }
+      if (!set.isEmpty()) {
+        long count = Math.min(options.count, set.size());
+        out.array(2);
+        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        out.array(count);
+        take(request, entry, set, options.isMax, count, true, out);
+        request
+            .effect(3)
+            .word(options.isMax ? "ZPOPMAX" : "ZPOPMIN")
+            .argument(request, i)
+            .number(count);
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static void popSome(Request request, RespWriter out) {
+    Options options = options(request, 1, out);
+    if (options != null && !popFirst(request, options, out)) {
+      out.nilArray();
+    }
+  }
+
+  private static void pop(Request request, boolean isMax, RespWriter out) {
+    if (request.argc() > 3) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    boolean isCounted = request.argc() == 3;
+    if (isCounted && (!request.isLong(2) || request.longAt(2) < 0)) {
+      out.error(Errors.NOT_POSITIVE);
+      return;
+    }
+    Entry entry = request.key(1);
+    SortedSetValue set = find(request, entry, out);
+    if (set == null) {
+      return;
+    }
+    long count = Math.min(isCounted ? request.longAt(2) : 1, set.size());
+    boolean inPairs = isCounted && out.isResp3();
+    out.array(inPairs ? count : 2 * count);
+    if (count > 0) {
+      take(request, entry, set, isMax, count, inPairs, out);
+    }
+  }
+
+  /** Replies with this many members from one end, and removes them. */
+  private static void take(
+      Request request,
+      Entry entry,
+      SortedSetValue set,
+      boolean isMax,
+      long count,
+      boolean inPairs,
+      RespWriter out) {
+    long size = set.size();
+    set.seek(isMax ? size - 1 : 0);
+    long left = count;
+    do {
+      if (inPairs) {
+        out.array(2);
+      }
+      out.bulk(set.bytes(), set.offset(), set.length());
+      out.real(set.score());
+    } while (--left > 0 && (isMax ? set.previous() : set.next()));
+    set.removeRange(isMax ? size - count : 0, count);
+    request.db().changedElements(entry, set, isMax ? "zpopmax" : "zpopmin", count);
+  }
+}

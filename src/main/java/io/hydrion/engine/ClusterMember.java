@@ -1,0 +1,109 @@
+package io.hydrion.engine;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.ForwardingTransport;
+import io.hydrion.cluster.agent.ClusterAgent;
+import io.hydrion.cluster.agent.ClusterAgent.Progress;
+import io.hydrion.cluster.agent.RaftQuorum;
+import io.hydrion.cluster.topology.Announcement;
+import io.hydrion.config.Config;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.Settings;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connects a server with the other nodes of its cluster. Only servers with {@code cluster-enabled
+ * yes} load this class and its libraries.
+ */
+final class ClusterMember implements AutoCloseable {
+  private static final String DIRECTORY = "cluster";
+
+  private final RaftQuorum authority;
+  private final @Nullable Path temporary;
+
+  private ClusterMember(RaftQuorum authority, @Nullable Path temporary) {
+    this.authority = authority;
+    this.temporary = temporary;
+  }
+
+  /**
+   * Makes a server, which has a port already, a node.
+   *
+   * @param keepsFiles whether it is the same node after a restart
+   */
+  static ClusterMember join(
+      Config config, Engine engine, ForwardingTransport courier, Disk disk, boolean keepsFiles)
+      throws IOException {
+    Settings settings = engine.environment.settings();
+    if (engine.admission.nodeSecret(true) == null) {
+      throw ConfigException.of(
+          "cluster-secret",
+          "cluster-secret is needed when ACL rules restrict the default user or set its password");
+    }
+    boolean isAnywhere = config.ephemeralPort() && settings.number("cluster-port") == 0;
+    Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
+    Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
+    try {
+      RaftQuorum authority =
+          new RaftQuorum(
+              isAnywhere ? 0 : Announcement.busPort(settings),
+              port ->
+                  new ClusterAgent(
+                      isAnywhere
+                          ? Announcement.of(settings).withBusPort(0)
+                          : Announcement.of(settings),
+                      port,
+                      settings,
+                      engine.admission::nodeSecret,
+                      engine.environment.clock(),
+                      engine.environment.random(),
+                      disk,
+                      directory,
+                      () -> progress(engine)));
+      engine.joinCluster(authority.id(), authority, courier);
+      return new ClusterMember(authority, temporary);
+    } catch (NoClassDefFoundError e) {
+      throw ConfigException.of(
+          "cluster-enabled",
+          "cluster-enabled needs the libraries scalecube-cluster, ratis-server and"
+              + " ratis-metrics-default: "
+              + e.getMessage());
+    }
+  }
+
+  private static Progress progress(Engine engine) {
+    Cluster cluster = engine.cluster();
+    return new Progress(
+        engine.replication.history().offset(),
+        engine.environment.keyspace().size(0) > 0,
+        cluster == null ? Set.of() : cluster.inSync().report());
+  }
+
+  /** The port for other nodes. */
+  int port() {
+    return authority.port();
+  }
+
+  @Override
+  public void close() {
+    authority.close();
+    if (temporary != null) {
+      try (Stream<Path> files = Files.walk(temporary)) {
+        List<Path> inner = files.sorted(Comparator.reverseOrder()).toList();
+        for (Path file : inner) {
+          Files.deleteIfExists(file);
+        }
+      } catch (IOException e) {
+        temporary.toFile().deleteOnExit(); // somebody else has it open
+      }
+    }
+  }
+}

@@ -1,0 +1,163 @@
+package io.hydrion.engine;
+
+import io.hydrion.command.array.ArrayAggregation;
+import io.hydrion.command.array.ArrayCommands;
+import io.hydrion.command.array.ArrayInsertion;
+import io.hydrion.command.array.ArraySearch;
+import io.hydrion.command.cluster.ClusterCommands;
+import io.hydrion.command.connection.AclCommands;
+import io.hydrion.command.connection.ClientCommands;
+import io.hydrion.command.connection.ConnectionCommands;
+import io.hydrion.command.connection.PubSubCommands;
+import io.hydrion.command.connection.TransactionCommands;
+import io.hydrion.command.geo.GeoCommands;
+import io.hydrion.command.hash.HashCommands;
+import io.hydrion.command.hash.HashExpiryCommands;
+import io.hydrion.command.info.CommandLogCommands;
+import io.hydrion.command.info.DiagnosticCommands;
+import io.hydrion.command.info.HotKeysCommands;
+import io.hydrion.command.info.InfoCommands;
+import io.hydrion.command.key.DumpCommands;
+import io.hydrion.command.key.ExpireCommands;
+import io.hydrion.command.key.GenericCommands;
+import io.hydrion.command.key.MigrateCommand;
+import io.hydrion.command.key.ObjectCommands;
+import io.hydrion.command.key.ScanCommands;
+import io.hydrion.command.key.SortCommand;
+import io.hydrion.command.list.ListBatchMoves;
+import io.hydrion.command.list.ListCommands;
+import io.hydrion.command.list.ListQueues;
+import io.hydrion.command.replication.ReplicationCommands;
+import io.hydrion.command.replication.WaitCommands;
+import io.hydrion.command.script.FunctionCommands;
+import io.hydrion.command.script.ScriptCommands;
+import io.hydrion.command.server.CommandCommands;
+import io.hydrion.command.server.ConfigCommands;
+import io.hydrion.command.server.DebugCommands;
+import io.hydrion.command.server.PersistenceCommands;
+import io.hydrion.command.server.ServerCommands;
+import io.hydrion.command.server.ShutdownCommands;
+import io.hydrion.command.set.SetAlgebra;
+import io.hydrion.command.set.SetCommands;
+import io.hydrion.command.stream.StreamCommands;
+import io.hydrion.command.stream.StreamDeleteCommands;
+import io.hydrion.command.stream.StreamGroupCommands;
+import io.hydrion.command.stream.StreamIdempotencyCommands;
+import io.hydrion.command.stream.StreamInfoCommands;
+import io.hydrion.command.stream.StreamPendingCommands;
+import io.hydrion.command.stream.StreamReadCommands;
+import io.hydrion.command.stream.StreamReleaseCommand;
+import io.hydrion.command.string.BitmapCommands;
+import io.hydrion.command.string.BoundedIncrement;
+import io.hydrion.command.string.ConditionalCommands;
+import io.hydrion.command.string.HyperLogLogCommands;
+import io.hydrion.command.string.StringCommands;
+import io.hydrion.command.zset.SortedSetAlgebra;
+import io.hydrion.command.zset.SortedSetCommands;
+import io.hydrion.command.zset.SortedSetPops;
+import io.hydrion.command.zset.SortedSetRanges;
+import io.hydrion.event.service.EventCommands;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.table.service.CodecCommands;
+import io.hydrion.table.service.TableCommands;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** All command families. */
+public final class Commands {
+  private Commands() {}
+
+  /**
+   * The rows of all commands, subcommands within their containers.
+   *
+   * @param engine whose parts are handed to the families that need them
+   */
+  public static List<CommandDefinition> all(Engine engine) {
+    return Stream.of(
+            StringCommands.TABLE,
+            ConditionalCommands.TABLE,
+            BoundedIncrement.TABLE,
+            BitmapCommands.TABLE,
+            SetCommands.TABLE,
+            SetAlgebra.TABLE,
+            HashCommands.TABLE,
+            HashExpiryCommands.TABLE,
+            HyperLogLogCommands.TABLE,
+            GeoCommands.TABLE,
+            SortCommand.TABLE,
+            SortedSetCommands.TABLE,
+            SortedSetRanges.TABLE,
+            SortedSetPops.TABLE,
+            SortedSetAlgebra.TABLE,
+            ListCommands.TABLE,
+            ListQueues.TABLE,
+            ListBatchMoves.TABLE,
+            GenericCommands.TABLE,
+            DumpCommands.TABLE,
+            new MigrateCommand(engine.environment.sessions(), engine::network).table(),
+            ExpireCommands.TABLE,
+            ScanCommands.TABLE,
+            ObjectCommands.TABLE,
+            ArrayCommands.TABLE,
+            ArrayInsertion.TABLE,
+            ArraySearch.TABLE,
+            ArrayAggregation.TABLE,
+            StreamCommands.TABLE,
+            StreamReadCommands.TABLE,
+            StreamGroupCommands.TABLE,
+            StreamPendingCommands.TABLE,
+            StreamDeleteCommands.TABLE,
+            StreamReleaseCommand.TABLE,
+            StreamIdempotencyCommands.TABLE,
+            StreamInfoCommands.TABLE,
+            new ConnectionCommands(
+                    engine.environment,
+                    engine.replication,
+                    engine.transactions,
+                    engine.events,
+                    engine.admission)
+                .table(),
+            new AclCommands(engine.environment, engine::shared).table(),
+            new ClusterCommands(
+                    engine.environment.settings(),
+                    engine.replication,
+                    engine::cluster,
+                    engine::moves)
+                .table(),
+            new ClientCommands(engine.environment, engine.clients, engine.pause, engine.execution)
+                .table(),
+            new PersistenceCommands(engine.persistence).table(),
+            new ReplicationCommands(
+                    engine.environment,
+                    engine.replication,
+                    engine.persistence.loading(),
+                    engine.events,
+                    engine::cluster)
+                .table(),
+            new WaitCommands(
+                    engine.environment.settings(),
+                    engine.replication,
+                    engine.persistence.durability())
+                .table(),
+            new PubSubCommands(engine.environment.pubSub(), engine::cluster).table(),
+            new EventCommands(engine.events).table(),
+            new TableCommands(engine.tables).table(),
+            new CodecCommands(engine.tables).table(),
+            new TransactionCommands(engine.transactions).table(),
+            new ServerCommands(engine.persistence.saving()).table(),
+            new ShutdownCommands(engine.shutdown, engine.scripts).table(),
+            new ScriptCommands(engine.scripts).table(),
+            new FunctionCommands(engine.scripts).table(),
+            CommandCommands.TABLE,
+            new ConfigCommands(engine.sources::reset, engine::cluster, engine::shared).table(),
+            new InfoCommands(engine.sources).table(),
+            new CommandLogCommands(engine.environment.observation()).table(),
+            new DiagnosticCommands(engine.sources, engine.tables).table(),
+            new HotKeysCommands(engine.environment.observation()).table(),
+            new DebugCommands(
+                    engine.environment, engine.persistence, engine.replication, engine.expiry)
+                .table())
+        .flatMap(List::stream)
+        .toList();
+  }
+}

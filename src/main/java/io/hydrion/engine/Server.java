@@ -1,0 +1,386 @@
+package io.hydrion.engine;
+
+import io.hydrion.cluster.bus.ClusterTls;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.config.Config;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.ConfigText;
+import io.hydrion.config.RenameCommand;
+import io.hydrion.config.Settings;
+import io.hydrion.config.ShutdownOption;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.resp.RespServer;
+import io.hydrion.time.Clock;
+import io.hydrion.util.SeededHash;
+import io.hydrion.util.Version;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.SocketNetwork;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.random.RandomGenerator;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** A server from its start to its end: the engine, its ports, and its cluster. Thread-safe. */
+public final class Server implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(Server.class);
+
+  /** When loading takes longer than this, HTTP does not wait for it: probes want an answer. */
+  private static final long HTTP_DELAY_MS = 1000;
+
+  /** A node needs its processor for joining the cluster first. */
+  private static final long NODE_WARM_UP_DELAY_MS = 60_000;
+
+  /** How long a server that stops tries to give its slots away. */
+  private static final long LEAVE_MILLIS_MAX = 600_000;
+
+  private final Config config;
+  private final Engine engine;
+  private final RespServer server;
+  private final boolean isProcess;
+  private final CountDownLatch stopRequested = new CountDownLatch(1);
+  private @Nullable ClusterMember member;
+
+  /** Guards the gateway: it may still be starting when the server closes. */
+  private final Object gatewayLock = new Object();
+
+  private @Nullable HttpGateway gateway;
+  private boolean isGatewayDone;
+  private boolean closed;
+
+  private Server(Config config, Engine engine, RespServer server, boolean isProcess) {
+    this.config = config;
+    this.engine = engine;
+    this.server = server;
+    this.isProcess = isProcess;
+    engine.shutdown.onPrepared(server::closeListeners);
+    engine.shutdown.onStop(stopRequested::countDown);
+  }
+
+  /**
+   * Creates the server of a process, which keeps its data in the current directory. It accepts
+   * connections; {@link #load} must follow.
+   */
+  public static Server listen(Config config) {
+    return listen(config, Clock.system(), randomGenerator(), new FileDisk(), true, null);
+  }
+
+  /** A generator with a secret seed. */
+  public static RandomGenerator randomGenerator() {
+    return new SplittableRandom(SeededHash.newSeed());
+  }
+
+  /**
+   * Starts an embedded server.
+   *
+   * @param authority shared by the nodes of a cluster within this process; else null
+   */
+  public static Server start(
+      Config config,
+      Clock clock,
+      RandomGenerator random,
+      Disk disk,
+      @Nullable MetadataQuorum authority) {
+    Server server = listen(config, clock, random, disk, false, authority);
+    boolean started = false;
+    try {
+      started = server.load();
+      if (!started) {
+        throw new IllegalStateException("SHUTDOWN was called while the keys were loaded");
+      }
+      server.startGateway();
+      return server;
+    } catch (IOException e) {
+      started = false;
+      throw new UncheckedIOException(e);
+    } finally {
+      if (!started) {
+        server.close();
+      }
+    }
+  }
+
+  private static Server listen(
+      Config config,
+      Clock clock,
+      RandomGenerator random,
+      Disk disk,
+      boolean isProcess,
+      @Nullable MetadataQuorum authority) {
+    Settings settings = new Settings(config);
+    Engine engine =
+        new Engine(
+            settings, parts -> commands(config, parts), renamed(config), clock, random, disk);
+    RespServer server = null;
+    boolean listens = false;
+    try {
+      server = new RespServer(engine.backend());
+      engine.persistence.loading().begin(); // no command may run before the data has been loaded
+      ClusterTls tls = settings.clusterEnabled() ? ClusterTls.of(settings) : null;
+      if (tls != null) {
+        engine.setNetwork(new SocketNetwork(tls.sockets()));
+      }
+      server.listen(config, tls);
+      Server hydrion = new Server(config, engine, server, isProcess);
+      if (authority != null) {
+        engine.joinCluster(engine.sources.runId(), authority, server.nodeLinks());
+      } else if (settings.clusterEnabled()) {
+        boolean keepsFiles = isProcess || config.isExplicit("dir");
+        hydrion.member = ClusterMember.join(config, engine, server.nodeLinks(), disk, keepsFiles);
+      }
+      listens = true;
+      return hydrion;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    } finally {
+      if (!listens) {
+        if (server != null) {
+          server.close();
+        }
+        engine.close();
+      }
+    }
+  }
+
+  /**
+   * Loads the saved keys, and starts serving commands.
+   *
+   * @return false when the server has been told to stop meanwhile
+   */
+  public boolean load() {
+    Runnable announcement =
+        isProcess ? announcement(engine.environment.settings(), server) : () -> {};
+    engine.persistence.loading().onBegin(announcement);
+    if (isProcess) {
+      engine.replication.onRole(ServerLog::setReplica);
+      var unused = engine.backend().timers().after(HTTP_DELAY_MS, this::startGatewayEarly);
+    }
+    try {
+      if (isProcess || config.isExplicit("dir") || config.isExplicit("appendonly")) {
+        boolean saves = isProcess || config.isExplicit("save");
+        engine.persistence.durability().start(saves);
+        if (saves) {
+          engine.persistence.saving().keepToSavePoints();
+        }
+      }
+    } catch (IOException e) {
+      requireStopRequest(new UncheckedIOException(e));
+    } catch (UncheckedIOException e) {
+      requireStopRequest(e);
+    }
+    if (isStopRequested()) {
+      return false;
+    }
+    engine.beginService();
+    announcement.run();
+    if (isProcess && !Boolean.getBoolean("hydrion.dev")) { // set by the launcher
+      if (member == null) {
+        engine.persistence.snapshots().warmUp();
+      } else {
+        var unused =
+            engine
+                .backend()
+                .timers()
+                .after(NODE_WARM_UP_DELAY_MS, engine.persistence.snapshots()::warmUp);
+      }
+    }
+    return true;
+  }
+
+  /** A failure to load does not matter when the server is shutting down. */
+  private void requireStopRequest(UncheckedIOException failure) {
+    if (!isStopRequested()) {
+      throw failure;
+    }
+  }
+
+  private boolean isStopRequested() {
+    return stopRequested.getCount() == 0;
+  }
+
+  /** Whether the keys are being loaded. */
+  public boolean isLoading() {
+    return engine.persistence.loading().isRunning();
+  }
+
+  /** Logs once where clients can connect: when loading begins, or when there is nothing to load. */
+  private static Runnable announcement(Settings settings, RespServer server) {
+    AtomicBoolean told = new AtomicBoolean();
+    return () -> {
+      if (!told.getAndSet(true)) {
+        announce(settings, server);
+      }
+    };
+  }
+
+  private static void announce(Settings settings, RespServer server) {
+    String mode = settings.clusterEnabled() ? "cluster" : "standalone";
+    if (settings.flag("always-show-logo")) {
+      LOG.info(
+          "Hydrion {}\n  Running in {} mode\n  Port: {}\n  PID: {}",
+          Version.text(),
+          mode,
+          server.port(),
+          ProcessHandle.current().pid());
+    } else {
+      LOG.info("Running mode={}, port={}.", mode, server.port());
+    }
+    LOG.info("Server initialized");
+  }
+
+  private static Map<String, String> renamed(Config config) {
+    Map<String, String> renamed = new HashMap<>();
+    for (RenameCommand rename : config.renamedCommands()) {
+      renamed.put(rename.from().toLowerCase(Locale.ROOT), ConfigText.toByteString(rename.to()));
+    }
+    return renamed;
+  }
+
+  /**
+   * All commands; rejects a configuration that renames an unknown command, or to an existing name.
+   */
+  private static List<CommandDefinition> commands(Config config, Engine engine) {
+    List<CommandDefinition> rows = Commands.all(engine);
+    Set<String> names = new HashSet<>();
+    rows.forEach(row -> names.add(row.command().name()));
+    for (RenameCommand rename : config.renamedCommands()) {
+      if (!names.contains(rename.from().toLowerCase(Locale.ROOT))) {
+        throw ConfigException.at(rename.origin(), "No such command in rename-command");
+      }
+      if (names.contains(rename.to().toLowerCase(Locale.ROOT))) {
+        throw ConfigException.at(rename.origin(), "Target command name already exists");
+      }
+    }
+    return rows;
+  }
+
+  /**
+   * Starts to serve HTTP, unless that has happened or is not wanted. An embedded server does it
+   * only when asked; a process does without if it was not asked and the default port is taken.
+   *
+   * @throws IOException when the configured port cannot be opened
+   */
+  public void startGateway() throws IOException {
+    boolean isConfigured = config.isExplicit("http-port");
+    boolean isWanted = config.ephemeralHttpPort() || config.httpPort() != 0;
+    if (isWanted && (isProcess || isConfigured)) {
+      synchronized (gatewayLock) {
+        if (!isGatewayDone) {
+          try {
+            gateway = HttpRoutes.listen(engine, config.httpPort());
+          } catch (IOException e) {
+            if (isConfigured) {
+              throw e;
+            }
+            LOG.warn("{}; going on without HTTP", e.getMessage());
+          }
+          isGatewayDone = true;
+        }
+      }
+    }
+  }
+
+  /** Serves HTTP while the keys are loaded. A failure comes again after loading. */
+  private void startGatewayEarly() {
+    try {
+      startGateway();
+    } catch (IOException e) {
+      LOG.warn(e.getMessage());
+    }
+  }
+
+  /** The port for HTTP; 0 when there is none. */
+  public int httpPort() {
+    synchronized (gatewayLock) {
+      return gateway == null ? 0 : gateway.port();
+    }
+  }
+
+  /** The port for other nodes of the cluster; 0 when there is none. */
+  public int clusterPort() {
+    return member == null ? 0 : member.port();
+  }
+
+  /** The port for RESP clients; 0 when there is none. */
+  public int port() {
+    return server.port();
+  }
+
+  /** The settings, as CONFIG GET and CONFIG SET see them. */
+  public Settings settings() {
+    return engine.environment.settings();
+  }
+
+  public Engine engine() {
+    return engine;
+  }
+
+  /** Waits for SHUTDOWN or {@link #requestStop}. */
+  public void awaitStopRequest() throws InterruptedException {
+    stopRequested.await();
+  }
+
+  /**
+   * Stops the server like SHUTDOWN with these options.
+   *
+   * @return false when the server keeps running because data could not be saved
+   */
+  public boolean requestStop(Set<ShutdownOption> options) {
+    SlotMigrations moves = engine.moves();
+    if (moves != null && settings().flag("cluster-leave-on-stop") && !isStopRequested()) {
+      String error = moves.leave(LEAVE_MILLIS_MAX, true);
+      if (error != null) {
+        LOG.warn("This node stops as a member of the cluster: {}", error);
+      }
+    }
+    boolean can = engine.shutdown.prepare(options);
+    if (can) {
+      engine.shutdown.stop();
+    }
+    return can;
+  }
+
+  /** Ends the process without waiting for anything. */
+  public void halt() {
+    engine.persistence.saving().deleteUnfinished();
+    Runtime.getRuntime().halt(1);
+  }
+
+  /** Closes all connections and stops all threads. */
+  @Override
+  public synchronized void close() {
+    if (closed) {
+      return;
+    }
+    closed = true;
+    stopRequested.countDown();
+
+    synchronized (gatewayLock) {
+      isGatewayDone = true;
+      if (gateway != null) {
+        gateway.close();
+      }
+    }
+    if (member != null) {
+      member.close(); // a replica takes over
+    }
+    server.close();
+    if (!engine.shutdown.isPrepared()) { // otherwise losses may have been accepted
+      engine.persistence.durability().rewriting().awaitLog();
+    }
+    engine.close();
+  }
+}

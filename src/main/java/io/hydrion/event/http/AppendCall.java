@@ -1,0 +1,141 @@
+package io.hydrion.event.http;
+
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.client.AppendCodec;
+import io.hydrion.event.client.AppendCodec.Accepted;
+import io.hydrion.event.client.AppendCodec.Append;
+import io.hydrion.event.client.AppendCodec.Refused;
+import io.hydrion.event.client.AppendCodec.Result;
+import io.hydrion.event.client.AppendErrors;
+import io.hydrion.event.service.EventService;
+import io.hydrion.event.store.EventStore;
+import io.vertx.ext.web.handler.HttpException;
+import io.vertx.grpc.common.GrpcStatus;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The gRPC call {@code AppendMany}: batches of events, each of which gets a response, in order. The
+ * next ones are read while the store is busy with the last. Belongs to an event loop.
+ */
+final class AppendCall {
+  /** How many batches may wait for the store, or for the client to read their responses. */
+  private static final int PENDING_MAX = 16;
+
+  /** About how much memory the result of an event takes. */
+  private static final int RESULT_BYTES = 128;
+
+  /** The results of a batch's events, and how many of them are missing. */
+  private record Batch(List<Result> results, AtomicInteger missing) {}
+
+  private final GrpcCall call;
+  private final EventService events;
+  private final Deque<Batch> pending = new ArrayDeque<>();
+
+  /** Completes when the latest batch has been submitted; keeps the order while the store opens. */
+  private CompletableFuture<?> submitted = CompletableFuture.completedFuture(null);
+
+  private boolean hasEnded;
+
+  AppendCall(GrpcCall call, EventService events) {
+    this.call = call;
+    this.events = events;
+  }
+
+  void begin() {
+    call.request.pause();
+    call.receiveEach(message -> take(AppendCodec.batch(message)));
+    call.request.endHandler(
+        end -> {
+          hasEnded = true;
+          respond();
+        });
+    call.request.fetch(PENDING_MAX);
+  }
+
+  private void take(List<Append> appends) {
+    int count = appends.size();
+    Batch batch = new Batch(Arrays.asList(new Result[count]), new AtomicInteger(count + 1));
+    pending.add(batch);
+    call.exchange.hold((long) RESULT_BYTES * count);
+    CompletableFuture<EventStore> opened = submitted.thenCompose(any -> events.whenOpen());
+    submitted =
+        opened.whenCompleteAsync(
+            (store, failure) -> {
+              if (failure == null) {
+                submit(store, appends, batch);
+              } else {
+                call.fail(failure);
+                batch.missing.set(0);
+                respond();
+              }
+            },
+            call.exchange::execute);
+  }
+
+  private void submit(EventStore store, List<Append> appends, Batch batch) {
+    for (int i = 0; i < appends.size(); i++) {
+      int index = i;
+      append(store, appends.get(i))
+          .whenComplete(
+              (where, failure) -> {
+                batch.results.set(index, failure == null ? new Accepted(where) : refused(failure));
+                arrived(batch);
+              });
+    }
+    arrived(batch);
+  }
+
+  private CompletableFuture<AppendResult> append(EventStore store, Append append) {
+    try {
+      EventPermission.APPEND.check(call.exchange, append.stream());
+      return store.append(append.stream(), append.event(), append.expectedVersion());
+    } catch (IllegalArgumentException | HttpException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /** Notes that one more result of a batch has arrived, or that all its events are submitted. */
+  private void arrived(Batch batch) {
+    if (batch.missing.decrementAndGet() == 0) {
+      call.exchange.execute(this::respond);
+    }
+  }
+
+  /** Sends the responses that are ready. Another batch is read for each one that has been sent. */
+  private void respond() {
+    while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
+      List<Result> results = pending.remove().results;
+      long held = (long) RESULT_BYTES * results.size();
+      if (call.isOver()) {
+        sent(held);
+      } else {
+        call.write(AppendCodec.encode(results)).onComplete(any -> sent(held));
+      }
+    }
+    if (hasEnded && pending.isEmpty()) {
+      call.end();
+    }
+  }
+
+  private void sent(long heldBytes) {
+    call.exchange.free(heldBytes);
+    call.request.fetch(1);
+  }
+
+  private static Refused refused(Throwable thrown) {
+    EventFailure failure = EventFailure.of(thrown);
+    AppendException refusal = failure.refusal();
+    if (refusal != null) {
+      return new Refused(refusal.reason().name(), failure.text(), refusal.currentVersion());
+    }
+    GrpcStatus status = failure.grpcStatus();
+    String reason = status == GrpcStatus.INVALID_ARGUMENT ? AppendErrors.INVALID : status.name();
+    return new Refused(reason, failure.text(), -1);
+  }
+}

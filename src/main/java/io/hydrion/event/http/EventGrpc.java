@@ -1,0 +1,257 @@
+package io.hydrion.event.http;
+
+import static io.hydrion.event.client.EventMessages.bytes;
+import static io.hydrion.event.client.EventMessages.expectedVersion;
+import static io.hydrion.event.client.EventMessages.flag;
+import static io.hydrion.event.client.EventMessages.number;
+import static io.hydrion.event.client.EventMessages.text;
+
+import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
+import com.google.protobuf.DiscardUnknownFieldsParser;
+import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.Parser;
+import io.hydrion.event.Event;
+import io.hydrion.event.Selection;
+import io.hydrion.event.client.EventMessages;
+import io.hydrion.event.service.EventService;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpErrors;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.Routes;
+import io.hydrion.util.Bytes;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import io.vertx.grpc.common.GrpcMessageDecoder;
+import io.vertx.grpc.common.GrpcMessageEncoder;
+import io.vertx.grpc.common.ServiceMethod;
+import io.vertx.grpc.common.ServiceName;
+import io.vertx.grpc.health.HealthService;
+import io.vertx.grpc.reflection.ReflectionService;
+import io.vertx.grpc.server.GrpcServer;
+import io.vertx.grpc.server.GrpcServerOptions;
+import io.vertx.grpc.server.Service;
+import io.vertx.grpc.server.ServiceBuilder;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The event store as the service {@code eventstore.EventStore}, whose messages are {@link
+ * EventMessages}; with reflection, and gRPC's usual health service. Belongs to an event loop.
+ */
+public final class EventGrpc implements Routes {
+  private final HttpGateway gateway;
+  private final EventService events;
+
+  /** Created on the first call, since most servers never receive one. */
+  private @Nullable GrpcServer server;
+
+  /** The exchange of the call that {@link #server} is passing to its handler. */
+  private @Nullable Exchange arriving;
+
+  public EventGrpc(HttpGateway gateway, EventService events) {
+    this.gateway = gateway;
+    this.events = events;
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.post("/:service/:method").handler(this::call);
+  }
+
+  private void call(RoutingContext context) {
+    if (!HttpErrors.isGrpc(context.request())) {
+      context.next();
+      return;
+    }
+    boolean isOurs = context.request().path().startsWith("/eventstore.EventStore/");
+    String encoding = context.request().getHeader("grpc-encoding");
+    // The services of Vert.x would decompress without a limit.
+    if (encoding != null && !encoding.equals("identity") && !(isOurs && encoding.equals("gzip"))) {
+      context.response().putHeader("grpc-accept-encoding", isOurs ? "gzip" : "identity");
+      throw new HttpException(404, "ERR this service does not support that compression");
+    }
+    GrpcServer made = server;
+    if (made == null) {
+      made = server(context.vertx());
+      server = made;
+    }
+    arriving = Exchange.begin(context, gateway);
+    made.handle(context.request());
+    arriving = null;
+  }
+
+  private GrpcServer server(Vertx vertx) {
+    ServiceDescriptor descriptor = EventMessages.service();
+    ServiceName name = ServiceName.create(descriptor.getFullName());
+    ServiceBuilder service = Service.service(name, descriptor);
+    for (MethodDescriptor method : descriptor.getMethods()) {
+      ServiceMethod<Buffer, Buffer> bound =
+          ServiceMethod.server(
+              name, method.getName(), GrpcMessageEncoder.IDENTITY, GrpcMessageDecoder.IDENTITY);
+      service.bind(
+          bound, request -> serve(method, new GrpcCall(Objects.requireNonNull(arriving), request)));
+    }
+    return GrpcServer.server(
+            vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
+        .addService(service.build())
+        .addService(HealthService.create(vertx).register(name, () -> Future.succeededFuture(true)))
+        .addService(ReflectionService.v1());
+  }
+
+  private void serve(MethodDescriptor method, GrpcCall call) {
+    if (method.isClientStreaming()) {
+      new AppendCall(call, events).begin();
+    } else {
+      Parser<DynamicMessage> parser =
+          DiscardUnknownFieldsParser.wrap(
+              DynamicMessage.getDefaultInstance(method.getInputType()).getParserForType());
+      call.receiveOne(message -> handle(method, call, parser.parseFrom(message)));
+    }
+  }
+
+  private void handle(MethodDescriptor method, GrpcCall call, DynamicMessage message) {
+    switch (method.getName()) {
+      case "Append" -> append(call, message);
+      case "Delete" -> delete(call, message);
+      case "Health" ->
+          call.end(EventMessages.message(method.getOutputType(), "status", "ok").toByteArray());
+      case "ReadStream" -> send(call, stream(message), count(message), false);
+      case "ReadAll" -> send(call, all(message), count(message), false);
+      case "SubscribeToStream" -> send(call, stream(message), 0, true);
+      case "SubscribeToAll" -> send(call, all(message), 0, true);
+      case "SaveSnapshot" -> saveSnapshot(call, message);
+      case "LoadSnapshot" -> loadSnapshot(call, message);
+      case "DeleteSnapshot" -> deleteSnapshot(call, message);
+      default -> throw new IllegalStateException(method.getFullName());
+    }
+  }
+
+  private static Selection stream(DynamicMessage message) {
+    return new Selection(
+        text(message, "stream_id"),
+        number(message, "from_version"),
+        flag(message, "include_deleted"));
+  }
+
+  private static Selection all(DynamicMessage message) {
+    return new Selection(null, number(message, "from_position"), flag(message, "include_deleted"));
+  }
+
+  private static int count(DynamicMessage message) {
+    int count = (int) number(message, "count");
+    if (count < 0) {
+      throw new IllegalArgumentException("count: " + count);
+    }
+    return count;
+  }
+
+  // ---- calls with one response
+
+  /** Continues with the result of an operation on the call's event loop, or fails the call. */
+  private static <T> void await(GrpcCall call, CompletableFuture<T> operation, Consumer<T> next) {
+    operation.whenComplete(
+        (result, failure) ->
+            call.exchange.execute(
+                () -> {
+                  if (failure == null) {
+                    next.accept(result);
+                  } else {
+                    call.fail(failure);
+                  }
+                }));
+  }
+
+  /** The stream that a message names, if the client may access it. */
+  private static String allowed(GrpcCall call, EventPermission right, DynamicMessage message) {
+    String stream = text(message, "stream_id");
+    right.check(call.exchange, stream);
+    return stream;
+  }
+
+  private void append(GrpcCall call, DynamicMessage message) {
+    EventPermission.APPEND.check(call.exchange, text(message, "stream_id"));
+    await(
+        call,
+        events.whenOpen().thenCompose(store -> EventMessages.append(store, message)),
+        where -> call.end(EventMessages.of(where).toByteArray()));
+  }
+
+  private void delete(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventPermission.DELETE, message);
+    long expected = expectedVersion(message);
+    await(
+        call,
+        events.whenOpen().thenCompose(store -> store.delete(stream, expected)),
+        where -> call.end(EventMessages.of(where).toByteArray()));
+  }
+
+  private void saveSnapshot(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventPermission.SAVE_SNAPSHOT, message);
+    long version = number(message, "version");
+    byte[] data = bytes(message, "data");
+    await(
+        call,
+        events.whenOpen().thenCompose(store -> store.saveSnapshot(stream, version, data)),
+        where -> call.end(Bytes.EMPTY));
+  }
+
+  private void loadSnapshot(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventPermission.LOAD_SNAPSHOT, message);
+    await(
+        call,
+        events.call(store -> RequiredReads.snapshot(store, stream)),
+        snapshot -> call.end(EventMessages.of(snapshot).toByteArray()));
+  }
+
+  private void deleteSnapshot(GrpcCall call, DynamicMessage message) {
+    String stream = allowed(call, EventPermission.DELETE_SNAPSHOT, message);
+    await(
+        call,
+        events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)),
+        where -> call.end(Bytes.EMPTY));
+  }
+
+  // ---- calls with many responses
+
+  private void send(GrpcCall call, Selection which, int count, boolean isLive) {
+    EventStream stream =
+        new EventStream(call.exchange, which.stream(), isLive) {
+          @Override
+          Future<Void> write(List<Event> page) {
+            Future<Void> last = Future.succeededFuture();
+            for (Event event : page) {
+              last = call.write(EventMessages.of(event).toByteArray()); // sent in order
+            }
+            return last;
+          }
+
+          @Override
+          void end(@Nullable Throwable failure) {
+            if (failure == null) {
+              call.end();
+            } else {
+              call.fail(failure);
+            }
+          }
+        };
+    await(
+        call,
+        events.call(store -> isLive ? store : RequiredReads.stream(store, which)),
+        store -> {
+          if (count > 0) {
+            stream.send(events.call(open -> open.read(which, count)));
+          } else {
+            call.sendHeaders(); // the first event may take a long time
+            store.pages(which, isLive).subscribe(stream);
+          }
+        });
+  }
+}

@@ -1,0 +1,142 @@
+package io.hydrion.event.http;
+
+import io.hydrion.acl.AclLog;
+import io.hydrion.acl.Denial;
+import io.hydrion.acl.User;
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.protocol.Errors;
+import io.hydrion.server.Backend;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.util.Bytes;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Permission for one kind of event store operation. An HTTP or gRPC request is allowed if the
+ * user's ACL rules and the server's state would allow the corresponding command.
+ */
+enum EventPermission {
+  APPEND("event.append", ""),
+  DELETE("event.delete", ""),
+  READ("event.read", ""),
+  READ_ALL("event.readall", ""),
+  SUBSCRIBE("event.subscribe", ""),
+  SUBSCRIBE_ALL("event.subscribeall", ""),
+  SAVE_SNAPSHOT("event.snapshot", "save"),
+  LOAD_SNAPSHOT("event.snapshot", "load"),
+  DELETE_SNAPSHOT("event.snapshot", "delete");
+
+  private final String name;
+  private final String subcommand;
+
+  EventPermission(String name, String subcommand) {
+    this.name = name;
+    this.subcommand = subcommand;
+  }
+
+  /** The right to read a stream, or all of them (null). */
+  static EventPermission toRead(@Nullable String stream, boolean isLive) {
+    if (stream == null) {
+      return isLive ? SUBSCRIBE_ALL : READ_ALL;
+    }
+    return isLive ? SUBSCRIBE : READ;
+  }
+
+  /**
+   * Checks a request for a stream, or for all of them (null).
+   *
+   * @throws HttpException when it is refused
+   */
+  void check(Exchange exchange, @Nullable String stream) {
+    checkUser(exchange, stream);
+    int restrictions = exchange.backend().environment().conditions().restrictions();
+    if ((restrictions & ServerFlags.STALE) != 0) {
+      throw new HttpException(503, Errors.STALE);
+    } else if ((restrictions & ServerFlags.LOADING) != 0) {
+      throw new HttpException(503, Errors.LOADING);
+    }
+  }
+
+  /** As {@link #check}, for the ACL rules only. */
+  void checkUser(Exchange exchange, @Nullable String stream) {
+    User user = exchange.user();
+    if (!user.isLimited()) {
+      return;
+    }
+    Backend backend = exchange.backend();
+    CommandSpec command = command(backend);
+    String key = stream == null ? "" : Bytes.string(Bytes.utf8(stream));
+    Call call =
+        new Call(subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
+    Denial denial = user.check(command, call);
+    if (denial == null && stream == null && !user.mayReadAnyKey(command, call)) {
+      denial = new Denial(Denial.Reason.KEY, 0);
+    }
+    if (denial != null) {
+      AclLog log = backend.environment().users().log();
+      log.add(
+          denial.reason(),
+          AclLog.Context.TOPLEVEL,
+          denial.argument() == 0 ? command.fullName() : key,
+          user.name(),
+          () -> "addr=" + exchange.request().remoteAddress(),
+          backend.environment().clock().millis());
+      throw new HttpException(
+          403, "NOPERM " + denial.describe(user.name(), command.fullName(), ""));
+    }
+  }
+
+  private CommandSpec command(Backend backend) {
+    CommandSpec row =
+        Objects.requireNonNull(
+            backend.environment().commands().findOriginal(Bytes.of(name), 0, name.length()));
+    return subcommand.isEmpty() ? row : Objects.requireNonNull(row.subcommands().get(subcommand));
+  }
+
+  /** The arguments that ACL rules look at, with one character per byte. */
+  private record Call(List<String> words) implements Arguments {
+    @Override
+    public byte[] bytes() {
+      return Bytes.of(String.join("", words));
+    }
+
+    @Override
+    public int offset(int i) {
+      return i == 0 ? 0 : offset(i - 1) + length(i - 1);
+    }
+
+    @Override
+    public int length(int i) {
+      return words.get(i).length();
+    }
+
+    @Override
+    public int argc() {
+      return words.size();
+    }
+
+    @Override
+    public boolean is(int i, String word) {
+      return words.get(i).equalsIgnoreCase(word);
+    }
+
+    @Override
+    public boolean isLong(int i) {
+      return Bytes.isLong(bytes(), offset(i), length(i));
+    }
+
+    @Override
+    public long longAt(int i) {
+      return Long.parseLong(words.get(i));
+    }
+
+    @Override
+    public boolean isRedacted(int i) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,343 @@
+package io.hydrion.event.http;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
+import io.hydrion.event.NewEvent;
+import io.hydrion.event.Selection;
+import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.service.EventService;
+import io.hydrion.event.store.EventStore;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpClientConnection;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.JsonBody;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.PathCommand;
+import io.hydrion.server.http.Routes;
+import io.hydrion.server.http.ServerSentEvents;
+import io.hydrion.util.Bytes;
+import io.vertx.core.Future;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The event store: appending, deleting, reading as lines of JSON, and subscribing by server-sent
+ * events, whose ids indicate where to resume after an interruption.
+ */
+public final class EventRoutes implements Routes {
+  private final HttpGateway gateway;
+  private final EventService events;
+
+  public EventRoutes(HttpGateway gateway, EventService events) {
+    this.gateway = gateway;
+    this.events = events;
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.post("/streams/:id").handler(this::append);
+    router.delete("/streams/:id").handler(this::delete);
+    router.get("/streams/:id").handler(context -> read(context, stream(context)));
+    router.get("/all").handler(context -> read(context, null));
+    router.put("/streams/:id/snapshot").handler(this::saveSnapshot);
+    router.get("/streams/:id/snapshot").handler(this::loadSnapshot);
+    router.delete("/streams/:id/snapshot").handler(this::deleteSnapshot);
+    // By GET, as browsers do it; Upstash's clients subscribe to channels by POST.
+    router.get("/subscribe/all").handler(context -> subscribe(context, null));
+    router.get("/subscribe/streams/:id").handler(context -> subscribe(context, stream(context)));
+  }
+
+  /** The stream that the path names. Names that are not UTF-8 would collide when decoded. */
+  private static String stream(RoutingContext context) {
+    byte[] path = PathCommand.decode(context.request().path(), false);
+    if (!Arrays.equals(path, Bytes.utf8(new String(path, StandardCharsets.UTF_8)))) {
+      throw new HttpException(400, "ERR the name of a stream must be UTF-8");
+    }
+    return context.pathParam("id");
+  }
+
+  private Exchange begin(RoutingContext context, EventPermission right, String stream) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    right.check(exchange, stream);
+    return exchange;
+  }
+
+  // ---- appending
+
+  private void append(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.APPEND, stream)
+        .body(
+            body -> {
+              JsonNode json = JsonBody.object(body);
+              NewEvent event =
+                  new NewEvent(
+                      text(json, "eventId", "event_id"),
+                      text(json, "eventType", "event_type"),
+                      data(json));
+              long expected = expected(json);
+              respond(
+                  context,
+                  201,
+                  events.whenOpen().thenCompose(store -> store.append(stream, event, expected)));
+            });
+  }
+
+  private void delete(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.DELETE, stream);
+    long expected = number(context, "expectedVersion", EventStore.ANY_VERSION);
+    respond(context, 200, events.whenOpen().thenCompose(store -> store.delete(stream, expected)));
+  }
+
+  /**
+   * Continues with an operation's result on the client's event loop, or sends an error response.
+   */
+  private static <T> void await(
+      RoutingContext context, CompletableFuture<T> operation, Consumer<T> next) {
+    HttpClientConnection connection = HttpClientConnection.of(context.request());
+    operation.whenComplete(
+        (result, failure) ->
+            connection.execute(
+                () -> {
+                  if (failure != null) {
+                    EventFailure.of(failure).send(context.response());
+                  } else if (!context.response().closed()) {
+                    next.accept(result);
+                  }
+                }));
+  }
+
+  private static void respond(
+      RoutingContext context, int status, CompletableFuture<AppendResult> appended) {
+    await(
+        context,
+        appended,
+        where -> {
+          if (where.isDuplicate()) {
+            context.response().putHeader("duplicate", "true");
+          }
+          respond(context.response(), status, place(where));
+        });
+  }
+
+  private static void respond(HttpServerResponse response, int status, OutputBuffer json) {
+    response
+        .setStatusCode(status)
+        .putHeader("content-type", "application/json")
+        .end(json.toBuffer());
+  }
+
+  private static OutputBuffer place(AppendResult where) {
+    return new OutputBuffer(64)
+        .add("{\"position\":" + where.position() + ",\"version\":" + where.version() + "}");
+  }
+
+  /** A field by one of its two names; null counts as missing. */
+  private static JsonNode field(JsonNode json, String name, String otherName) {
+    JsonNode value = json.hasNonNull(name) ? json.get(name) : json.path(otherName);
+    return value.isNull() ? MissingNode.getInstance() : value;
+  }
+
+  private static String text(JsonNode json, String name, String otherName) {
+    JsonNode value = field(json, name, otherName);
+    if (!value.isTextual() && !value.isMissingNode()) {
+      throw new HttpException(400, "ERR " + name + " must be a string");
+    }
+    return JsonBody.text(value);
+  }
+
+  private static byte[] data(JsonNode json) {
+    try {
+      return Base64.getDecoder().decode(text(json, "data", "data"));
+    } catch (IllegalArgumentException e) {
+      throw new HttpException(400, "ERR data must be in Base64: " + e.getMessage());
+    }
+  }
+
+  private static long number(JsonNode value, String name) {
+    if (!value.isIntegralNumber() || !value.canConvertToLong()) {
+      throw new HttpException(400, "ERR " + name + " must be an integer");
+    }
+    return value.asLong();
+  }
+
+  private static long expected(JsonNode json) {
+    JsonNode value = field(json, "expectedVersion", "expected_version");
+    return value.isMissingNode() ? EventStore.ANY_VERSION : number(value, "expectedVersion");
+  }
+
+  // ---- snapshots
+
+  private void saveSnapshot(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.SAVE_SNAPSHOT, stream)
+        .body(
+            body -> {
+              JsonNode json = JsonBody.object(body);
+              long version = number(json.path("version"), "version");
+              byte[] data = data(json);
+              respondEmpty(
+                  context,
+                  events
+                      .whenOpen()
+                      .thenCompose(store -> store.saveSnapshot(stream, version, data)));
+            });
+  }
+
+  private void deleteSnapshot(RoutingContext context) {
+    String stream = stream(context);
+    begin(context, EventPermission.DELETE_SNAPSHOT, stream);
+    respondEmpty(context, events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)));
+  }
+
+  private static void respondEmpty(
+      RoutingContext context, CompletableFuture<AppendResult> appended) {
+    await(context, appended, where -> context.response().setStatusCode(204).end());
+  }
+
+  private void loadSnapshot(RoutingContext context) {
+    String stream = stream(context);
+    Exchange exchange = begin(context, EventPermission.LOAD_SNAPSHOT, stream);
+    await(
+        context,
+        events.call(store -> RequiredReads.snapshot(store, stream)),
+        snapshot -> exchange.respondJson(200, json(snapshot)));
+  }
+
+  private static OutputBuffer json(StoredSnapshot snapshot) {
+    byte[] data = snapshot.data();
+    OutputBuffer json = new OutputBuffer(data.length * 2 + 64);
+    json.add("{\"version\":" + snapshot.version() + ",\"time\":" + snapshot.timeMillis());
+    json.add(",\"data\":").base64(data, 0, data.length);
+    return json.add('}');
+  }
+
+  // ---- reading
+
+  private static long number(RoutingContext context, String name, long otherwise) {
+    String text = context.request().getParam(name);
+    try {
+      return text == null ? otherwise : Long.parseLong(text);
+    } catch (NumberFormatException e) {
+      throw new HttpException(400, "ERR " + name + " must be an integer");
+    }
+  }
+
+  /** How many events to send at most; 0 for all. */
+  private static int count(RoutingContext context) {
+    long count = number(context, "count", 0);
+    if (count < 0 || count > Integer.MAX_VALUE) {
+      throw new HttpException(400, "ERR count must not be negative, or too large");
+    }
+    return (int) count;
+  }
+
+  private static Selection selection(RoutingContext context, @Nullable String stream, long from) {
+    if (from < 0) {
+      throw new HttpException(400, "ERR from must not be negative");
+    }
+    return new Selection(
+        stream, from, Boolean.parseBoolean(context.request().getParam("includeDeleted")));
+  }
+
+  private void read(RoutingContext context, @Nullable String stream) {
+    Selection which = selection(context, stream, number(context, "from", 0));
+    int count = count(context);
+    EventStream response = response(context, stream, false);
+    await(
+        context,
+        events.call(store -> RequiredReads.stream(store, which)),
+        store -> {
+          context.response().setChunked(true).putHeader("content-type", "application/x-ndjson");
+          if (count == 0) {
+            store.pages(which, false).subscribe(response);
+          } else {
+            response.send(events.call(open -> open.read(which, count)));
+          }
+        });
+  }
+
+  private void subscribe(RoutingContext context, @Nullable String stream) {
+    String last = context.request().getHeader("last-event-id");
+    boolean isNewOnly = last == null && "$".equals(context.request().getParam("from"));
+    long from = last != null ? after(last) : isNewOnly ? 0 : number(context, "from", 0);
+    Selection which = selection(context, stream, from);
+    EventStream response = response(context, stream, true);
+    await(
+        context,
+        events.call(store -> store.pages(isNewOnly ? newOnly(store, which) : which, true)),
+        pages -> {
+          ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
+          pages.subscribe(response);
+        });
+  }
+
+  private static long after(String lastEventId) {
+    try {
+      return Long.parseLong(lastEventId) + 1;
+    } catch (NumberFormatException e) {
+      throw new HttpException(400, "ERR Last-Event-ID must be the id of an event");
+    }
+  }
+
+  private static Selection newOnly(EventStore store, Selection which) throws IOException {
+    String stream = which.stream();
+    long end = stream == null ? store.end() : store.versions(stream).next();
+    return new Selection(stream, end, which.includesDeleted());
+  }
+
+  /**
+   * @param isLive whether to write server-sent events; else lines
+   */
+  private EventStream response(RoutingContext context, @Nullable String stream, boolean isLive) {
+    HttpServerResponse response = context.response();
+    return new EventStream(Exchange.begin(context, gateway), stream, isLive) {
+      @Override
+      Future<Void> write(List<Event> page) {
+        OutputBuffer out = new OutputBuffer(size(page));
+        page.forEach(event -> EventRoutes.write(out, event, stream == null, isLive));
+        return response.write(out.toBuffer());
+      }
+
+      @Override
+      void end(@Nullable Throwable failure) {
+        if (failure == null) {
+          response.end();
+          return;
+        }
+        EventFailure.of(failure).send(response);
+        if (!response.ended()) { // too late for a status: the client sees that it is cut off
+          response.reset();
+        }
+      }
+    };
+  }
+
+  private static void write(OutputBuffer out, Event event, boolean isOfAll, boolean isLive) {
+    if (isLive) {
+      out.add("id: " + (isOfAll ? event.position() : event.version()) + "\ndata: ");
+    }
+    out.add("{\"position\":" + event.position() + ",\"streamId\":").string(event.stream());
+    out.add(",\"version\":" + event.version() + ",\"eventId\":").string(event.id());
+    out.add(",\"eventType\":").string(event.type());
+    out.add(",\"time\":" + event.timeMillis() + ",\"data\":");
+    out.base64(event.data(), 0, event.data().length);
+    if (event.isDeletion()) {
+      out.add(",\"deleted\":true");
+    }
+    out.add(isLive ? "}\n\n" : "}\n");
+  }
+}

@@ -1,0 +1,261 @@
+package io.hydrion.event.segment;
+
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
+import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * An event as a record of a segment. Numbers are little-endian.
+ *
+ * <pre>
+ *    0  kind u8, 0 u8
+ *    2  length of the id u16, of the type u16, of the stream's name u16
+ *    8  position u64
+ *   16  version u64
+ *   24  time in ms since the epoch u64
+ *   32  stream, id and type in UTF-8; data
+ * </pre>
+ *
+ * <p>An instance is a reusable view of one record at a time. Not thread-safe.
+ */
+public final class EventRecord {
+  /** The longest id, type or name of a stream, in bytes. */
+  public static final int TEXT_MAX = 0xffff;
+
+  private static final int HEAD = 32;
+
+  /** The longest payload. */
+  static final int PAYLOAD_MAX = HEAD + 3 * TEXT_MAX + Event.DATA_MAX;
+
+  /** The type of a record. */
+  public enum Kind {
+    EVENT(1),
+    /** An event of a deleted stream that was scavenged: its id is still taken. */
+    ERASED(2),
+    /** A stream was deleted; the record's version is the stream's next version. */
+    DELETION(3),
+    SNAPSHOT(4),
+    /** A stream's snapshot was deleted. */
+    NO_SNAPSHOT(5);
+
+    private static final Kind[] VALUES = values();
+
+    /** The on-disk code. */
+    final byte code;
+
+    Kind(int code) {
+      this.code = (byte) code;
+    }
+
+    public boolean isOfSnapshots() {
+      return this == SNAPSHOT || this == NO_SNAPSHOT;
+    }
+  }
+
+  private byte[] a = Bytes.EMPTY;
+  private int at;
+  private int length;
+
+  /** Whether a payload is that of an event, and not one of the log's own. */
+  static boolean isEvent(byte[] a, int at, int length) {
+    return length >= HEAD && a[at] > 0 && a[at] <= Kind.VALUES.length;
+  }
+
+  public static int size(byte[] stream, byte[] id, byte[] type, byte[] data) {
+    return WalDirectory.RECORD_HEAD + HEAD + stream.length + id.length + type.length + data.length;
+  }
+
+  /** Writes a whole record; returns the index after it. */
+  public static int put(
+      byte[] to,
+      int from,
+      Kind kind,
+      AppendResult where,
+      long timeMillis,
+      byte[] stream,
+      byte[] id,
+      byte[] type,
+      byte[] data) {
+    int at = from + WalDirectory.RECORD_HEAD;
+    to[at] = kind.code;
+    to[at + 1] = 0;
+    Bytes.putShort(to, at + 2, id.length);
+    Bytes.putShort(to, at + 4, type.length);
+    Bytes.putShort(to, at + 6, stream.length);
+    Bytes.putLong(to, at + 8, where.position());
+    Bytes.putLong(to, at + 16, where.version());
+    Bytes.putLong(to, at + 24, timeMillis);
+    int end = at + HEAD;
+    for (byte[] part : new byte[][] {stream, id, type, data}) {
+      System.arraycopy(part, 0, to, end, part.length);
+      end += part.length;
+    }
+    putHead(to, from, end - at);
+    return end;
+  }
+
+  /** Writes the length and checksum before a payload. */
+  static void putHead(byte[] to, int from, int length) {
+    Bytes.putInt(to, from, length);
+    Bytes.putInt(to, from + 4, WalDirectory.sum(to, from + WalDirectory.RECORD_HEAD, length));
+  }
+
+  // ---- reading
+
+  /** Points this view at the given payload. */
+  void wrap(byte[] bytes, int off, int len) {
+    a = bytes;
+    at = off;
+    length = len;
+  }
+
+  /**
+   * Points this view at a complete record written by {@link #put}.
+   *
+   * @param end where the bytes end
+   * @throws IOException if the bytes are not a record
+   */
+  public void read(byte[] bytes, int from, int end) throws IOException {
+    int payload = from + WalDirectory.RECORD_HEAD;
+    int size = payload > end ? -1 : Bytes.getInt(bytes, from);
+    if (size < 0
+        || size > end - payload
+        || !isEvent(bytes, payload, size)
+        || HEAD + textLength(bytes, payload) > size
+        || Bytes.getInt(bytes, from + 4) != WalDirectory.sum(bytes, payload, size)) {
+      throw new IOException("no record of an event at byte " + from);
+    }
+    wrap(bytes, payload, size);
+  }
+
+  public Kind kind() {
+    return Kind.VALUES[a[at] - 1];
+  }
+
+  public long position() {
+    return position(a, at);
+  }
+
+  static long position(byte[] a, int at) {
+    return Bytes.getLong(a, at + 8);
+  }
+
+  public long version() {
+    return Bytes.getLong(a, at + 16);
+  }
+
+  public long timeMillis() {
+    return Bytes.getLong(a, at + 24);
+  }
+
+  /** How many bytes id, type and name take together. */
+  private static int textLength(byte[] a, int at) {
+    return Bytes.getShort(a, at + 2) + Bytes.getShort(a, at + 4) + Bytes.getShort(a, at + 6);
+  }
+
+  private int idLength() {
+    return Bytes.getShort(a, at + 2);
+  }
+
+  private int typeLength() {
+    return Bytes.getShort(a, at + 4);
+  }
+
+  private int streamLength() {
+    return Bytes.getShort(a, at + 6);
+  }
+
+  private int idAt() {
+    return at + HEAD + streamLength();
+  }
+
+  public byte[] streamBytes() {
+    return Bytes.copy(a, at + HEAD, streamLength());
+  }
+
+  public byte[] idBytes() {
+    return Bytes.copy(a, idAt(), idLength());
+  }
+
+  public byte[] typeBytes() {
+    return Bytes.copy(a, idAt() + idLength(), typeLength());
+  }
+
+  public boolean isOf(byte[] stream) {
+    return streamLength() == stream.length && Bytes.equal(a, at + HEAD, stream, 0, stream.length);
+  }
+
+  public boolean hasId(byte[] id) {
+    return idLength() == id.length && Bytes.equal(a, idAt(), id, 0, id.length);
+  }
+
+  public boolean hasId() {
+    return idLength() > 0;
+  }
+
+  public Digest stream(Digest seed) {
+    return Digest.of(a, at + HEAD, streamLength(), seed);
+  }
+
+  public Digest id(Digest stream) {
+    return Digest.of(a, idAt(), idLength(), stream);
+  }
+
+  String streamName() {
+    return text(at + HEAD, streamLength());
+  }
+
+  private String text(int from, int len) {
+    return len == 0 ? "" : new String(a, from, len, StandardCharsets.UTF_8);
+  }
+
+  public byte[] data() {
+    int from = idAt() + idLength() + typeLength();
+    return Bytes.copy(a, from, at + length - from);
+  }
+
+  public Event event() {
+    return event(streamName());
+  }
+
+  /**
+   * @param stream the stream's name, which the caller already knows
+   */
+  public Event event(String stream) {
+    return new Event(
+        position(),
+        stream,
+        version(),
+        text(idAt(), idLength()),
+        text(idAt() + idLength(), typeLength()),
+        timeMillis(),
+        data(),
+        kind() == Kind.DELETION);
+  }
+
+  /** Rewrites the record without type and data; returns the index after it. */
+  public int putErased(byte[] to, int from) {
+    int payload = from + WalDirectory.RECORD_HEAD;
+    int kept = HEAD + streamLength() + idLength();
+    System.arraycopy(a, at, to, payload, kept);
+    to[payload] = Kind.ERASED.code;
+    Bytes.putShort(to, payload + 4, 0);
+    putHead(to, from, kept);
+    return payload + kept;
+  }
+
+  /** Writes the record as it is; returns the index after it. */
+  public int put(byte[] to, int from) {
+    System.arraycopy(a, at, to, from + WalDirectory.RECORD_HEAD, length);
+    putHead(to, from, length);
+    return from + WalDirectory.RECORD_HEAD + length;
+  }
+
+  /** How many bytes the record has. */
+  public int size() {
+    return WalDirectory.RECORD_HEAD + length;
+  }
+}

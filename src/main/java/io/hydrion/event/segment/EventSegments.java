@@ -1,0 +1,252 @@
+package io.hydrion.event.segment;
+
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.persistence.wal.WalReader;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files of events, in order. Thread-safe: readers see an immutable list, while one thread at a
+ * time replaces it.
+ *
+ * <p>A segment is a file in the format of {@link WalDirectory}, named after the position of its
+ * first event. Once it has a successor, a segment ends with these records, which hold the offsets
+ * of its events:
+ *
+ * <pre>
+ *   code 6 u8, 3 × 0 u8, {@link OffsetIndex} u32 each
+ *   code 7 u8, 3 × 0 u8, the offset of the record before u32, the position behind the last event u64
+ * </pre>
+ */
+public final class EventSegments {
+  private static final byte OFFSETS = 6;
+  private static final byte TRAILER = 7;
+  private static final int TRAILER_SIZE = WalDirectory.RECORD_HEAD + 16;
+
+  private final Disk disk;
+  private final Path directory;
+  private final OpenFiles files;
+  private volatile List<EventSegment> list = List.of();
+
+  public EventSegments(Disk disk, Path directory, OpenFiles files) {
+    this.disk = disk;
+    this.directory = directory;
+    this.files = files;
+  }
+
+  public List<EventSegment> list() {
+    return list;
+  }
+
+  public Path directory() {
+    return directory;
+  }
+
+  public Disk disk() {
+    return disk;
+  }
+
+  /** The segment that a position is in. */
+  public EventSegment of(long position) {
+    List<EventSegment> all = list;
+    return all.get(Math.max(0, indexOf(all, position)));
+  }
+
+  @Nullable EventSegment after(EventSegment segment) {
+    List<EventSegment> all = list;
+    int i = indexOf(all, segment.first()) + 1;
+    return i < all.size() ? all.get(i) : null;
+  }
+
+  /** The last segment that starts at or before a position; -1 if there is none. */
+  private static int indexOf(List<EventSegment> all, long position) {
+    int low = 0;
+    int high = all.size();
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      if (all.get(middle).first() <= position) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low - 1;
+  }
+
+  int read(EventSegment segment, long at, byte[] into, int off, int len) throws IOException {
+    return files.read(segment.file(), at, into, off, len);
+  }
+
+  // ---- changing the list
+
+  /** Adds the segment that follows the last one. */
+  synchronized void add(EventSegment last) {
+    List<EventSegment> changed = new ArrayList<>(list);
+    changed.add(last);
+    list = List.copyOf(changed);
+  }
+
+  /** Replaces a sealed segment and deletes its file. */
+  public void replace(EventSegment old, EventSegment made) throws IOException {
+    synchronized (this) {
+      List<EventSegment> changed = new ArrayList<>(list);
+      changed.set(changed.indexOf(old), made);
+      list = List.copyOf(changed);
+    }
+    disk.delete(old.file());
+    files.forget(old.file());
+  }
+
+  // ---- opening
+
+  /**
+   * Finds the files, truncates torn writes, and deletes leftovers from a crash.
+   *
+   * @return the position after the last event
+   * @throws LogDamageException for damage that a crash cannot explain
+   */
+  public long open() throws IOException {
+    List<EventSegment> found = new ArrayList<>();
+    for (String name : disk.list(directory)) {
+      EventSegment segment = EventSegment.of(directory, name);
+      if (segment != null) {
+        found.add(segment);
+      }
+    }
+    found.sort(
+        Comparator.comparingLong(EventSegment::first).thenComparingInt(EventSegment::generation));
+    for (int i = found.size() - 2; i >= 0; i--) {
+      if (found.get(i).first() == found.get(i + 1).first()) {
+        disk.delete(found.remove(i).file());
+      }
+    }
+    long end = 0;
+    while (!found.isEmpty() && (end = scan(found.getLast(), true)) < 0) {
+      disk.delete(found.removeLast().file());
+    }
+    long reached = 0;
+    for (EventSegment segment : found) {
+      if (segment.first() != reached) {
+        throw new LogDamageException(
+            EventSegment.digits(reached),
+            -1,
+            "The events from position " + reached + " on are missing");
+      }
+      reached = segment.isSame(found.getLast()) ? end : endOfClosed(segment);
+    }
+    list = List.copyOf(found);
+    return Math.max(0, end);
+  }
+
+  private long endOfClosed(EventSegment segment) throws IOException {
+    long end = readOffsets(segment);
+    return end >= 0 ? end : scan(segment, false);
+  }
+
+  /**
+   * Reads a segment from front to back.
+   *
+   * @param isLast whether a crash may have torn it
+   * @return the position after its last event; -1 if it was never initialized
+   */
+  private long scan(EventSegment segment, boolean isLast) throws IOException {
+    long end = segment.first();
+    WalReader reader;
+    long size;
+    try (Disk.Input in = disk.open(segment.file())) {
+      size = in.size();
+      reader = new WalReader(in, segment.first());
+      while (reader.next()) {
+        if (EventRecord.isEvent(reader.bytes(), reader.offset(), reader.length())) {
+          long position = EventRecord.position(reader.bytes(), reader.offset());
+          int offset = (int) reader.valid() - reader.length() - WalDirectory.RECORD_HEAD;
+          segment.offsets().add((int) (position - segment.first()), offset);
+          end = position + 1;
+        }
+      }
+    }
+    switch (reader.end()) {
+      case CLEAN -> {}
+      case TORN -> {
+        if (!isLast) {
+          throw RecordCursor.damage(segment, reader.valid());
+        }
+      }
+      case BAD -> throw RecordCursor.damage(segment, reader.valid());
+    }
+    if (reader.valid() < WalDirectory.SEGMENT_HEAD) {
+      return -1;
+    }
+    if (isLast && reader.valid() < size) {
+      disk.truncate(segment.file(), reader.valid());
+    }
+    return end;
+  }
+
+  // ---- where events begin
+
+  /**
+   * Builds a segment's trailer.
+   *
+   * @param at the offset at which it will be written
+   * @param end the position after the last event
+   */
+  public static byte[] trailer(OffsetIndex offsets, int at, long end) {
+    int count = offsets.count();
+    int len = 4 + 8 * count;
+    byte[] a = new byte[WalDirectory.RECORD_HEAD + len + TRAILER_SIZE];
+    a[WalDirectory.RECORD_HEAD] = OFFSETS;
+    int to = WalDirectory.RECORD_HEAD + 4;
+    for (int i = 0; i < count; i++, to += 8) {
+      Bytes.putInt(a, to, offsets.position(i));
+      Bytes.putInt(a, to + 4, offsets.offset(i));
+    }
+    EventRecord.putHead(a, 0, len);
+    a[to + WalDirectory.RECORD_HEAD] = TRAILER;
+    Bytes.putInt(a, to + WalDirectory.RECORD_HEAD + 4, at);
+    Bytes.putLong(a, to + WalDirectory.RECORD_HEAD + 8, end);
+    EventRecord.putHead(a, to, TRAILER_SIZE - WalDirectory.RECORD_HEAD);
+    return a;
+  }
+
+  /**
+   * Reads a segment's event offsets; returns the position after its last event, or -1 if the
+   * segment does not record them.
+   */
+  private long readOffsets(EventSegment segment) throws IOException {
+    long trailerAt = disk.size(segment.file()) - TRAILER_SIZE;
+    if (trailerAt < WalDirectory.SEGMENT_HEAD) {
+      return -1;
+    }
+    byte[] trailer = new byte[TRAILER_SIZE];
+    read(segment, trailerAt, trailer, 0, TRAILER_SIZE);
+    int from = Bytes.getInt(trailer, WalDirectory.RECORD_HEAD + 4);
+    if (!isRecord(trailer, TRAILER) || from < WalDirectory.SEGMENT_HEAD || from >= trailerAt) {
+      return -1;
+    }
+    byte[] a = new byte[(int) (trailerAt - from)];
+    read(segment, from, a, 0, a.length);
+    if (!isRecord(a, OFFSETS)) {
+      return -1;
+    }
+    for (int i = WalDirectory.RECORD_HEAD + 4; i < a.length; i += 8) {
+      segment.offsets().put(Bytes.getInt(a, i), Bytes.getInt(a, i + 4));
+    }
+    return Bytes.getLong(trailer, WalDirectory.RECORD_HEAD + 8);
+  }
+
+  private static boolean isRecord(byte[] a, byte code) {
+    int len = a.length - WalDirectory.RECORD_HEAD;
+    return len > 0
+        && Bytes.getInt(a, 0) == len
+        && a[WalDirectory.RECORD_HEAD] == code
+        && Bytes.getInt(a, 4) == WalDirectory.sum(a, WalDirectory.RECORD_HEAD, len);
+  }
+}

@@ -1,0 +1,169 @@
+package io.hydrion.event.service;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.migration.MigratingStreams;
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendException.Reason;
+import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.StorePeers;
+import io.hydrion.util.Slots;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Connects the event store with the cluster: a stream lives where its slot lives. Thread-safe. */
+public final class ClusterEvents implements StorePeers, MigratingStreams {
+  /** How often subscribers look for events on other nodes. */
+  public static final long POLL_MILLIS = 100;
+
+  private static final long ANSWER_MILLIS = 15_000;
+
+  private final EventService events;
+  private final Supplier<@Nullable SlotMigrations> migrations;
+  private final Cluster cluster;
+
+  /** The slots of the streams before {@link #scanned}. Guarded by this. */
+  private final BitSet used = new BitSet();
+
+  private long scanned;
+
+  /** The store that has been scanned: a copy from a primary replaces it. */
+  private @Nullable EventStore scannedStore;
+
+  public ClusterEvents(
+      EventService events, Supplier<@Nullable SlotMigrations> migrations, Cluster cluster) {
+    this.events = events;
+    this.migrations = migrations;
+    this.cluster = cluster;
+  }
+
+  private static int slot(byte[] stream) {
+    return Slots.of(stream, 0, stream.length);
+  }
+
+  public void poll() {
+    EventStore store = events.ifOpen();
+    if (store != null) {
+      store.poll();
+    }
+  }
+
+  // ---- for the store
+
+  @Override
+  public boolean owns(byte[] stream) {
+    TopologyView view = cluster.view();
+    return view.isSelf(view.topology().owner(slot(stream)));
+  }
+
+  @Override
+  public boolean serves(byte[] stream) {
+    return cluster.serves(slot(stream));
+  }
+
+  @Override
+  public long layout() {
+    return cluster.view().topology().ownersHash();
+  }
+
+  @Override
+  public CompletableFuture<byte[]> askOwner(byte[] stream, byte[] question) {
+    Node owner = cluster.view().topology().owner(slot(stream));
+    if (owner == null || !cluster.isUp()) {
+      throw down();
+    }
+    return ask(owner, question);
+  }
+
+  @Override
+  public List<CompletableFuture<byte[]>> askAll(byte[] question) {
+    if (!cluster.isUp()) {
+      throw down();
+    }
+    Topology topology = cluster.view().topology();
+    return topology.nodes().stream()
+        .filter(node -> topology.hasSlots(node.id()))
+        .map(node -> ask(node, question))
+        .toList();
+  }
+
+  private static AppendException down() {
+    return new AppendException(Reason.BUSY, "the cluster is down; try again", -1);
+  }
+
+  private CompletableFuture<byte[]> ask(Node node, byte[] question) {
+    return cluster.view().isSelf(node)
+        ? answer(question)
+        : Objects.requireNonNull(migrations.get()).askStreams(node.id(), question, ANSWER_MILLIS);
+  }
+
+  // ---- for moves of slots
+
+  @Override
+  public CompletableFuture<byte[]> answer(byte[] question) {
+    return events.call(store -> store.answer(question));
+  }
+
+  @Override
+  public void awaitAppends() {
+    EventStore store = events.ifOpen();
+    if (store != null) {
+      store.awaitEnd();
+    }
+  }
+
+  @Override
+  public long export(BitSet slots, long from, Sink to) throws IOException {
+    return scan(from, stream -> slots.get(slot(stream)), to);
+  }
+
+  @Override
+  public synchronized boolean hasAny(int slot) throws IOException {
+    EventStore store = events.ifOpen();
+    if (store != scannedStore) {
+      scannedStore = store;
+      scanned = 0;
+      used.clear();
+    }
+    scanned =
+        scan(
+            scanned,
+            stream -> {
+              used.set(slot(stream));
+              return false;
+            },
+            records -> {});
+    return used.get(slot);
+  }
+
+  private long scan(long from, Predicate<byte[]> streams, Sink to) throws IOException {
+    if (!events.exists()) {
+      return from;
+    }
+    EventStore store = events.store();
+    long end = store.awaitEnd();
+    long next = from;
+    while (next < end) {
+      EventStore.Records records = store.export(next, streams);
+      if (records.bytes().length > 0) {
+        to.accept(records.bytes());
+      }
+      next = records.next() > next ? records.next() : end;
+    }
+    return next;
+  }
+
+  @Override
+  public void receive(byte[] records) throws IOException {
+    events.store().adopt(records);
+  }
+}

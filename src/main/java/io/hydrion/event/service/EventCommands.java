@@ -1,0 +1,447 @@
+package io.hydrion.event.service;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.command.Help;
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
+import io.hydrion.event.NewEvent;
+import io.hydrion.event.ScavengeReport;
+import io.hydrion.event.Selection;
+import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.StreamVersions;
+import io.hydrion.event.service.EventService.Operation;
+import io.hydrion.event.store.EventStore;
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * EVENT.*: the event store. Its streams are not keys of a database, but are named, routed and
+ * guarded like keys.
+ */
+public final class EventCommands {
+  private static final String SINCE = "0.1.0";
+
+  /** They wait for the disk, so a transaction or a script can't have them. */
+  private static final int ALONE = NOSCRIPT | NO_MULTI;
+
+  private static final String CONDITION = "condition=[NX | XX | VERSION version]";
+
+  private final EventService events;
+
+  public EventCommands(EventService events) {
+    this.events = events;
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "EVENT.APPEND",
+                -3,
+                "event",
+                SINCE,
+                WRITE | ALONE,
+                "stream:key data [ID id] [TYPE type] " + CONDITION)
+            .keys(1, 1, 1, "RW INSERT")
+            .complexity("O(1)")
+            .summary("Appends an event to a stream, once if it has an ID.")
+            .run(this::append),
+        row("EVENT.DELETE", -2, "event", SINCE, WRITE | ALONE, "stream:key " + CONDITION)
+            .keys(1, 1, 1, "RW DELETE")
+            .complexity("O(1)")
+            .summary("Deletes a stream of events.")
+            .run(this::delete),
+        row("EVENT.INFO", 2, "event", SINCE, READONLY | ALONE, "stream:key")
+            .keys(1, 1, 1, "RO ACCESS")
+            .complexity("O(1)")
+            .summary("Returns the versions that a stream has.")
+            .run(this::info),
+        row(
+                "EVENT.READ",
+                -2,
+                "event",
+                SINCE,
+                READONLY | ALONE,
+                "stream:key [FROM version] [COUNT count] [WITHDELETED]")
+            .keys(1, 1, 1, "RO ACCESS")
+            .complexity("O(N), N = events returned")
+            .summary("Returns events of a stream, from a version on.")
+            .run(this::read),
+        row(
+                "EVENT.READALL",
+                -1,
+                "event",
+                SINCE,
+                READONLY | ALONE,
+                "[FROM position:integer] [COUNT count] [WITHDELETED]")
+            .complexity("O(N), N = events returned")
+            .summary("Returns events of all streams, from a position on.")
+            .run(this::readAll),
+        row("EVENT.SCAVENGE", 1, "event", SINCE, ADMIN | ALONE, "")
+            .complexity("O(N), N = events on the disk")
+            .summary("Takes what was deleted off the disk, and replies when that is done.")
+            .run(this::scavenge),
+        snapshot(),
+        row(
+                "EVENT.SUBSCRIBE",
+                -2,
+                "event",
+                SINCE,
+                PUBSUB | ALONE | WHILE_SUBSCRIBED,
+                "stream:key [FROM version:string]")
+            .keys(1, 1, 1, "RO ACCESS")
+            .complexity("O(1)")
+            .summary("Sends the events of a stream from a version on, and then each new one.")
+            .run(this::subscribe),
+        row(
+                "EVENT.SUBSCRIBEALL",
+                -1,
+                "event",
+                SINCE,
+                PUBSUB | ALONE | WHILE_SUBSCRIBED,
+                "[FROM position]")
+            .complexity("O(1)")
+            .summary("Sends the events of all streams from a position on, and then each new one.")
+            .run(this::subscribeAll),
+        row(
+                "EVENT.UNSUBSCRIBE",
+                -1,
+                "event",
+                SINCE,
+                PUBSUB | ALONE | WHILE_SUBSCRIBED,
+                "[stream [stream ...]]")
+            .complexity("O(N), N = streams")
+            .summary("Ends subscriptions to streams, or all that the client has to events.")
+            .run(this::unsubscribe));
+  }
+
+  private CommandDefinition snapshot() {
+    CommandDefinition c =
+        row("EVENT.SNAPSHOT", -2, "event", SINCE, 0, "")
+            .complexity("by subcommand")
+            .summary("Keeps what an application has made of a stream's events.")
+            .container();
+    c.sub("DELETE", 3, SINCE, WRITE | ALONE, "stream:key")
+        .keys(2, 2, 1, "RW DELETE")
+        .complexity("O(1)")
+        .summary("Deletes the snapshot of a stream.")
+        .run(this::deleteSnapshot);
+    c.sub("HELP", 2, SINCE, LOADING | STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.")
+        .run(this::help);
+    c.sub("LOAD", 3, SINCE, READONLY | ALONE, "stream:key")
+        .keys(2, 2, 1, "RO ACCESS")
+        .complexity("O(1)")
+        .summary("Returns the snapshot of a stream.")
+        .run(this::loadSnapshot);
+    c.sub("SAVE", 5, SINCE, WRITE | ALONE, "stream:key version data")
+        .keys(2, 2, 1, "RW UPDATE")
+        .complexity("O(1)")
+        .summary("Saves a snapshot of a stream in place of the last one.")
+        .run(this::saveSnapshot);
+    return c;
+  }
+
+  // ---- waiting for the store
+
+  /** Finishes the command with what came of it. */
+  @FunctionalInterface
+  private interface Finish<T> {
+    void run(Request request, RespWriter out, T result);
+  }
+
+  /** Lets the client wait until the store has done something. */
+  private <T> void await(Request request, Operation<T> operation, Finish<T> finish) {
+    CompletableFuture<T> done = new CompletableFuture<>();
+    request.await(
+        () -> {
+          try {
+            done.complete(operation.run(events.store()));
+          } catch (IOException | RuntimeException e) {
+            done.completeExceptionally(e);
+          }
+        },
+        (again, out) -> {
+          if (done.isCompletedExceptionally()) {
+            out.error(error(done.exceptionNow()));
+          } else {
+            finish.run(again, out, done.join());
+          }
+        });
+  }
+
+  /** The same for a command that only replies. */
+  private <T> void reply(Request request, Operation<T> operation, BiConsumer<RespWriter, T> reply) {
+    await(request, operation, (again, out, result) -> reply.accept(out, result));
+  }
+
+  private static String error(Throwable thrown) {
+    Throwable why =
+        thrown instanceof CompletionException e && e.getCause() != null ? e.getCause() : thrown;
+    if (why instanceof AppendException refusal) {
+      String text = String.valueOf(refusal.getMessage());
+      return switch (refusal.reason()) {
+        case WRONG_VERSION -> "WRONGVERSION " + withVersion(refusal);
+        case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);
+        case STREAM_NOT_FOUND -> "NOSTREAM " + text;
+        case BUSY -> "TRYAGAIN " + text;
+        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + text;
+        case READ_ONLY -> "READONLY " + text;
+        case NO_REPLICAS, UNCONFIRMED -> text;
+        case CLOSED -> "ERR " + text;
+      };
+    }
+    return (why instanceof IOException ? "IOERR " : "ERR ") + why.getMessage();
+  }
+
+  private static String withVersion(AppendException refusal) {
+    return refusal.getMessage() + ", the current version is " + refusal.currentVersion();
+  }
+
+  /** The stream that an argument names; null: the error has been replied. */
+  private static @Nullable String stream(Request request, RespWriter out, int i) {
+    String name = request.utf8(i);
+    if (name == null || name.isEmpty()) {
+      out.error(name == null ? EventOptions.NOT_UTF_8 : "ERR a stream must have a name");
+      return null;
+    }
+    return name;
+  }
+
+  // ---- handlers, in the order of the table
+
+  private void append(Request request, RespWriter out) {
+    String stream = stream(request, out, 1);
+    EventOptions o =
+        stream == null ? null : EventOptions.parse(request, out, 3, EventOptions.APPEND);
+    if (stream != null && o != null) {
+      NewEvent event = new NewEvent(o.id, o.type, request.copy(2));
+      reply(request, store -> store.append(stream, event, o.expected).join(), EventCommands::place);
+    }
+  }
+
+  /** Replies where something was appended. */
+  private static void place(RespWriter out, AppendResult where) {
+    out.array(2);
+    out.integer(where.position());
+    out.integer(where.version());
+  }
+
+  private void delete(Request request, RespWriter out) {
+    String stream = stream(request, out, 1);
+    EventOptions o =
+        stream == null ? null : EventOptions.parse(request, out, 2, EventOptions.CONDITION);
+    if (stream != null && o != null) {
+      reply(request, store -> store.delete(stream, o.expected).join(), EventCommands::place);
+    }
+  }
+
+  private void info(Request request, RespWriter out) {
+    String stream = stream(request, out, 1);
+    if (stream != null) {
+      reply(request, store -> store.versions(stream), EventCommands::versions);
+    }
+  }
+
+  private static void versions(RespWriter out, StreamVersions versions) {
+    out.map(4);
+    out.bulk("events");
+    out.integer(versions.count());
+    out.bulk("version");
+    out.integer(versions.expected());
+    out.bulk("first-version");
+    out.integer(versions.first());
+    out.bulk("next-version");
+    out.integer(versions.next());
+  }
+
+  private void read(Request request, RespWriter out) {
+    String stream = stream(request, out, 1);
+    if (stream != null) {
+      read(request, out, stream, 2);
+    }
+  }
+
+  private void readAll(Request request, RespWriter out) {
+    if (mayReadAll(request, out)) {
+      read(request, out, null, 1);
+    }
+  }
+
+  /** Whether the client may see the events of all streams; replies an error if not. */
+  private static boolean mayReadAll(Request request, RespWriter out) {
+    boolean isAllowed = Authorization.mayReadAnyKey(request);
+    if (!isAllowed) {
+      out.error("NOPERM No permissions to access a key");
+    }
+    return isAllowed;
+  }
+
+  private void read(Request request, RespWriter out, @Nullable String stream, int firstOption) {
+    EventOptions o = EventOptions.parse(request, out, firstOption, EventOptions.READ);
+    if (o != null) {
+      Selection which = new Selection(stream, o.from, o.includesDeleted);
+      reply(request, store -> store.read(which, o.count), EventCommands::events);
+    }
+  }
+
+  private static void events(RespWriter out, List<Event> events) {
+    out.array(events.size());
+    events.forEach(event -> EventReplies.event(out, event));
+  }
+
+  private void scavenge(Request request, RespWriter out) {
+    reply(request, store -> store.scavenge().join(), EventCommands::report);
+  }
+
+  private static void report(RespWriter out, ScavengeReport report) {
+    out.map(3);
+    out.bulk("events");
+    out.integer(report.events());
+    out.bulk("bytes");
+    out.integer(report.bytes());
+    out.bulk("files");
+    out.integer(report.segments());
+  }
+
+  private void deleteSnapshot(Request request, RespWriter out) {
+    String stream = stream(request, out, 2);
+    if (stream != null) {
+      reply(request, store -> store.deleteSnapshot(stream).join(), (to, where) -> to.ok());
+    }
+  }
+
+  private void help(Request request, RespWriter out) {
+    Help.reply(
+        out,
+        "EVENT.SNAPSHOT",
+        """
+        DELETE <stream>
+            Deletes the snapshot of a stream.
+        LOAD <stream>
+            Returns the snapshot of a stream, or nil.
+        SAVE <stream> <version> <data>
+            Saves a snapshot with the events up to a version, in place of the last one.
+        """);
+  }
+
+  private void loadSnapshot(Request request, RespWriter out) {
+    String stream = stream(request, out, 2);
+    if (stream != null) {
+      reply(
+          request,
+          store -> Optional.ofNullable(store.loadSnapshot(stream)),
+          EventCommands::snapshot);
+    }
+  }
+
+  private static void snapshot(RespWriter out, Optional<StoredSnapshot> found) {
+    if (found.isEmpty()) {
+      out.nil();
+      return;
+    }
+    StoredSnapshot snapshot = found.get();
+    out.map(3);
+    out.bulk("version");
+    out.integer(snapshot.version());
+    out.bulk("time");
+    out.integer(snapshot.timeMillis());
+    out.bulk("data");
+    out.bulk(snapshot.data());
+  }
+
+  private void saveSnapshot(Request request, RespWriter out) {
+    String stream = stream(request, out, 2);
+    if (stream == null) {
+      return;
+    }
+    if (!request.isLong(3)) {
+      out.error(Errors.NOT_INTEGER);
+      return;
+    }
+    long version = request.longAt(3);
+    byte[] data = request.copy(4);
+    reply(
+        request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());
+  }
+
+  // ---- subscriptions
+
+  private void subscribe(Request request, RespWriter out) {
+    String stream = stream(request, out, 1);
+    if (stream != null) {
+      subscribe(request, out, stream, 2);
+    }
+  }
+
+  private void subscribeAll(Request request, RespWriter out) {
+    if (mayReadAll(request, out)) {
+      subscribe(request, out, null, 1);
+    }
+  }
+
+  private void subscribe(
+      Request request, RespWriter out, @Nullable String stream, int firstOption) {
+    EventOptions o = EventOptions.parse(request, out, firstOption, EventOptions.SUBSCRIBE);
+    if (o == null) {
+      return;
+    }
+    Session session = request.session();
+    String name = request.command().name();
+    await(
+        request,
+        store -> {
+          long from = o.from == EventOptions.NEW ? end(store, stream) : o.from;
+          Selection which = new Selection(stream, from, false);
+          return events.subscriptions().add(session, store, which);
+        },
+        (again, reply, begin) -> {
+          EventReplies.confirmation(reply, name, stream, session);
+          again.follow(begin);
+        });
+  }
+
+  /** Where the next event will be. */
+  private static long end(EventStore store, @Nullable String stream) throws IOException {
+    return stream == null ? store.end() : store.versions(stream).next();
+  }
+
+  private void unsubscribe(Request request, RespWriter out) {
+    Session session = request.session();
+    EventSubscriptions subscriptions = events.subscriptions();
+    List<@Nullable String> streams = new ArrayList<>();
+    for (int i = 1; i < request.argc(); i++) {
+      String stream = stream(request, out, i);
+      if (stream == null) {
+        return;
+      }
+      streams.add(stream);
+    }
+    if (request.argc() == 1) {
+      streams.addAll(subscriptions.of(session));
+    }
+    for (String stream : streams) {
+      subscriptions.remove(session, stream);
+      EventReplies.confirmation(out, request.command().name(), stream, session);
+    }
+    if (streams.isEmpty()) {
+      EventReplies.confirmation(out, request.command().name(), null, session);
+    }
+  }
+}

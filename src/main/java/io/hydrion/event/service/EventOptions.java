@@ -1,0 +1,109 @@
+package io.hydrion.event.service;
+
+import io.hydrion.event.store.EventStore;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The options of EVENT.* commands, as they are unless they are given. */
+public final class EventOptions {
+  static final List<String> CONDITION = List.of("nx", "xx", "version");
+  static final List<String> APPEND = List.of("id", "type", "nx", "xx", "version");
+  static final List<String> READ = List.of("from", "count", "withdeleted");
+  static final List<String> SUBSCRIBE = List.of("from");
+
+  /** FROM $: only what will be appended. */
+  static final long NEW = -1;
+
+  private static final int COUNT = 1000;
+
+  String id = "";
+  String type = "";
+  long expected = EventStore.ANY_VERSION;
+  long from;
+  int count = COUNT;
+  boolean includesDeleted;
+  private boolean hasCondition;
+
+  private EventOptions() {}
+
+  /**
+   * Parses the arguments from a position on.
+   *
+   * @param allowed the command's options, in lower case
+   * @return null: the error has been replied
+   */
+  static @Nullable EventOptions parse(
+      Request request, RespWriter out, int at, List<String> allowed) {
+    EventOptions options = new EventOptions();
+    for (int i = at; i < request.argc(); i++) {
+      int option = i;
+      String name =
+          allowed.stream().filter(word -> request.is(option, word)).findFirst().orElse("");
+      boolean isAlone = name.equals("nx") || name.equals("xx") || name.equals("withdeleted");
+      if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
+        out.error(Errors.SYNTAX);
+        return null;
+      }
+      String error = options.set(request, name, i, allowed);
+      if (error != null) {
+        out.error(error);
+        return null;
+      }
+    }
+    return options;
+  }
+
+  /** Takes an option whose operand is at a position; returns what is wrong with it. */
+  private @Nullable String set(Request request, String name, int i, List<String> allowed) {
+    switch (name) {
+      case "nx", "xx", "version" -> {
+        if (hasCondition) {
+          return Errors.SYNTAX;
+        }
+        hasCondition = true;
+        if (name.equals("version")
+            && (!request.isLong(i) || request.longAt(i) < EventStore.STREAM_EXISTS)) {
+          return Errors.NOT_INTEGER;
+        }
+        expected =
+            switch (name) {
+              case "nx" -> EventStore.NO_STREAM;
+              case "xx" -> EventStore.STREAM_EXISTS;
+              default -> request.longAt(i);
+            };
+      }
+      case "from" -> {
+        boolean isNew = allowed.equals(SUBSCRIBE) && request.is(i, "$");
+        if (!isNew && (!request.isLong(i) || request.longAt(i) < 0)) {
+          return Errors.NOT_INTEGER;
+        }
+        from = isNew ? NEW : request.longAt(i);
+      }
+      case "count" -> {
+        if (!request.isLong(i) || request.longAt(i) < 1) {
+          return Errors.NOT_POSITIVE;
+        }
+        count = (int) Math.min(request.longAt(i), Integer.MAX_VALUE);
+      }
+      case "withdeleted" -> includesDeleted = true;
+      default -> {
+        String text = request.utf8(i);
+        if (text == null) {
+          return NOT_UTF_8;
+        }
+        if (name.equals("id")) {
+          id = text;
+        } else {
+          type = text;
+        }
+      }
+    }
+    return null;
+  }
+
+  /** Texts are the same for all who use the store, by whichever protocol. */
+  static final String NOT_UTF_8 = "ERR names of streams, IDs and types must be UTF-8";
+}

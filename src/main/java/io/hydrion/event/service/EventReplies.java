@@ -1,0 +1,71 @@
+package io.hydrion.event.service;
+
+import io.hydrion.event.Event;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/** Events, and messages about them, in RESP. */
+public final class EventReplies {
+  private EventReplies() {}
+
+  /** An event, as a map. */
+  public static void event(RespWriter out, Event event) {
+    out.map(event.isDeletion() ? 8 : 7);
+    out.bulk("position");
+    out.integer(event.position());
+    out.bulk("stream");
+    out.bulk(Bytes.utf8(event.stream()));
+    out.bulk("version");
+    out.integer(event.version());
+    out.bulk("id");
+    out.bulk(Bytes.utf8(event.id()));
+    out.bulk("type");
+    out.bulk(Bytes.utf8(event.type()));
+    out.bulk("time");
+    out.integer(event.timeMillis());
+    out.bulk("data");
+    out.bulk(event.data());
+    if (event.isDeletion()) {
+      out.bulk("deleted");
+      out.integer(1);
+    }
+  }
+
+  /**
+   * An event that is pushed to a subscriber.
+   *
+   * @param stream what it has subscribed to; null: all events
+   */
+  static void message(RespWriter out, @Nullable String stream, Event event) {
+    out.push(3);
+    out.bulk("event");
+    name(out, stream);
+    event(out, event);
+  }
+
+  /**
+   * Tells a client that a subscription has begun or ended, and how many it has now.
+   *
+   * @param what the command in lower case
+   */
+  public static void confirmation(
+      RespWriter out, String what, @Nullable String stream, Session session) {
+    boolean muted = out.isMuted();
+    out.setMuted(false); // as for channels
+    out.push(3);
+    out.bulk(what);
+    name(out, stream);
+    out.integer(session.eventSubscriptions());
+    out.setMuted(muted);
+  }
+
+  private static void name(RespWriter out, @Nullable String stream) {
+    if (stream == null) {
+      out.nil();
+    } else {
+      out.bulk(Bytes.utf8(stream));
+    }
+  }
+}

@@ -1,0 +1,231 @@
+package io.hydrion.event.service;
+
+import io.hydrion.config.Settings;
+import io.hydrion.event.SyncPolicy;
+import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.StorePeers;
+import io.hydrion.execution.Pause;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.replication.Replication;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The server's event store, opened on first use, so that it costs nothing until then. Thread-safe.
+ */
+public final class EventService implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(EventService.class);
+
+  private final Settings settings;
+  private final Clock clock;
+  private final EventSubscriptions subscriptions = new EventSubscriptions();
+  private final Disk disk = new FileDisk();
+  private final EventReplication replication;
+
+  /** Not a monitor: a virtual thread waits here without keeping others from running. */
+  private final ReentrantLock lock = new ReentrantLock();
+
+  private volatile @Nullable EventStore store;
+  private volatile @Nullable StorePeers peers;
+  private boolean isClosed;
+
+  public EventService(
+      Settings settings, Clock clock, Journal journal, Replication of, Pause pause) {
+    this.settings = settings;
+    this.clock = clock;
+    replication = new EventReplication(this, journal, of, pause);
+    of.setCompanion(replication);
+  }
+
+  /** How it is replicated. */
+  public EventReplication replication() {
+    return replication;
+  }
+
+  /**
+   * The store. The first call opens it, which takes seconds when there are many events.
+   *
+   * @throws IOException when it can't be opened; the next call tries again
+   */
+  public EventStore store() throws IOException {
+    EventStore open = store;
+    return open == null ? open() : open;
+  }
+
+  /** An operation on the store that may block. */
+  @FunctionalInterface
+  public interface Operation<T> {
+    T run(EventStore store) throws IOException;
+  }
+
+  /** Runs an operation on the store in a separate thread. */
+  public <T> CompletableFuture<T> call(Operation<T> operation) {
+    CompletableFuture<T> result = new CompletableFuture<>();
+    Thread.ofVirtual()
+        .name("hydrion-events")
+        .start(
+            () -> {
+              try {
+                result.complete(operation.run(store()));
+              } catch (IOException | RuntimeException e) {
+                result.completeExceptionally(e);
+              }
+            });
+    return result;
+  }
+
+  /** Returns the store without blocking; the future is already complete if the store is open. */
+  public CompletableFuture<EventStore> whenOpen() {
+    EventStore open = store;
+    return open == null ? call(opened -> opened) : CompletableFuture.completedFuture(open);
+  }
+
+  /** Sets the store's peers. Call before it is opened. */
+  public void setPeers(StorePeers value) {
+    peers = value;
+  }
+
+  /** The store; null when it is not open. */
+  @Nullable EventStore ifOpen() {
+    return store;
+  }
+
+  private EventStore open() throws IOException {
+    lock.lock();
+    try {
+      EventStore open = store;
+      if (open != null) {
+        return open;
+      }
+      if (isClosed) {
+        throw new IOException("the server is shutting down");
+      }
+      restoreOld();
+      open = EventStore.open(directory(""), durability(), clock);
+      replication.opened(open);
+      StorePeers others = peers;
+      if (others != null) {
+        open.join(others);
+      }
+      LOG.info("The event store is open, with {} positions", open.end());
+      store = open;
+      return open;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  // ---- its directory
+
+  /*
+   * A copy of a primary's store is built in a separate directory. To install it, the old directory
+   * is renamed aside, the new one is renamed into place, and the old one is deleted. If startup
+   * finds only the old directory, it renames it back.
+   */
+  private static final String COPY = ".copy";
+  private static final String OLD = ".old";
+
+  private Path directory(String suffix) {
+    return settings.resolve(settings.text("events-dirname") + suffix);
+  }
+
+  /** Whether there has ever been a store, open or not. */
+  boolean exists() {
+    return store != null || Files.exists(directory("")) || Files.exists(directory(OLD));
+  }
+
+  private void restoreOld() throws IOException {
+    if (disk.exists(directory(OLD)) && !disk.exists(directory(""))) {
+      disk.rename(directory(OLD), directory(""));
+    }
+  }
+
+  /** An empty directory for a copy of another store. */
+  Path newCopy() throws IOException {
+    dropCopy();
+    return directory(COPY);
+  }
+
+  void dropCopy() throws IOException {
+    delete(directory(COPY));
+  }
+
+  private void delete(Path directory) throws IOException {
+    for (String name : disk.list(directory)) {
+      disk.delete(directory.resolve(name));
+    }
+    disk.delete(directory);
+  }
+
+  /** Replaces the current store, if any, with the copy. Subscriptions to the old store end. */
+  void useCopy() throws IOException {
+    lock.lock();
+    try {
+      EventStore old = store;
+      store = null;
+      if (old != null) {
+        old.close();
+      }
+      restoreOld();
+      delete(directory(OLD));
+      if (disk.exists(directory(""))) {
+        disk.rename(directory(""), directory(OLD));
+      }
+      if (disk.exists(directory(COPY))) {
+        disk.rename(directory(COPY), directory(""));
+      }
+      delete(directory(OLD));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private SyncPolicy durability() {
+    return switch (settings.text("events-durability")) {
+      case "async" ->
+          SyncPolicy.async(
+              Duration.ofMillis(settings.number("events-sync-interval")),
+              settings.number("events-sync-bytes"));
+      case "everysec" -> SyncPolicy.everySecond();
+      default -> SyncPolicy.everyWrite();
+    };
+  }
+
+  /** The subscriptions of clients. */
+  public EventSubscriptions subscriptions() {
+    return subscriptions;
+  }
+
+  /** Appends what was submitted, and closes the store if it was ever opened. */
+  @Override
+  public void close() {
+    lock.lock();
+    try {
+      isClosed = true;
+      EventStore open = store;
+      if (open != null) {
+        open.close();
+      }
+    } catch (IOException e) {
+      LOG.warn("The event store did not close well, and will be repaired: {}", e.toString());
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The memory of the store in bytes; 0 before it is opened. */
+  public long memory() {
+    EventStore opened = store;
+    return opened == null ? 0 : opened.memory();
+  }
+}

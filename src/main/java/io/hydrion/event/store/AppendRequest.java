@@ -1,0 +1,143 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendException.Reason;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.util.Bytes;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** An append request and its outcome. Used by one thread at a time. */
+final class AppendRequest {
+  /** The approximate memory overhead of a request. */
+  private static final int OVERHEAD = 256;
+
+  final EventRecord.Kind kind;
+  final Digest stream;
+  final byte[] streamName;
+  final byte[] id;
+  final @Nullable Digest idDigest;
+  final byte[] type;
+  final byte[] data;
+
+  /** The expected version; for a snapshot, the last version it covers. */
+  final long version;
+
+  /** The location and time assigned by another store; null for a new event. */
+  final @Nullable Original original;
+
+  final CompletableFuture<AppendResult> future = new CompletableFuture<>();
+
+  /** The location of this event, or of an earlier one with the same id. */
+  @Nullable AppendResult where;
+
+  /** Where its record begins in the batch. */
+  int offset;
+
+  @Nullable AppendException error;
+
+  /** Whether another store forwarded it, in which case it is not forwarded again. */
+  boolean isForwarded;
+
+  /** Whether its stream moves here: it keeps the version of the original, but not the position. */
+  boolean isMoved;
+
+  /** The location and time of a record in the store it is copied from. */
+  record Original(AppendResult where, long timeMillis) {}
+
+  AppendRequest(
+      EventRecord.Kind kind,
+      Digest stream,
+      byte[] streamName,
+      byte[] id,
+      byte[] type,
+      byte[] data,
+      long version) {
+    this(kind, stream, streamName, id, type, data, version, null);
+  }
+
+  private AppendRequest(
+      EventRecord.Kind kind,
+      Digest stream,
+      byte[] streamName,
+      byte[] id,
+      byte[] type,
+      byte[] data,
+      long version,
+      @Nullable Original original) {
+    this.kind = kind;
+    this.stream = stream;
+    this.streamName = streamName;
+    this.id = id;
+    this.type = type;
+    this.data = data;
+    this.version = version;
+    this.original = original;
+    idDigest = id.length == 0 ? null : Digest.of(id, 0, id.length, stream);
+  }
+
+  /** Creates a request that applies to a whole stream. */
+  AppendRequest(
+      EventRecord.Kind kind, Digest stream, byte[] streamName, byte[] data, long version) {
+    this(kind, stream, streamName, Bytes.EMPTY, Bytes.EMPTY, data, version);
+  }
+
+  /** Creates a request for another store's record, which keeps its location. */
+  static AppendRequest of(EventRecord record, Digest stream) {
+    AppendResult where = new AppendResult(record.position(), record.version(), false);
+    return new AppendRequest(
+        record.kind(),
+        stream,
+        record.streamBytes(),
+        record.idBytes(),
+        record.typeBytes(),
+        record.data(),
+        record.version(),
+        new Original(where, record.timeMillis()));
+  }
+
+  int memory() {
+    return OVERHEAD + size();
+  }
+
+  /** The size of its record. */
+  int size() {
+    return EventRecord.size(streamName, id, type, data);
+  }
+
+  /** The position that it has in another store; -1 for a new event. */
+  long position() {
+    return original == null ? -1 : original.where.position();
+  }
+
+  /** Whether it does not come from another store. */
+  boolean isNew() {
+    return original == null;
+  }
+
+  /** Whether its record is in the batch. */
+  boolean isWritten() {
+    AppendResult place = where;
+    return place != null && !place.isDuplicate();
+  }
+
+  /** The index key of its events. */
+  Digest indexed() {
+    return kind.isOfSnapshots() ? stream.ofSnapshots() : stream;
+  }
+
+  void fail(Reason reason, Throwable cause) {
+    error = new AppendException(reason, cause);
+  }
+
+  /** Notifies the waiting caller. */
+  void complete() {
+    if (error != null) {
+      future.completeExceptionally(error);
+    } else {
+      future.complete(where);
+    }
+  }
+}

@@ -1,0 +1,624 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendException.Reason;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.SyncPolicy;
+import io.hydrion.event.index.EventIndex;
+import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventRecord.Kind;
+import io.hydrion.event.segment.EventSegment;
+import io.hydrion.event.segment.EventSegments;
+import io.hydrion.event.segment.OpenFiles;
+import io.hydrion.event.segment.RecordCursor;
+import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends events: the one place where their order, versions and ids are decided. Any thread
+ * submits; one thread at a time takes {@link #turn turns}.
+ */
+final class Appender {
+  /*
+   * A turn takes the submitted requests, accepts or rejects each one, and collects the records of
+   * the accepted ones. These are written together, synced if appends wait for a sync, and only then
+   * made visible to readers. Requests that arrive meanwhile go into the next turn, so many appends
+   * share one sync.
+   *
+   * An event is indexed as soon as it is accepted, so that later requests in the same turn see it.
+   * If the batch can't be written, these index entries are rolled back.
+   */
+
+  /** How many bytes may wait. */
+  private static final long WAITING_MAX = 64L << 20;
+
+  /** The approximate limits on bytes and requests per turn. */
+  private static final int BATCH = 1 << 20;
+
+  private static final int REQUESTS_MAX = 1 << 14;
+
+  private final EventIndex index;
+  private final EventSegments segments;
+  private final SegmentWriter writer;
+  private final SyncSchedule syncs;
+  private final Clock clock;
+  private final boolean isSyncedEach;
+  private final EventStoreThreads threads;
+  private final Subscriptions subscriptions;
+
+  /** Held by the thread that is taking a turn. */
+  private final ReentrantLock turns = new ReentrantLock();
+
+  private final Queue<AppendRequest> queue = new ConcurrentLinkedQueue<>();
+  private final AtomicLong waiting = new AtomicLong();
+
+  /** The number of turns whose callers have not all been notified yet. */
+  private final AtomicInteger telling = new AtomicInteger();
+
+  private volatile @Nullable Thread parked;
+  private volatile EventStore.RecordListener listener = (end, a, off, len) -> {};
+  private volatile Supplier<@Nullable AppendException> refusal = () -> null;
+  private volatile @Nullable StreamRouter router;
+  private volatile boolean isClosing;
+  private volatile boolean isClosed;
+  private volatile UnaryOperator<CompletableFuture<AppendResult>> confirmation =
+      UnaryOperator.identity();
+
+  /** The position after the last event that readers may see. */
+  private volatile long end;
+
+  private long next;
+
+  /** What this turn has taken. */
+  private List<AppendRequest> batch = List.of();
+
+  private byte[] buffer = new byte[SegmentWriter.ROOM + BATCH];
+  private int to;
+
+  /** Deletions of this turn. */
+  private final Map<Digest, Long> deletions = new HashMap<>();
+
+  Appender(
+      EventIndex index,
+      EventSegments segments,
+      SegmentWriter writer,
+      long end,
+      SyncPolicy durability,
+      Clock clock,
+      EventStoreThreads threads,
+      Subscriptions subscriptions) {
+    this.index = index;
+    this.segments = segments;
+    this.writer = writer;
+    this.end = end;
+    next = end;
+    isSyncedEach = durability.isSyncedEach();
+    syncs = new SyncSchedule(durability, writer, clock, threads);
+    this.clock = clock;
+    this.threads = threads;
+    this.subscriptions = subscriptions;
+  }
+
+  /** The position after the last event that was acknowledged; any thread. */
+  long end() {
+    return end;
+  }
+
+  void confirm(UnaryOperator<CompletableFuture<AppendResult>> value) {
+    confirmation = value;
+  }
+
+  void setListener(EventStore.RecordListener value) {
+    listener = value;
+  }
+
+  void refuse(Supplier<@Nullable AppendException> why) {
+    refusal = why;
+  }
+
+  void setRouter(StreamRouter value) {
+    router = value;
+  }
+
+  /** As {@link #end}, once the current turn is over. */
+  long awaitEnd() {
+    turns.lock();
+    try {
+      return end;
+    } finally {
+      turns.unlock();
+    }
+  }
+
+  // ---- submitting
+
+  CompletableFuture<AppendResult> submit(AppendRequest request) {
+    if (waiting.get() > WAITING_MAX) {
+      request.error =
+          new AppendException(Reason.BUSY, "too much is waiting to be written; try again", -1);
+      request.complete();
+      return request.future;
+    }
+    waiting.addAndGet(request.memory());
+    queue.add(request);
+    if (isClosed) {
+      refuseAll();
+    } else {
+      LockSupport.unpark(parked);
+    }
+    if (router == null) {
+      return confirmation.apply(request.future);
+    }
+    // A request that was passed on has been confirmed by the store that took it.
+    return request.future.thenCompose(
+        where -> request.where == null ? request.future : confirmation.apply(request.future));
+  }
+
+  private void refuseAll() {
+    for (AppendRequest r = queue.poll(); r != null; r = queue.poll()) {
+      r.error = new AppendException(Reason.CLOSED, "the event store is closed", -1);
+      r.complete();
+    }
+  }
+
+  /**
+   * Appends another store's records on the calling thread, to avoid waiting for another thread.
+   *
+   * @param mayLeaveOut whether positions may be missing
+   * @throws AppendException for the first that can't be appended
+   */
+  void follow(List<AppendRequest> requests, boolean mayLeaveOut) {
+    turns.lock();
+    try {
+      long expected = next;
+      int from = 0;
+      for (int i = 0; i < requests.size(); i++) {
+        long position = requests.get(i).position();
+        if (mayLeaveOut && position > expected) {
+          finish(requests.subList(from, i));
+          leaveOut(position);
+          from = i;
+        }
+        expected = Math.max(expected, position + 1);
+      }
+      finish(requests.subList(from, requests.size()));
+    } finally {
+      turns.unlock();
+      LockSupport.unpark(parked); // to sync in time
+    }
+  }
+
+  private void finish(List<AppendRequest> requests) {
+    for (AppendRequest request : requests) {
+      waiting.addAndGet(request.memory());
+      queue.add(request);
+    }
+    while (!isClosed && turn()) {
+      // until all are written
+    }
+    if (isClosed) {
+      refuseAll();
+    }
+    for (AppendRequest request : requests) {
+      if (request.error != null) {
+        throw request.error;
+      }
+    }
+  }
+
+  /** Skips ahead to a later position. */
+  private void leaveOut(long position) {
+    next = position;
+    end = position;
+    if (index.added(position)) {
+      threads.maintain(this::flushIndex);
+    }
+  }
+
+  // ---- taking turns
+
+  /** Takes turns until {@link #stop} is called and nothing is left to do. */
+  void run() {
+    try {
+      while (!isClosing || !queue.isEmpty()) {
+        if (!turn()) {
+          parked = Thread.currentThread();
+          if (queue.isEmpty() && !isClosing) {
+            LockSupport.parkNanos(this, syncs.nanosLeft());
+          }
+          parked = null;
+        }
+      }
+    } catch (RuntimeException | Error e) {
+      // A bug: don't leave callers waiting forever.
+      isClosed = true;
+      batch.forEach(request -> request.fail(Reason.FAILED, e));
+      batch.forEach(AppendRequest::complete);
+      refuseAll();
+      throw e;
+    }
+  }
+
+  void stop() {
+    isClosing = true;
+    LockSupport.unpark(parked);
+  }
+
+  /** Processes pending work; returns false if nothing was submitted. */
+  boolean turn() {
+    turns.lock();
+    try {
+      return takeTurn();
+    } finally {
+      turns.unlock();
+    }
+  }
+
+  private boolean takeTurn() {
+    List<AppendRequest> taken = new ArrayList<>();
+    batch = taken;
+    to = SegmentWriter.ROOM;
+    IOException obstacle = queue.isEmpty() ? null : obstacle();
+    int count = 0;
+    for (; to < BATCH && count < REQUESTS_MAX; count++) {
+      AppendRequest request = queue.poll();
+      if (request == null) {
+        break;
+      }
+      StreamRouter current = router;
+      if (current != null && request.isNew() && current.divert(request)) {
+        request.future.whenComplete((where, failure) -> waiting.addAndGet(-request.memory()));
+        continue;
+      }
+      taken.add(request);
+      if (obstacle != null) {
+        request.fail(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, obstacle);
+      } else {
+        take(request);
+      }
+    }
+    if (to > SegmentWriter.ROOM) {
+      commit();
+    }
+    if (!taken.isEmpty()) {
+      tell(taken);
+    }
+    if (to > SegmentWriter.ROOM) {
+      afterCommit();
+    }
+    syncs.turn();
+    return count > 0;
+  }
+
+  /** Why nothing can be appended now; null when all is well. */
+  private @Nullable IOException obstacle() {
+    IOException failure = writer.failure();
+    if (failure == null && index.isBehind()) {
+      try {
+        flushIndex();
+      } catch (IOException e) {
+        failure = e;
+      }
+    }
+    return failure;
+  }
+
+  /** Accepts or rejects a request. */
+  private void take(AppendRequest request) {
+    try {
+      if (request.original != null && !request.isMoved) {
+        follow(request, request.original);
+        return;
+      }
+      AppendException no = refusal.get();
+      if (no != null) {
+        throw no;
+      }
+      if (request.original != null) {
+        adopt(request, request.original);
+        return;
+      }
+      if (request.idDigest != null) {
+        AppendResult before = find(request, request.idDigest);
+        if (before != null) {
+          request.where = new AppendResult(before.position(), before.version(), true);
+          return;
+        }
+      }
+      Digest stream = request.indexed();
+      long nextVersion = OpenFiles.read(() -> index.nextVersion(stream));
+      if (!request.kind.isOfSnapshots()) {
+        check(request, nextVersion);
+      } else if (request.kind == Kind.SNAPSHOT) {
+        checkSnapshot(request);
+      }
+      accept(request, next, nextVersion, clock.millis());
+    } catch (AppendException e) {
+      request.error = e;
+    } catch (IOException e) {
+      request.fail(Reason.NOT_WRITTEN, e);
+    }
+  }
+
+  /** Appends a record at the position it has in another store, unless it is already there. */
+  private void follow(AppendRequest request, AppendRequest.Original original) throws IOException {
+    long position = original.where().position();
+    if (position > next || (position < next && !hasSame(request, original, position))) {
+      throw new AppendException(
+          Reason.DIVERGED, "position " + position + " does not follow " + (next - 1), -1);
+    }
+    if (position < next) {
+      request.where = new AppendResult(position, original.where().version(), true);
+    } else {
+      Digest stream = request.indexed();
+      long version =
+          request.kind.isOfSnapshots()
+              ? OpenFiles.read(() -> index.nextVersion(stream))
+              : original.where().version();
+      accept(request, position, version, original.timeMillis());
+    }
+  }
+
+  /** Appends a record of a stream that moves here, unless an earlier move has left it here. */
+  private void adopt(AppendRequest request, AppendRequest.Original original) throws IOException {
+    Digest stream = request.indexed();
+    long nextVersion = OpenFiles.read(() -> index.nextVersion(stream));
+    long version = original.where().version();
+    boolean isThere =
+        switch (request.kind) {
+          case SNAPSHOT, NO_SNAPSHOT -> false;
+          case DELETION -> version <= index.deletedBefore(stream);
+          case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
+        };
+    if (isThere) {
+      request.where = new AppendResult(next, version, true);
+    } else if (version == nextVersion || request.kind.isOfSnapshots()) {
+      accept(request, next, nextVersion, original.timeMillis());
+    } else {
+      throw new AppendException(
+          Reason.DIVERGED,
+          "stream " + Bytes.string(request.streamName) + " differs at version " + version,
+          -1);
+    }
+  }
+
+  private boolean hasVersion(AppendRequest request, AppendRequest.Original original)
+      throws IOException {
+    long[] at = OpenFiles.read(() -> index.positions(request.stream, request.version, 1, next));
+    return at.length > 0 && hasSame(request, original, at[0]);
+  }
+
+  /** Whether this store has the same record at that position, or has scavenged it. */
+  private boolean hasSame(AppendRequest request, AppendRequest.Original original, long position)
+      throws IOException {
+    return OpenFiles.read(
+        () -> {
+          RecordCursor cursor = new RecordCursor(segments, Math.min(position + 1, end));
+          cursor.seek(position);
+          if (!cursor.next()) {
+            return true; // in this turn, or scavenged
+          }
+          EventRecord found = cursor.record();
+          return found.version() == original.where().version()
+              && found.timeMillis() == original.timeMillis()
+              && found.isOf(request.streamName)
+              && found.hasId(request.id);
+        });
+  }
+
+  private @Nullable AppendResult find(AppendRequest request, Digest id) throws IOException {
+    return OpenFiles.read(() -> Optional.ofNullable(index.findId(id, at -> readId(request, at))))
+        .orElse(null);
+  }
+
+  private @Nullable AppendResult readId(AppendRequest request, long position) throws IOException {
+    RecordCursor cursor = new RecordCursor(segments, position + 1);
+    cursor.seek(position);
+    if (!cursor.next()) {
+      return null;
+    }
+    EventRecord found = cursor.record();
+    boolean isSame = found.isOf(request.streamName) && found.hasId(request.id);
+    return isSame ? new AppendResult(position, found.version(), true) : null;
+  }
+
+  private long deletedBefore(Digest stream) {
+    Long deletedNow = deletions.get(stream);
+    return deletedNow != null ? deletedNow : index.deletedBefore(stream);
+  }
+
+  /** Refuses a snapshot of a version that the stream lacks: its readers would skip events. */
+  private void checkSnapshot(AppendRequest request) throws IOException {
+    long first = deletedBefore(request.stream);
+    long nextVersion = OpenFiles.read(() -> index.nextVersion(request.stream));
+    if (nextVersion <= first) {
+      throw new AppendException(Reason.STREAM_NOT_FOUND, "stream not found", 0);
+    } else if (request.version < first || request.version >= nextVersion) {
+      throw new AppendException(
+          Reason.WRONG_VERSION, "the stream has no such version", nextVersion);
+    }
+  }
+
+  private void check(AppendRequest request, long nextVersion) {
+    boolean exists = nextVersion > deletedBefore(request.stream);
+    long current = exists ? nextVersion : 0;
+    long expected = request.version;
+    if (expected == EventStore.NO_STREAM && exists) {
+      throw new AppendException(Reason.STREAM_EXISTS, "stream already exists", current);
+    } else if (!exists && (expected == EventStore.STREAM_EXISTS || request.kind == Kind.DELETION)) {
+      throw new AppendException(Reason.STREAM_NOT_FOUND, "stream not found", current);
+    } else if (expected > 0 && expected != current) {
+      throw new AppendException(Reason.WRONG_VERSION, "wrong expected version", current);
+    }
+  }
+
+  private void accept(AppendRequest request, long position, long nextVersion, long timeMillis) {
+    int needed = to + request.size();
+    if (needed > buffer.length) {
+      buffer = Arrays.copyOf(buffer, needed);
+    }
+    boolean isOfSnapshots = request.kind.isOfSnapshots();
+    AppendResult where =
+        new AppendResult(position, isOfSnapshots ? request.version : nextVersion, false);
+    request.offset = to - SegmentWriter.ROOM;
+    to =
+        EventRecord.put(
+            buffer,
+            to,
+            request.kind,
+            where,
+            timeMillis,
+            request.streamName,
+            request.id,
+            request.type,
+            request.data);
+    if (request.kind == Kind.DELETION) {
+      deletions.put(request.stream, nextVersion);
+    } else {
+      index.recent().add(request.indexed(), nextVersion, position);
+    }
+    if (request.idDigest != null) {
+      index.recent().addId(request.idDigest, where);
+    }
+    request.where = where;
+    next = position + 1;
+  }
+
+  // ---- writing
+
+  private void commit() {
+    int first;
+    try {
+      first = writer.write(buffer, SegmentWriter.ROOM, to);
+    } catch (IOException e) {
+      takeBack(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, e);
+      return;
+    }
+    EventSegment segment = writer.segment();
+    for (AppendRequest request : batch) {
+      AppendResult where = request.where;
+      if (where != null && !where.isDuplicate()) {
+        int position = (int) (where.position() - segment.first());
+        segment.offsets().add(position, first + request.offset);
+      }
+    }
+    boolean isSynced = isSyncedEach && batch.stream().anyMatch(AppendRequest::isNew);
+    if (isSynced) {
+      try {
+        writer.sync();
+      } catch (IOException e) {
+        batch.forEach(request -> request.fail(Reason.FAILED, e));
+        return;
+      }
+    }
+    deletions.forEach(index::delete);
+    deletions.clear();
+    end = next;
+    listener.appended(end, buffer, SegmentWriter.ROOM, to - SegmentWriter.ROOM);
+    if (!isSynced) {
+      syncs.written(to);
+    }
+  }
+
+  /** Rolls back the records that could not be written, and every decision that depended on them. */
+  private void takeBack(Reason reason, Throwable why) {
+    for (AppendRequest request : batch.reversed()) {
+      if (request.isWritten() && request.kind != Kind.DELETION) {
+        index.recent().undo(request.indexed(), request.idDigest);
+      }
+      request.fail(reason, why);
+    }
+    deletions.clear();
+    next = end;
+  }
+
+  private void afterCommit() {
+    if (buffer.length > 2 * BATCH) {
+      buffer = new byte[SegmentWriter.ROOM + BATCH];
+    }
+    if (writer.failure() != null) {
+      return;
+    }
+    if (index.added(end)) {
+      threads.maintain(this::flushIndex);
+    }
+    try {
+      writer.rotate(end);
+    } catch (IOException e) {
+      // The writer has failed; the next request gets the error.
+    }
+  }
+
+  /**
+   * Flushes the in-memory index parts to files. The index must not get ahead of the events on disk.
+   */
+  void flushIndex() throws IOException {
+    writer.sync();
+    index.flush();
+  }
+
+  /**
+   * Notifies the waiting callers. Uses the current thread if there is nothing else to write,
+   * because each handoff to another thread may have to wait for a CPU.
+   */
+  private void tell(List<AppendRequest> done) {
+    if (queue.isEmpty() && telling.compareAndSet(0, 1)) {
+      acknowledge(done);
+      telling.decrementAndGet();
+    } else {
+      telling.incrementAndGet();
+      threads.acknowledge(
+          () -> {
+            acknowledge(done);
+            telling.decrementAndGet();
+          });
+    }
+  }
+
+  private void acknowledge(List<AppendRequest> done) {
+    subscriptions.appended(done);
+    long memory = 0;
+    for (AppendRequest request : done) {
+      memory += request.memory();
+      request.complete();
+    }
+    waiting.addAndGet(-memory);
+  }
+
+  /** Closes the appender once no thread is taking turns. Submitted requests are still appended. */
+  void close() {
+    while (turn()) {
+      // until nothing is left
+    }
+    isClosed = true;
+    refuseAll();
+    if (writer.failure() == null) {
+      index.next();
+      threads.maintain(this::flushIndex); // so that the next start finds it
+    }
+  }
+
+  /** The size of the requests in the queue, in bytes. */
+  long waitingBytes() {
+    return waiting.get();
+  }
+}

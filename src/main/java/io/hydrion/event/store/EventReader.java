@@ -1,0 +1,207 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
+import io.hydrion.event.Selection;
+import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.StreamVersions;
+import io.hydrion.event.index.EventIndex;
+import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventSegment;
+import io.hydrion.event.segment.EventSegments;
+import io.hydrion.event.segment.OpenFiles;
+import io.hydrion.event.segment.RecordCursor;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Reads events that have been acknowledged, a page at a time. Thread-safe. */
+final class EventReader {
+  /** A page ends with the event that brings it to this size. */
+  private static final int PAGE_BYTES = 1 << 20;
+
+  private final EventIndex index;
+  private final EventSegments segments;
+  private final LongSupplier end;
+
+  /**
+   * A page of events.
+   *
+   * @param next the version or position at which to continue reading
+   * @param isLast whether there was nothing more
+   */
+  record Page(List<Event> events, long next, boolean isLast) {}
+
+  /**
+   * @param end the position after the last event that may be seen
+   */
+  EventReader(EventIndex index, EventSegments segments, LongSupplier end) {
+    this.index = index;
+    this.segments = segments;
+    this.end = end;
+  }
+
+  Digest digest(byte[] stream) {
+    return Digest.of(stream, 0, stream.length, index.seed());
+  }
+
+  /** Reads up to {@code most} events. */
+  Page page(Selection which, int most) throws IOException {
+    return page(which, most, record -> true);
+  }
+
+  /** As above; among all events, only those that pass a filter. */
+  Page page(Selection which, int most, Predicate<EventRecord> filter) throws IOException {
+    String stream = which.stream();
+    return OpenFiles.read(
+        () -> stream == null ? pageOfAll(which, most, filter) : pageOfStream(which, stream, most));
+  }
+
+  private Page pageOfAll(Selection which, int most, Predicate<EventRecord> filter)
+      throws IOException {
+    long to = end.getAsLong();
+    List<Event> events = new ArrayList<>();
+    long next = which.from();
+    RecordCursor cursor = new RecordCursor(segments, to);
+    cursor.seek(next);
+    int bytes = 0;
+    while (events.size() < most && bytes < PAGE_BYTES) {
+      if (!cursor.next()) {
+        return new Page(events, Math.max(next, to), true);
+      }
+      EventRecord record = cursor.record();
+      if (isSeen(record, which.includesDeleted()) && filter.test(record)) {
+        events.add(record.event());
+        bytes += record.size();
+      }
+      next = record.position() + 1;
+    }
+    return new Page(events, next, false);
+  }
+
+  private boolean isSeen(EventRecord record, boolean includesDeleted) {
+    return switch (record.kind()) {
+      case EVENT -> includesDeleted || !isDeleted(record);
+      case DELETION -> includesDeleted;
+      case ERASED, SNAPSHOT, NO_SNAPSHOT -> false;
+    };
+  }
+
+  boolean isDeleted(EventRecord record) {
+    return index.hasDeletions()
+        && record.version() < index.deletedBefore(record.stream(index.seed()));
+  }
+
+  private Page pageOfStream(Selection which, String stream, int most) throws IOException {
+    long to = end.getAsLong();
+    Digest digest = digest(Bytes.utf8(stream));
+    long next = which.from();
+    if (!which.includesDeleted()) {
+      next = Math.max(next, index.deletedBefore(digest));
+    }
+    List<Event> events = new ArrayList<>();
+    RecordCursor cursor = new RecordCursor(segments, to);
+    int bytes = 0;
+    while (events.size() < most && bytes < PAGE_BYTES) {
+      long[] positions = index.positions(digest, next, most - events.size(), to);
+      if (positions.length == 0) {
+        return new Page(events, next, true);
+      }
+      for (int i = 0; i < positions.length && bytes < PAGE_BYTES; i++) {
+        EventRecord record = read(cursor, positions[i]);
+        if (record.kind() == EventRecord.Kind.EVENT) {
+          events.add(record.event(stream));
+          bytes += record.size();
+        }
+        next = record.version() + 1;
+      }
+    }
+    return new Page(events, next, false);
+  }
+
+  private EventRecord read(RecordCursor cursor, long position) throws IOException {
+    cursor.seek(position);
+    if (!cursor.next() || cursor.record().position() != position) {
+      EventSegment segment = segments.of(position);
+      throw new LogDamageException(
+          segment.file().toString(), -1, segment.file() + " lacks the event " + position);
+    }
+    return cursor.record();
+  }
+
+  StreamVersions versions(String name) throws IOException {
+    Digest stream = digest(Bytes.utf8(name));
+    return OpenFiles.read(
+        () -> {
+          long first = index.deletedBefore(stream);
+          return new StreamVersions(first, Math.max(first, last(stream).version() + 1));
+        });
+  }
+
+  /** The position and version of a stream's last visible event; both are -1 if there is none. */
+  private AppendResult last(Digest stream) throws IOException {
+    long to = end.getAsLong();
+    for (long i = index.nextVersion(stream) - 1; i >= 0; i--) {
+      long[] position = index.positions(stream, i, 1, to);
+      if (position.length > 0) {
+        return new AppendResult(position[0], i, false);
+      }
+    }
+    return new AppendResult(-1, -1, false);
+  }
+
+  /** Reads about 1 MiB of raw records starting at a position; returns none at the end. */
+  EventStore.Records records(long from) throws IOException {
+    return OpenFiles.read(
+        () -> {
+          RecordCursor cursor = new RecordCursor(segments, end.getAsLong());
+          cursor.seek(from);
+          byte[] bytes = new byte[PAGE_BYTES];
+          int to = 0;
+          long next = from;
+          while (to < PAGE_BYTES && cursor.next()) {
+            EventRecord record = cursor.record();
+            if (record.size() > bytes.length - to) {
+              bytes = Arrays.copyOf(bytes, to + record.size());
+            }
+            to = record.put(bytes, to);
+            next = record.position() + 1;
+          }
+          return new EventStore.Records(Arrays.copyOf(bytes, to), next);
+        });
+  }
+
+  // ---- snapshots
+
+  /** The position of a stream's newest snapshot or snapshot tombstone; -1 if there is neither. */
+  long lastSnapshot(Digest stream) throws IOException {
+    return last(stream.ofSnapshots()).position();
+  }
+
+  @Nullable StoredSnapshot snapshot(String name) throws IOException {
+    Digest stream = digest(Bytes.utf8(name));
+    return OpenFiles.read(() -> Optional.ofNullable(snapshot(name, stream))).orElse(null);
+  }
+
+  private @Nullable StoredSnapshot snapshot(String name, Digest stream) throws IOException {
+    long position = lastSnapshot(stream);
+    if (position < 0) {
+      return null;
+    }
+    EventRecord record = read(new RecordCursor(segments, position + 1), position);
+    boolean isThere =
+        record.kind() == EventRecord.Kind.SNAPSHOT
+            && record.version() >= index.deletedBefore(stream);
+    return isThere
+        ? new StoredSnapshot(name, record.version(), record.timeMillis(), record.data())
+        : null;
+  }
+}

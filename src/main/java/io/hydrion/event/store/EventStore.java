@@ -1,0 +1,553 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
+import io.hydrion.event.NewEvent;
+import io.hydrion.event.ScavengeReport;
+import io.hydrion.event.Selection;
+import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.StreamVersions;
+import io.hydrion.event.SyncPolicy;
+import io.hydrion.event.index.EventIndex;
+import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventRecord.Kind;
+import io.hydrion.event.segment.EventSegments;
+import io.hydrion.event.segment.OpenFiles;
+import io.hydrion.event.segment.RecordCursor;
+import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import java.io.ByteArrayOutputStream;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Flow;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores event streams in a directory. Each event has a version within its stream, starting at 0,
+ * and a position in the global order of all events. Thread-safe.
+ *
+ * <p>Appends, deletions and snapshots do not block: the future completes once the {@link
+ * SyncPolicy} guarantee is met, or fails with an {@link AppendException}. Callbacks run on a store
+ * thread that all other callers depend on, so they must not block. A write is visible to every read
+ * once it is acknowledged, and never before.
+ *
+ * <pre>{@code
+ * try (EventStore store = EventStore.open(Path.of("events"))) {
+ *   store.append("account-1", new NewEvent("id-1", "opened", data), EventStore.NO_STREAM).join();
+ *   for (Event event : store.read(Selection.stream("account-1", 0), 100)) { … }
+ * }
+ * }</pre>
+ */
+public final class EventStore implements Closeable {
+  /** Skips the version check. */
+  public static final long ANY_VERSION = -1;
+
+  /** Expects that there is no such stream, or that it was deleted. */
+  public static final long NO_STREAM = 0;
+
+  /** Expects that there is such a stream. */
+  public static final long STREAM_EXISTS = -2;
+
+  private static final String LOCK = "events.lock";
+
+  /**
+   * The store's dependencies, which tests can replace.
+   *
+   * @param segmentBytes the target size of a segment file
+   * @param recentMax how many events the index keeps in memory
+   */
+  record Environment(
+      Disk disk,
+      Clock clock,
+      RandomGenerator random,
+      EventStoreThreads threads,
+      long segmentBytes,
+      int recentMax) {
+    private static final long SEGMENT_BYTES = 64L << 20;
+    private static final int RECENT_MAX = 1 << 17;
+
+    static Environment system(Clock clock) {
+      return new Environment(
+          new FileDisk(),
+          clock,
+          new SecureRandom(),
+          EventStoreThreads.start(),
+          SEGMENT_BYTES,
+          RECENT_MAX);
+    }
+  }
+
+  private final EventStoreThreads threads;
+  private final Closeable lock;
+  private final OpenFiles files;
+  private final EventIndex index;
+  private final SegmentWriter writer;
+  private final Subscriptions subscriptions = new Subscriptions();
+  private final Appender appender;
+  private final EventReader reader;
+  private final Scavenger scavenger;
+  private volatile @Nullable StreamRouter router;
+  private @Nullable Thread thread;
+  private boolean isClosed;
+
+  /** Opens the store in a directory, which is created if necessary, with each write synced. */
+  public static EventStore open(Path directory) throws IOException {
+    return open(directory, SyncPolicy.everyWrite());
+  }
+
+  /**
+   * Opens the store in a directory, creating the directory (but not its parents) if necessary.
+   *
+   * @throws io.hydrion.persistence.log.LogDamageException when the events are damaged; a torn tail
+   *     left by a crash is silently truncated
+   * @throws java.nio.file.FileSystemException when another process uses the directory
+   */
+  public static EventStore open(Path directory, SyncPolicy durability) throws IOException {
+    return open(directory, durability, Clock.system());
+  }
+
+  /** As above, with the caller's clock. */
+  public static EventStore open(Path directory, SyncPolicy durability, Clock clock)
+      throws IOException {
+    Environment environment = Environment.system(clock);
+    try {
+      EventStore store = new EventStore(directory, durability, environment);
+      store.thread = Thread.ofPlatform().daemon().name("event-appender").start(store.appender::run);
+      return store;
+    } catch (IOException | RuntimeException e) {
+      environment.threads.stop();
+      throw e;
+    }
+  }
+
+  /** Opens a store without a thread: the caller must call {@link #turn}. */
+  EventStore(Path directory, SyncPolicy durability, Environment environment) throws IOException {
+    Disk disk = environment.disk;
+    threads = environment.threads;
+    disk.createDirectory(directory);
+    lock = disk.lock(directory.resolve(LOCK));
+    files = new OpenFiles(disk);
+    try {
+      EventSegments segments = new EventSegments(disk, directory, files);
+      long end = segments.open();
+      index =
+          new EventIndex(disk, directory, files, environment.random, end, environment.recentMax);
+      writer =
+          new SegmentWriter(segments, end, environment.segmentBytes, durability.isSyncedEach());
+      fillIndex(segments, end);
+      appender =
+          new Appender(
+              index, segments, writer, end, durability, environment.clock, threads, subscriptions);
+      reader = new EventReader(index, segments, appender::end);
+      scavenger = new Scavenger(segments, reader, writer, index.seed());
+    } catch (IOException | RuntimeException e) {
+      files.close();
+      lock.close();
+      throw e;
+    }
+  }
+
+  /** Indexes the events that the index files do not cover yet. */
+  private void fillIndex(EventSegments segments, long end) throws IOException {
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(index.end());
+    while (cursor.next()) {
+      EventRecord record = cursor.record();
+      if (index.added(record.position())) { // even if many earlier events were scavenged
+        index.flush();
+      }
+      Digest stream = record.stream(index.seed());
+      switch (record.kind()) {
+        case EVENT, ERASED -> {
+          index.recent().add(stream, record.version(), record.position());
+          if (record.hasId()) {
+            AppendResult where = new AppendResult(record.position(), record.version(), false);
+            index.recent().addId(record.id(stream), where);
+          }
+        }
+        case DELETION -> index.delete(stream, record.version());
+        case SNAPSHOT, NO_SNAPSHOT -> {
+          Digest snapshots = stream.ofSnapshots();
+          index.recent().add(snapshots, index.nextVersion(snapshots), record.position());
+        }
+      }
+    }
+    if (index.added(end)) {
+      index.flush();
+    }
+  }
+
+  // ---- appending
+
+  /**
+   * Appends an event to a stream.
+   *
+   * <p>If the stream has ever had an event with this id, nothing is appended and the result is that
+   * event's location, regardless of the expected version.
+   *
+   * @param expectedVersion how many events the stream must have had; or {@link #ANY_VERSION},
+   *     {@link #NO_STREAM}, {@link #STREAM_EXISTS}
+   * @throws IllegalArgumentException if the stream name is empty, a field is too long, or the
+   *     version is below -2
+   */
+  public CompletableFuture<AppendResult> append(
+      String stream, NewEvent event, long expectedVersion) {
+    byte[] name = name(stream);
+    byte[] id = text(event.id());
+    byte[] type = text(event.type());
+    checkVersion(expectedVersion);
+    checkData(event.data());
+    return appender.submit(
+        new AppendRequest(
+            Kind.EVENT, reader.digest(name), name, id, type, event.data(), expectedVersion));
+  }
+
+  /**
+   * Deletes a stream: its events are hidden from readers, and {@link #scavenge} removes them from
+   * disk. A later append recreates the stream, and version numbering continues.
+   *
+   * @param expectedVersion as for {@link #append}
+   */
+  public CompletableFuture<AppendResult> delete(String stream, long expectedVersion) {
+    byte[] name = name(stream);
+    checkVersion(expectedVersion);
+    return appender.submit(
+        new AppendRequest(Kind.DELETION, reader.digest(name), name, Bytes.EMPTY, expectedVersion));
+  }
+
+  private static byte[] name(String stream) {
+    byte[] name = text(stream);
+    if (name.length == 0) {
+      throw new IllegalArgumentException("a stream must have a name");
+    }
+    return name;
+  }
+
+  private static byte[] text(String text) {
+    byte[] bytes = Bytes.utf8(Bytes.requireUnicode(text));
+    if (bytes.length > EventRecord.TEXT_MAX) {
+      throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
+    }
+    return bytes;
+  }
+
+  private static void checkVersion(long expected) {
+    if (expected < STREAM_EXISTS) {
+      throw new IllegalArgumentException("expected version: " + expected);
+    }
+  }
+
+  private static void checkData(byte[] data) {
+    if (data.length > Event.DATA_MAX) {
+      throw new IllegalArgumentException("data of more than " + Event.DATA_MAX + " bytes");
+    }
+  }
+
+  // ---- reading
+
+  /**
+   * Reads events in order; blocks while the disk is read.
+   *
+   * @param most the maximum number of events; fewer are returned if they exceed about 1 MiB
+   * @return at least one event, if there is any
+   */
+  public List<Event> read(Selection which, int most) throws IOException {
+    return source(which, false).page(which, most).events();
+  }
+
+  /** Positions belong to one store, so a subscription to all events stays with this one. */
+  private EventFeed.Source source(Selection which, boolean isLive) {
+    StreamRouter current = router;
+    return current == null || (isLive && which.stream() == null)
+        ? reader::page
+        : current.source(which.stream());
+  }
+
+  /**
+   * Publishes events at the subscriber's pace until it reaches the end, which is not fixed in
+   * advance.
+   */
+  public Flow.Publisher<Event> publish(Selection which) {
+    return subscriber -> feed(which, subscriber, EventFeed.events(subscriber), false);
+  }
+
+  /**
+   * Publishes existing events and then new ones, each once and in order, at the subscriber's pace.
+   * The subscriber may block. Completes when the store is closed.
+   */
+  public Flow.Publisher<Event> subscribe(Selection which) {
+    return subscriber -> feed(which, subscriber, EventFeed.events(subscriber), true);
+  }
+
+  /**
+   * Like {@link #publish} and {@link #subscribe}, but the subscriber requests one page at a time. A
+   * page has at most 256 events, or fewer if they exceed about 1 MiB. This bounds the data in
+   * flight for a subscriber that forwards events.
+   *
+   * @param isLive whether to continue with new events
+   */
+  public Flow.Publisher<List<Event>> pages(Selection which, boolean isLive) {
+    return subscriber -> feed(which, subscriber, EventFeed.pages(subscriber), isLive);
+  }
+
+  private void feed(
+      Selection which, Flow.Subscriber<?> subscriber, EventFeed.Taker taker, boolean isLive) {
+    String name = which.stream();
+    Digest stream = name == null ? null : reader.digest(Bytes.utf8(name));
+    new EventFeed(
+            source(which, isLive),
+            subscriptions,
+            stream,
+            which,
+            subscriber,
+            taker,
+            isLive,
+            threads.deliveries())
+        .start();
+  }
+
+  /**
+   * Returns a stream's version range, which is empty if the stream never existed. Blocks like
+   * {@link #read}.
+   */
+  public StreamVersions versions(String stream) throws IOException {
+    StreamRouter current = router;
+    return current == null ? reader.versions(stream) : current.versions(stream);
+  }
+
+  /** The position that the next event will get, or a later one. */
+  public long end() {
+    return appender.end();
+  }
+
+  // ---- snapshots
+
+  /**
+   * Saves a snapshot of a stream, replacing the previous one.
+   *
+   * @param version the version of the last event it covers; the stream must contain that event
+   */
+  public CompletableFuture<AppendResult> saveSnapshot(String stream, long version, byte[] data) {
+    byte[] name = name(stream);
+    if (version < 0) {
+      throw new IllegalArgumentException("version: " + version);
+    }
+    checkData(data);
+    return appender.submit(
+        new AppendRequest(Kind.SNAPSHOT, reader.digest(name), name, data, version));
+  }
+
+  /** Loads a stream's latest snapshot; null if there is none or it was deleted. */
+  public @Nullable StoredSnapshot loadSnapshot(String stream) throws IOException {
+    StreamRouter current = router;
+    return current == null ? reader.snapshot(stream) : current.snapshot(stream);
+  }
+
+  /** Deletes a stream's snapshot, if there is one. */
+  public CompletableFuture<AppendResult> deleteSnapshot(String stream) {
+    byte[] name = name(stream);
+    return appender.submit(
+        new AppendRequest(Kind.NO_SNAPSHOT, reader.digest(name), name, Bytes.EMPTY, 0));
+  }
+
+  // ---- copies of the store
+
+  /** Receives every appended record. */
+  @FunctionalInterface
+  public interface RecordListener {
+    /**
+     * Takes records, which are valid only during the call; must be quick.
+     *
+     * @param end the position after them
+     */
+    void appended(long end, byte[] a, int off, int len);
+  }
+
+  /**
+   * Records of several events, deletions and snapshots.
+   *
+   * @param bytes what {@link #follow} takes
+   * @param next the position after them
+   */
+  @SuppressWarnings("ArrayRecordComponent") // not compared
+  public record Records(byte[] bytes, long next) {}
+
+  /**
+   * Sets the listener for appended records. It is called in order, before the writers are notified.
+   */
+  public void setListener(RecordListener listener) {
+    appender.setListener(listener);
+  }
+
+  /**
+   * Sets what else a write waits for, such as copies of the store. The function gets the result of
+   * each write, and returns the one for its caller.
+   */
+  public void confirm(UnaryOperator<CompletableFuture<AppendResult>> confirmation) {
+    appender.confirm(confirmation);
+  }
+
+  /**
+   * Sets a check that is called for each event. It returns the reason to reject appends, or null to
+   * allow them. Records from another store are exempt.
+   */
+  public void refuse(Supplier<@Nullable AppendException> why) {
+    appender.refuse(why);
+  }
+
+  /**
+   * Reads a batch of records starting at a position; none at the end. Blocks like {@link #read}.
+   */
+  public Records records(long from) throws IOException {
+    return reader.records(from);
+  }
+
+  /**
+   * Appends records from the store that this one replicates, preserving their positions, versions
+   * and times. Records that are already present are skipped. On return they are written but not
+   * synced: the other store still has whatever a power failure loses here.
+   *
+   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged
+   * @throws AppendException if they do not continue this store's log, or can't be written
+   * @throws IOException if the bytes are not valid records
+   */
+  public void follow(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
+    appender.follow(requests(a, off, len), mayLeaveOut);
+  }
+
+  private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
+    List<AppendRequest> requests = new ArrayList<>();
+    EventRecord record = new EventRecord();
+    int end = off + len;
+    for (int at = off; at < end; at += record.size()) {
+      record.read(a, at, end);
+      requests.add(AppendRequest.of(record, record.stream(index.seed())));
+    }
+    return requests;
+  }
+
+  // ---- stores that divide the streams among them
+
+  /** Starts forwarding reads and appends to the stores that own their streams. */
+  public void join(StorePeers peers) {
+    StreamRouter joined = new StreamRouter(peers, appender, reader);
+    appender.setRouter(joined);
+    router = joined;
+  }
+
+  /** Handles a request from one of the {@link StorePeers}; blocks. */
+  public byte[] answer(byte[] question) throws IOException {
+    return Objects.requireNonNull(router, "the store has no peers").answer(question);
+  }
+
+  /** Lets subscribers look for events that other stores have appended to their streams. */
+  public void poll() {
+    subscriptions.wakeStreams();
+  }
+
+  /** Like {@link #end}, but first waits for the appends that are being written. */
+  public long awaitEnd() {
+    return appender.awaitEnd();
+  }
+
+  /** As {@link #records}, but keeps only those of some streams, and no outdated snapshots. */
+  public Records export(long from, Predicate<byte[]> streams) throws IOException {
+    Records all = records(from);
+    ByteArrayOutputStream kept = new ByteArrayOutputStream();
+    EventRecord record = new EventRecord();
+    for (int at = 0; at < all.bytes.length; at += record.size()) {
+      record.read(all.bytes, at, all.bytes.length);
+      if (streams.test(record.streamBytes())
+          && (!record.kind().isOfSnapshots()
+              || OpenFiles.read(() -> reader.lastSnapshot(record.stream(index.seed())))
+                  == record.position())) {
+        kept.write(all.bytes, at, record.size());
+      }
+    }
+    return new Records(kept.toByteArray(), all.next);
+  }
+
+  /**
+   * Appends and syncs what another store has {@link #export exported}. Events keep their versions,
+   * ids and times, and get new positions. Those that are here already are skipped.
+   *
+   * @throws AppendException when a stream has other events here, or they can't be written
+   */
+  public void adopt(byte[] records) throws IOException {
+    List<AppendRequest> requests = requests(records, 0, records.length);
+    requests.forEach(request -> request.isMoved = true);
+    appender.follow(requests, false);
+    writer.sync();
+  }
+
+  // ---- maintenance
+
+  /**
+   * Removes old snapshots and the events of deleted streams from disk, in the background. Their ids
+   * stay reserved and no position changes. The active segment is left for a later run.
+   */
+  public CompletableFuture<ScavengeReport> scavenge() {
+    CompletableFuture<ScavengeReport> report = new CompletableFuture<>();
+    threads.maintain(
+        () -> {
+          try {
+            report.complete(scavenger.scavenge());
+          } catch (IOException | RuntimeException e) {
+            report.completeExceptionally(e);
+          }
+        });
+    return report;
+  }
+
+  /** How many bytes of memory the index takes for events that it has in files. */
+  long indexBytes() {
+    return index.filterBytes();
+  }
+
+  /** Does what the appending thread would do now; for a store without one. */
+  boolean turn() {
+    return appender.turn();
+  }
+
+  /** Appends and syncs the submitted requests, and ends subscriptions. */
+  @Override
+  public synchronized void close() throws IOException {
+    if (isClosed) {
+      return;
+    }
+    isClosed = true;
+    Thread running = thread;
+    if (running != null) {
+      appender.stop();
+      Uninterruptibles.run(running::join);
+    }
+    try (lock;
+        files) {
+      appender.close();
+      subscriptions.close();
+      threads.stop();
+      writer.close();
+    }
+  }
+
+  /** The estimated memory of the index and of appends that wait, in bytes. */
+  public long memory() {
+    return index.memory() + appender.waitingBytes();
+  }
+}

@@ -1,0 +1,136 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.ScavengeReport;
+import io.hydrion.event.segment.Digest;
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.EventSegment;
+import io.hydrion.event.segment.EventSegments;
+import io.hydrion.event.segment.OpenFiles;
+import io.hydrion.event.segment.RecordCursor;
+import io.hydrion.event.segment.SegmentWriter;
+import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * Removes records that can no longer be read from segments. Used by one thread at a time, while
+ * others read and append.
+ *
+ * <p>An event of a deleted stream keeps its location and id, so that neither is reused. Deletions
+ * are kept too, as is the last record of each segment, from which the end of the store is
+ * determined. A segment is rewritten as a file of the next generation, which atomically replaces
+ * the old one.
+ */
+final class Scavenger {
+  private static final int BUFFER = 1 << 20;
+  private static final String TEMPORARY = "events.temp";
+
+  private final EventSegments segments;
+  private final EventReader reader;
+  private final SegmentWriter writer;
+  private final Digest seed;
+
+  Scavenger(EventSegments segments, EventReader reader, SegmentWriter writer, Digest seed) {
+    this.segments = segments;
+    this.reader = reader;
+    this.writer = writer;
+    this.seed = seed;
+  }
+
+  /** What to do with a record. */
+  private enum Fate {
+    KEPT,
+    ERASED,
+    DROPPED
+  }
+
+  /**
+   * @param end the position after the segment
+   */
+  private Fate fate(EventRecord record, long end) throws IOException {
+    return switch (record.kind()) {
+      case EVENT -> reader.isDeleted(record) ? Fate.ERASED : Fate.KEPT;
+      case SNAPSHOT, NO_SNAPSHOT ->
+          record.position() == end - 1 || isLastSnapshot(record) ? Fate.KEPT : Fate.DROPPED;
+      case ERASED, DELETION -> Fate.KEPT;
+    };
+  }
+
+  private boolean isLastSnapshot(EventRecord record) throws IOException {
+    Digest stream = record.stream(seed);
+    return OpenFiles.read(() -> reader.lastSnapshot(stream)) == record.position();
+  }
+
+  /** Scavenges all segments except the active one. */
+  ScavengeReport scavenge() throws IOException {
+    long events = 0;
+    long bytes = 0;
+    int count = 0;
+    List<EventSegment> all = segments.list();
+    for (int i = 0; i < all.size() - 1; i++) {
+      EventSegment old = all.get(i);
+      long end = all.get(i + 1).first();
+      int superfluous = countSuperfluous(old, end);
+      if (superfluous > 0) {
+        long before = segments.disk().size(old.file());
+        EventSegment made = rewrite(old, end);
+        bytes += before - segments.disk().size(made.file());
+        events += superfluous;
+        count++;
+        segments.replace(old, made);
+      }
+    }
+    return new ScavengeReport(events, bytes, count);
+  }
+
+  private int countSuperfluous(EventSegment segment, long end) throws IOException {
+    int count = 0;
+    RecordCursor cursor = new RecordCursor(segments, end);
+    cursor.seek(segment.first());
+    while (cursor.next()) {
+      count += fate(cursor.record(), end) == Fate.KEPT ? 0 : 1;
+    }
+    return count;
+  }
+
+  private EventSegment rewrite(EventSegment old, long end) throws IOException {
+    Disk disk = segments.disk();
+    Path directory = segments.directory();
+    Path temporary = directory.resolve(TEMPORARY);
+    EventSegment made = EventSegment.of(directory, old.first(), old.generation() + 1);
+    disk.delete(temporary);
+    try (Disk.Output out = disk.create(temporary)) {
+      byte[] buffer = new byte[(int) Math.min(BUFFER, disk.size(old.file()))];
+      WalDirectory.putHead(buffer, old.first());
+      int to = WalDirectory.SEGMENT_HEAD;
+      RecordCursor cursor = new RecordCursor(segments, end);
+      cursor.seek(old.first());
+      while (cursor.next()) {
+        EventRecord record = cursor.record();
+        Fate fate = fate(record, end);
+        if (fate == Fate.DROPPED) {
+          continue;
+        }
+        if (record.size() > buffer.length - to) {
+          out.write(buffer, 0, to);
+          to = 0;
+          buffer = record.size() > buffer.length ? new byte[record.size()] : buffer;
+        }
+        int position = (int) (record.position() - old.first());
+        made.offsets().add(position, (int) out.size() + to);
+        to = fate == Fate.KEPT ? record.put(buffer, to) : record.putErased(buffer, to);
+      }
+      out.write(buffer, 0, to);
+      byte[] trailer = EventSegments.trailer(made.offsets(), (int) out.size(), end);
+      out.write(trailer, 0, trailer.length);
+      out.sync();
+    }
+    // The deletions must be durable before the events they made obsolete are removed.
+    writer.sync();
+    disk.rename(temporary, made.file());
+    disk.syncDirectory(directory);
+    return made;
+  }
+}

@@ -1,0 +1,138 @@
+package io.hydrion.execution;
+
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.session.Session;
+import io.hydrion.session.Sessions;
+import org.jspecify.annotations.Nullable;
+
+/** A client as CLIENT LIST and CLIENT INFO show it: one line of {@code field=value} pairs. */
+public final class ClientInfo {
+  /*
+   * Three fields need explanation, since clients have no buffers of their own: input and replies are
+   * kept in buffers of the client's thread. So qbuf is the client's input that has not been processed,
+   * wherever it is, and rbs and rbp are what its largest recent replies used of the thread's buffer,
+   * rounded up as Redis would size a buffer for them.
+   */
+
+  /** Measured: the memory of an idle connection, including Netty's objects. */
+  private static final long IDLE_BYTES = 2000;
+
+  private static final int REPLY_BUFFER_MIN = 1024;
+  private static final int REPLY_BUFFER_MAX = 16 * 1024;
+
+  private ClientInfo() {}
+
+  /** A client's line without its end, as seen by a command. */
+  public static String of(Session session, Request request) {
+    Sessions sessions = request.worker().environment().sessions();
+    boolean self = session == request.worker().current();
+    long seconds = request.now() / 1000;
+    long input = self ? request.worker().inputBytes() : session.queryBytes;
+    long inputFree =
+        self
+            ? request.worker().inputFree()
+            : Math.max(0, session.queryCapacity - session.queryBytes);
+    long arguments = self ? argumentBytes(request) : 0;
+    long pending = session.outlet().pendingBytes();
+    boolean resizing = sessions.isReplyBufferResizing();
+    long peak = session.replyPeak(request.now(), resizing ? sessions.replyPeakResetMs() : -1);
+    long queued = session.queuedBytes() + session.namesBytes();
+    long memory = IDLE_BYTES + session.queryCapacity + arguments + queued + pending;
+    StringBuilder to = new StringBuilder();
+    to.append("id=").append(session.id());
+    to.append(" addr=").append(session.address());
+    to.append(" laddr=").append(session.localAddress());
+    to.append(" fd=").append(session.outlet().descriptor());
+    to.append(" name=").append(session.name());
+    to.append(" age=").append(Math.max(0, seconds - session.createdMillis() / 1000));
+    to.append(" idle=").append(Math.max(0, seconds - session.lastActiveMillis() / 1000));
+    to.append(" flags=").append(flags(session));
+    to.append(" db=").append(session.database());
+    to.append(" sub=").append(session.channelCount());
+    to.append(" psub=").append(session.patternCount());
+    to.append(" ssub=").append(session.shardChannelCount());
+    to.append(" multi=").append(session.queuedCommands());
+    to.append(" watch=").append(session.watchedKeys());
+    to.append(" qbuf=").append(input);
+    to.append(" qbuf-free=").append(inputFree);
+    to.append(" argv-mem=").append(arguments);
+    to.append(" multi-mem=").append(session.queuedBytes());
+    to.append(" rbs=").append(bufferSize(peak));
+    to.append(" rbp=").append(peak);
+    to.append(" obl=").append(self ? request.worker().out().length() : 0);
+    to.append(" oll=").append(session.outlet().pendingPieces());
+    to.append(" omem=").append(pending);
+    to.append(" tot-mem=").append(memory);
+    to.append(" events=").append(pending > 0 ? "rw" : "r");
+    to.append(" cmd=").append(name(self ? request.worker().running() : session.lastCommand()));
+    to.append(" user=").append(session.user());
+    to.append(" redir=-1");
+    to.append(" resp=").append(session.isResp3() ? 3 : 2);
+    to.append(" lib-name=").append(session.libraryName());
+    to.append(" lib-ver=").append(session.libraryVersion());
+    to.append(" io-thread=").append(session.outlet().ioThread());
+    return to.toString();
+  }
+
+  private static String name(@Nullable CommandSpec command) {
+    return command == null ? "NULL" : command.fullName();
+  }
+
+  private static long argumentBytes(Request request) {
+    long sum = 0;
+    for (int i = 0; i < request.argc(); i++) {
+      sum += request.length(i);
+    }
+    return sum;
+  }
+
+  private static int bufferSize(long peak) {
+    int size = REPLY_BUFFER_MIN;
+    while (size < peak && size < REPLY_BUFFER_MAX) {
+      size *= 2;
+    }
+    return size;
+  }
+
+  /** A letter for each state that the client is in, or N. */
+  public static String flags(Session session) {
+    StringBuilder flags = new StringBuilder();
+    if (session.isMonitor()) {
+      flags.append('O');
+    }
+    switch (session.peer()) {
+      case REPLICA -> flags.append('S');
+      case PRIMARY -> flags.append('M');
+      case CLIENT -> {}
+    }
+    if (session.isSubscribed()) {
+      flags.append('P');
+    }
+    if (session.isInTransaction()) {
+      flags.append('x');
+    }
+    switch (session.halt()) {
+      case BLOCKED, POSTPONED -> flags.append('b');
+      case NONE, CLOSING -> {}
+    }
+    if (session.isDirty()) {
+      flags.append('d');
+    }
+    if (session.isClosing()) {
+      flags.append('c');
+    }
+    if (session.isUnixSocket()) {
+      flags.append('U');
+    }
+    if (session.isNoEvict()) {
+      flags.append('e');
+    }
+    if (session.isNoTouch()) {
+      flags.append('T');
+    }
+    if (session.isImportSource()) {
+      flags.append('I');
+    }
+    return flags.isEmpty() ? "N" : flags.toString();
+  }
+}

@@ -1,0 +1,82 @@
+package io.hydrion.execution;
+
+import io.hydrion.commandspec.CommandSpec;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A row of the command table: a command and the code that runs it. */
+public final class CommandDefinition {
+  private final CommandSpec command;
+  private final CommandHandler handler;
+  private final List<CommandDefinition> subcommands = new ArrayList<>();
+
+  private CommandDefinition(CommandSpec command, CommandHandler handler) {
+    this.command = command;
+    this.handler = handler;
+  }
+
+  public CommandSpec command() {
+    return command;
+  }
+
+  public CommandHandler handler() {
+    return handler;
+  }
+
+  /** The rows of a container's subcommands. */
+  public List<CommandDefinition> subcommands() {
+    return Collections.unmodifiableList(subcommands);
+  }
+
+  /** Begins a row. */
+  public static Builder row(
+      String name, int arity, String group, String since, int flags, String syntax) {
+    return new Builder(null, name, arity, group, since, flags, syntax);
+  }
+
+  /** Begins the row of a subcommand. */
+  public Builder sub(String name, int arity, String since, int flags, String syntax) {
+    return new Builder(this, name, arity, command.group(), since, flags, syntax);
+  }
+
+  /** Builds a row. */
+  public static final class Builder extends CommandSpec.Builder<Builder> {
+    private final @Nullable CommandDefinition container;
+
+    private Builder(
+        @Nullable CommandDefinition container,
+        String name,
+        int arity,
+        String group,
+        String since,
+        int flags,
+        String syntax) {
+      super(container == null ? null : container.command, name, arity, group, since, flags, syntax);
+      this.container = container;
+    }
+
+    @Override
+    protected Builder self() {
+      return this;
+    }
+
+    /** Completes the row with the code that runs the command. */
+    public CommandDefinition run(CommandHandler handler) {
+      CommandDefinition row = new CommandDefinition(build(), handler);
+      if (container != null) {
+        container.subcommands.add(row);
+      }
+      return row;
+    }
+
+    /** Completes the row of a container, which only has subcommands. */
+    public CommandDefinition container() {
+      return run(
+          (request, out) -> {
+            throw new IllegalStateException("a container is not run");
+          });
+    }
+  }
+}

@@ -1,0 +1,630 @@
+package io.hydrion.execution;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.metrics.Telemetry;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.Replies;
+import io.hydrion.protocol.ReplyTooLargeException;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.BlockedClient;
+import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.Session;
+import io.hydrion.session.Transaction;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** The one place where commands run and keys change. Thread-safe. */
+public final class CommandExecutor {
+  /*
+   * Every command goes through these steps, in this order:
+   *
+   *   1. Lock the shards of its keys (ShardLocks describes how deadlocks are avoided).
+   *   2. Check under the locks that it may still run: a pause may have begun or a slot moved.
+   *   3. Run the handler; time and count it.
+   *   4. Append its effects to the journal, which thus has them in the order of the changes.
+   *   5. Unlock.
+   *   6. Publish events, and serve clients blocked on keys that have become ready.
+   *   7. Reply, but not before the append log has the effects: Effects.takePosition returns the
+   *      log position that the reply has to wait for, and its sender waits. So it does for
+   *      replicas, if they have to confirm the changes (Worker.takeUnconfirmed).
+   *
+   * The methods differ as follows:
+   *
+   *   run       a client's command. A single shard's lock is kept for the next command.
+   *   runNested a command nested in another (EXEC, scripts): under its locks, in its record;
+   *             further locks are taken as needed. The outer command does steps 5 to 7.
+   *   serve     the command of a blocked client, run again because a key has become ready.
+   *   finish    a command whose client has waited for background work.
+   *   runAside  a command that may take long, on a thread of its own.
+   *   runBatch  commands of this server's primary: step 3 on several threads, the others once.
+   *   replay    a command of an append log: steps 1 and 3 only.
+   *   begin     changes without a command: expiry, eviction, calls of the embedding application.
+   */
+  private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
+
+  /** When to try again what the guard holds. */
+  private static final long HELD_MILLIS = 10;
+
+  /** The outcome of a client's command. */
+  public enum Outcome {
+    /** It has run, and replied unless it blocks its client. */
+    DONE,
+    /** Other restrictions are in force now than when it was checked; it has not run. */
+    CHECK_AGAIN,
+    /** Another thread has held its keys for too long; it has not run. */
+    BUSY,
+    /** It found no room for {@link Worker#lackingBytes}; it has changed nothing and not replied. */
+    NO_MEMORY
+  }
+
+  private final ServerContext environment;
+  private final ServerFlags conditions;
+  private final Telemetry observation;
+  private final KeyspaceNotifier notifications;
+  private final SlabAllocator slabs;
+  private final CommandHandler[] handlers;
+  private final Blocking blocking;
+  private final BackgroundWork background;
+  private final LongCommands longCommands;
+  private final WorkerPool workers;
+  private final Pause pause;
+  private final LocalExpiries localExpiries;
+  private volatile @Nullable CommandInterceptor guard;
+
+  public CommandExecutor(ServerContext environment, Pause pause, Scheduler timers) {
+    this.pause = pause;
+    slabs = environment.keyspace().slabs();
+    localExpiries = new LocalExpiries(environment.keyspace());
+    this.environment = environment;
+    conditions = environment.conditions();
+    observation = environment.observation();
+    notifications = new KeyspaceNotifier(conditions, environment.pubSub());
+    handlers = new CommandHandler[CommandTable.CAPACITY];
+    blocking = new Blocking(environment, this, timers);
+    workers = new WorkerPool(environment);
+    background = new BackgroundWork(environment, this, workers);
+    longCommands = new LongCommands(environment, this, workers);
+  }
+
+  /** Sets the handlers of a command of the table and of its subcommands. */
+  public void define(CommandDefinition row) {
+    handlers[row.command().id()] = row.handler();
+    row.subcommands().forEach(this::define);
+  }
+
+  public Blocking blocking() {
+    return blocking;
+  }
+
+  public LocalExpiries localExpiries() {
+    return localExpiries;
+  }
+
+  public BackgroundWork background() {
+    return background;
+  }
+
+  public WorkerPool spareWorkers() {
+    return workers;
+  }
+
+  /** See {@link Worker#forgetValues}; for the workers that belong to no thread. */
+  public void forgetValues() {
+    workers.forgetValues();
+  }
+
+  /** Ends the threads that run commands for waiting clients. */
+  public void close() {
+    background.close();
+    longCommands.close();
+  }
+
+  /** Sets a check for every command under its locks; null: none. */
+  public void setGuard(@Nullable CommandInterceptor value) {
+    guard = value;
+  }
+
+  /**
+   * Asks the guard about a client's command before all other checks.
+   *
+   * @return the error to reply; null when it may run
+   */
+  public @Nullable String refusal(Worker worker, Request request) {
+    CommandInterceptor current = guard;
+    if (current == null || request.session().isPrimary()) {
+      return null;
+    }
+    worker.locks().awaitAll(shards(worker, request));
+    try {
+      return current.refuse(request);
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  /** Lets another server run a command that the guard has refused; false when none can. */
+  public boolean forward(Request request, String refusal) {
+    CommandInterceptor current = guard;
+    boolean isPassedOn =
+        current != null && request.mayOffload() && current.forward(request, refusal);
+    boolean runsAgain = request.session().halt() == Session.Halt.POSTPONED;
+    if (isPassedOn && !runsAgain && request.command().has(CommandFlags.LOCKS_QUEUED)) {
+      Transactions.discard(environment, request.session());
+    }
+    return isPassedOn;
+  }
+
+  /** Whether another server can run a command that the guard has refused. */
+  public boolean mayPassOn(Request request, String refusal) {
+    CommandInterceptor current = guard;
+    return current != null && request.mayOffload() && current.mayForward(request, refusal);
+  }
+
+  // ---- commands of clients
+
+  /**
+   * Runs the request's command, which has passed the checks.
+   *
+   * @param restrictions the restrictions in force when it was checked
+   */
+  public Outcome run(Worker worker, Request request, int restrictions) {
+    CommandSpec command = request.command();
+    HeldLocks locks = worker.locks();
+    worker.timer().calling(command);
+    if (!command.hasOneKey()) {
+      return runUnderMany(worker, request, restrictions);
+    }
+    if (!locks.hold(request.shardOfKey(1))) {
+      return Outcome.BUSY;
+    }
+    if (conditions.restrictions() != restrictions) {
+      locks.release();
+      return Outcome.CHECK_AGAIN;
+    }
+    Outcome outcome = invoke(worker, request, handlers[command.id()], worker.out(), true);
+    if (!worker.changes().isEmpty()) {
+      locks.release();
+      settle(worker);
+    }
+    return outcome;
+  }
+
+  private Outcome runUnderMany(Worker worker, Request request, int restrictions) {
+    HeldLocks locks = worker.locks();
+    if (request.does(CommandFlags.LONG) && request.mayOffload()) {
+      String refusal = refusal(worker, request);
+      if (refusal == null) {
+        worker.setLongTurn(longCommands.begin(request));
+      } else {
+        refuse(request, refusal, worker.out());
+      }
+      return Outcome.DONE;
+    }
+    if (!locks.holdAll(shards(worker, request), request.does(CommandFlags.UNDECLARED_KEYS))) {
+      return Outcome.BUSY;
+    }
+    Outcome outcome;
+    try {
+      if (conditions.restrictions() != restrictions) {
+        return Outcome.CHECK_AGAIN;
+      }
+      outcome = invoke(worker, request, handlers[request.command().id()], worker.out(), true);
+    } finally {
+      locks.release();
+    }
+    settle(worker);
+    return outcome;
+  }
+
+  /**
+   * Adds the client's next command to the long one that it waits for, if it is of the same kind.
+   *
+   * @param request a command that needs no check but those under its locks
+   */
+  public boolean joinLongTurn(Worker worker, Request request) {
+    LongCommands.Turn turn = worker.longTurn();
+    return turn != null
+        && request.does(CommandFlags.LONG)
+        && refusal(worker, request) == null
+        && turn.add(request);
+  }
+
+  /** The shards that a command needs; for EXEC those of the queued commands and watched keys. */
+  private long shards(Worker worker, Request request) {
+    Transaction t = request.session().transaction();
+    return t != null && request.command().has(CommandFlags.LOCKS_QUEUED)
+        ? Transactions.shards(worker, request.session(), t)
+        : request.shardSet();
+  }
+
+  /**
+   * Runs a command within the running one, under its locks and in its record.
+   *
+   * @param request made by {@link Worker#beginNested}; it points at the command
+   */
+  public void runNested(Worker worker, Request request, RespWriter out) {
+    long missing = request.shardSet() & ~worker.locks().held();
+    if (missing != 0) {
+      worker.locks().holdMore(missing);
+    }
+    worker.timer().calling(request.command());
+    invoke(worker, request, handlers[request.command().id()], out);
+    worker.effects().endNested();
+  }
+
+  /** Publishes what has changed, and serves blocked clients. No lock is held. */
+  public void settle(Worker worker) {
+    PostCommandTasks changes = worker.changes();
+    if (changes.isEmpty()) {
+      return;
+    }
+    notifications.publish(worker, changes.takeNotices());
+    for (DatabaseKey key; (key = changes.takeReady()) != null; ) {
+      blocking.serve(worker, key);
+      notifications.publish(worker, changes.takeNotices());
+    }
+  }
+
+  // ---- commands of waiting clients
+
+  /**
+   * Runs the command of a blocked client again because one of its keys may be ready.
+   *
+   * @return the reply; null when the client keeps waiting, or no longer waits
+   */
+  byte @Nullable [] serve(Worker worker, BlockedClient waiter) {
+    worker.locks().awaitAll(waiter.shardSet);
+    try {
+      if (waiter.done.get()) {
+        return null;
+      }
+      RespWriter out = worker.servingOut();
+      out.clear();
+      out.setResp3(waiter.session.isResp3());
+      Request request = worker.servingRequest();
+      request.point(waiter.command, waiter.session);
+      request.setRetry();
+      CommandInterceptor current = guard;
+      if (current != null && current.isHeld(request)) {
+        long soon = environment.clock().millis() + HELD_MILLIS;
+        waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
+        return null;
+      }
+      worker.timer().restart();
+      String refusal = Authorization.refuse(waiter.session, request);
+      if (refusal == null) {
+        invoke(worker, request, handlers[request.command().id()], out);
+      } else {
+        out.error(refusal);
+      }
+      if (request.waits() || !waiter.done.compareAndSet(false, true)) {
+        return null;
+      }
+      environment.waiters().remove(waiter);
+      return out.toBytes();
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  /**
+   * Finishes the command of a client that has waited for background work.
+   *
+   * @param shards the shards of its keys
+   * @return the reply; null when more work has to be done first
+   */
+  byte @Nullable [] finish(Worker worker, Request request, long shards, CommandHandler then) {
+    worker.locks().awaitAll(shards);
+    try {
+      RespWriter out = worker.out();
+      worker.timer().calling(request.command());
+      invoke(worker, request, then, out);
+      return request.waits() ? null : out.toBytes();
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  /** Runs a command on a thread of its own while only its client waits. */
+  byte[] runAside(Worker worker, Request request) {
+    try {
+      awaitAllowed(worker, request);
+      worker.timer().calling(request.command());
+      invoke(worker, request, handlers[request.command().id()], worker.out());
+      byte[] reply = Heap.tryBytes(worker.out().length());
+      if (reply == null) {
+        request.session().outlet().close(true);
+        return Bytes.EMPTY;
+      }
+      System.arraycopy(worker.out().bytes(), 0, reply, 0, reply.length);
+      return reply;
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  /** Locks the shards of a command at a moment when clients are not paused. */
+  private void awaitAllowed(Worker worker, Request request) {
+    while (true) {
+      worker.locks().awaitAll(shards(worker, request), request.does(CommandFlags.UNDECLARED_KEYS));
+      CommandInterceptor current = guard;
+      boolean isHeld = current != null && current.isHeld(request);
+      if (!isHeld && !pause.holdsBack(request.flags())) {
+        return;
+      }
+      worker.locks().release();
+      if (isHeld) {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+      } else {
+        pause.awaitWrites();
+      }
+    }
+  }
+
+  // ---- other callers
+
+  /**
+   * Runs commands of this server's primary as one atomic change.
+   *
+   * @return false if another thread has held their keys for too long; none has run then
+   */
+  public boolean runBatch(Worker worker, long shards, Consumer<Worker> batch) {
+    if (!worker.locks().holdAll(shards, false)) {
+      return false;
+    }
+    try {
+      worker.effects().begin();
+      worker.timer().restart();
+      batch.accept(worker);
+      worker.timer().restart();
+      worker.effects().passSource();
+      worker.effects().append();
+    } finally {
+      worker.locks().release();
+    }
+    settle(worker);
+    return true;
+  }
+
+  /** Runs one command of a batch, whose locks are held. */
+  public void runLocked(Worker worker, Request request) {
+    worker.timer().calling(request.command());
+    invoke(worker, request, handlers[request.command().id()], worker.out());
+  }
+
+  /** Replays a command of an append log, only for its effects on keys. */
+  public void replay(Worker worker, Request request) throws IOException {
+    assert worker.isReplaying();
+    worker.locks().awaitAll(request.shardSet(), request.does(CommandFlags.UNDECLARED_KEYS));
+    try {
+      handlers[request.command().id()].handle(request, worker.out());
+    } catch (StoreFullException e) {
+      throw new IOException("Out of memory while running the append only file again", e);
+    } finally {
+      request.db().closeDrafts();
+      worker.locks().release();
+      worker.changes().clear();
+    }
+  }
+
+  /**
+   * Begins changes to the keys of a shard without a command; {@link #end} must follow, and {@link
+   * #settle} once no lock is held.
+   */
+  public void begin(Worker worker, int shard) {
+    worker.locks().awaitAll(1L << shard);
+    worker.effects().begin();
+  }
+
+  /** Ends what {@link #begin} began: each change is a record of its own. */
+  public void end(Worker worker) {
+    try {
+      worker.effects().appendEach();
+    } finally {
+      worker.locks().release();
+    }
+  }
+
+  // ---- running a handler
+
+  /** Runs a handler whose locks are held, logs its effects, counts and times it. */
+  private void invoke(Worker worker, Request request, CommandHandler handler, RespWriter out) {
+    Outcome unused = invoke(worker, request, handler, out, false);
+  }
+
+  /** As above; {@code mayRepeat} if the caller can deal with {@link Outcome#NO_MEMORY}. */
+  private Outcome invoke(
+      Worker worker, Request request, CommandHandler handler, RespWriter out, boolean mayRepeat) {
+    CommandSpec command = request.command();
+    long written = out.drained() + out.length();
+    out.forgetErrors();
+    long began = worker.timer().lastNanos();
+    Effects effects = worker.effects();
+    effects.begin();
+    long changes = worker.stats().dirty;
+    if (!handle(request, handler, out, effects, mayRepeat)) {
+      effects.append(); // keys that it found expired
+      return Outcome.NO_MEMORY;
+    }
+    if (effects.hasSource() && !worker.isNested()) {
+      effects.passSource();
+    }
+    if (effects.isKept()) {
+      if (worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
+        effects.changed(request);
+      }
+      if (!worker.isNested()) {
+        effects.append();
+      }
+    }
+    if (conditions.isWritableReplica()
+        && worker.stats().dirty != changes
+        && !request.session().isPrimary()) {
+      localExpiries.note(request);
+    }
+    if (conditions.holdsReplies() && !worker.isNested()) {
+      hold(worker, request, out, written, worker.stats().dirty != changes);
+    }
+    boolean failed = out.takeErrors();
+    boolean isRetry = request.isRetry();
+    if (!isRetry) {
+      worker.stats().commands++;
+    }
+    if (request.waits()) {
+      worker.timer().waits(command, isRetry);
+      beginWaiting(worker, request);
+      return Outcome.DONE;
+    }
+    if (failed) {
+      worker.stats().failed[command.id()]++;
+    }
+    long replied = Math.max(0, out.drained() + out.length() - written);
+    long elapsed = worker.timer().called(command, request.byteCount() + replied, began, isRetry);
+    if (elapsed != CommandTimer.IN_RUN) {
+      observe(worker, request, elapsed, replied);
+    }
+    return Outcome.DONE;
+  }
+
+  /** Makes the reply to a command wait for replicas, if it has to. */
+  private void hold(
+      Worker worker, Request request, RespWriter out, long written, boolean isChange) {
+    if (out.drained() + out.length() > written
+        && (isChange || worker.locks().held() != 0) // it has read a key
+        && conditions.holds(request.session(), isChange)) {
+      long offset = environment.journal().changedOffset();
+      worker.holdReply(out, written, offset, isChange, conditions.needsAll(request.session()));
+    }
+  }
+
+  private void observe(Worker worker, Request request, long elapsedNs, long replyBytes) {
+    CommandSpec command = request.command();
+    if (!command.isBrief()) {
+      worker.readClock();
+    }
+    observation.ran(command, request, request.session(), worker.nowMillis(), elapsedNs);
+    long requestBytes = worker.isNested() ? 0 : request.respLength();
+    observation.carried(
+        command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
+    // What a script calls is part of the script's cost.
+    if (observation.hotKeys().isActive() && !worker.isCalledByScript()) {
+      observation.hotKeys().ran(command, request, elapsedNs, request.respLength() + replyBytes);
+    }
+    if (!request.isRetry()) {
+      observation.show(worker, command, request, request.session(), request.db().index());
+    }
+  }
+
+  /** Blocks the client of a command that has not replied; its locks are held. */
+  private void beginWaiting(Worker worker, Request request) {
+    request.takeAttempts().forEach(blocking::tryAgainAt);
+    if (request.isRetry()) {
+      return; // it is already waiting
+    }
+    observation.show(worker, request.command(), request, request.session(), request.db().index());
+    Request.Wait wait = request.waitForKeys();
+    Request.Work work = request.work();
+    if (wait != null) {
+      blocking.begin(request, wait);
+    } else if (work != null) {
+      background.begin(request, work);
+    }
+  }
+
+  /**
+   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
+   *
+   * @return false when there is neither, and the command is to be repeated once there is memory
+   */
+  private boolean handle(
+      Request request, CommandHandler handler, RespWriter out, Effects effects, boolean mayRepeat) {
+    long changes = request.worker().stats().dirty;
+    int length = out.length();
+    long drained = out.drained();
+    Session session = request.session();
+    try {
+      CommandInterceptor current = guard;
+      String refusal = current == null ? null : current.refuse(request);
+      if (refusal == null) {
+        if (slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
+          request.requireHeadroom();
+        }
+        handler.handle(request, out);
+        assert out.drained() != drained
+            || Replies.areWhole(
+                out.bytes(), length, out.length(), mayReplyOften(request.command()));
+      } else {
+        refuse(request, refusal, out);
+      }
+    } catch (StoreFullException e) {
+      effects.dropUnfinished();
+      // A large allocation is a command's first change; a small one may follow uncounted others.
+      boolean isUntouched =
+          e.bytes() > SlabAllocator.SMALL_MAX
+              && request.worker().stats().dirty == changes
+              && out.drained() == drained;
+      if (mayRepeat
+          && isUntouched
+          && request.command().has(CommandFlags.DENYOOM)
+          && !session.isPrimary()) {
+        out.truncate(length);
+        request.worker().lackingBytes = e.bytes();
+        return false;
+      }
+      replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);
+    } catch (ReplyTooLargeException e) {
+      effects.dropUnfinished();
+      out.truncate(out.drained() == drained ? length : 0);
+      session.closeAfterReply();
+    } catch (RuntimeException | AssertionError | StackOverflowError e) {
+      LOG.error("command {} failed", request.command().fullName(), e);
+      effects.dropUnfinished();
+      String text =
+          "ERR internal error in '" + request.command().fullName() + "', see the server's log";
+      replaceReply(session, out, length, drained, text);
+    } finally {
+      request.db().closeDrafts();
+    }
+    return true;
+  }
+
+  private void refuse(Request request, String refusal, RespWriter out) {
+    if (!forward(request, refusal)) {
+      if (request.command().has(CommandFlags.LOCKS_QUEUED)) {
+        Transactions.discard(environment, request.session());
+      }
+      out.error(refusal);
+    }
+  }
+
+  /**
+   * Whether a command may send several replies: (P|S)SUBSCRIBE and similar do, one per channel,
+   * within EXEC too.
+   */
+  private static boolean mayReplyOften(CommandSpec command) {
+    return command.has(CommandFlags.PUBSUB) || command.has(CommandFlags.LOCKS_QUEUED);
+  }
+
+  /** Replaces what a handler has written by an error, unless part of it has already been sent. */
+  private static void replaceReply(
+      Session session, RespWriter out, int length, long drained, String error) {
+    if (out.drained() == drained) {
+      out.truncate(length);
+    } else {
+      session.closeAfterReply();
+    }
+    out.error(error);
+  }
+}

@@ -1,0 +1,35 @@
+package io.hydrion.execution;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks every command after its locks are taken and before it runs, including queued, nested and
+ * served ones. What it allows stays allowed until the command has run, since moving a slot or
+ * revoking a permission needs the same locks. Thread-safe.
+ */
+@FunctionalInterface
+public interface CommandInterceptor {
+  /** The error to reply in place of running a command; null when it may run. */
+  @Nullable String refuse(Request request);
+
+  /**
+   * Lets another server run a refused command of a client, which is halted until the reply has
+   * come; or postpones the command. Must not block, since locks may be held.
+   *
+   * @param refusal what {@link #refuse} has returned
+   * @return false when nobody else can run it either: the client gets the error
+   */
+  default boolean forward(Request request, String refusal) {
+    return false;
+  }
+
+  /** Whether a command has to wait for a moment, until it is clear which server can run it. */
+  default boolean isHeld(Request request) {
+    return false;
+  }
+
+  /** Whether {@link #forward} would take the command, or the transaction that it is queued in. */
+  default boolean mayForward(Request request, String refusal) {
+    return false;
+  }
+}

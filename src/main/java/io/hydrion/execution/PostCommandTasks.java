@@ -1,0 +1,77 @@
+package io.hydrion.execution;
+
+import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.PubSub;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What to do about changes once the locks of their keys are released: events and messages to
+ * publish, and ready keys that blocked clients wait for. Belongs to a worker.
+ */
+public final class PostCommandTasks {
+  /** Something to be published. */
+  sealed interface Notice {}
+
+  /**
+   * A keyspace event.
+   *
+   * @param fields the names of the hash fields that it is about; empty when nobody asks for them
+   */
+  record Event(int eventClass, String name, int database, byte[] key, List<byte[]> fields)
+      implements Notice {}
+
+  /** Something that is to follow the command's reply. */
+  record AfterReplyTask(Runnable task) implements Notice {}
+
+  /** A message that was published under locks. */
+  record Message(PubSub.Kind kind, byte[] channel, byte[] payload) implements Notice {}
+
+  private final List<Notice> notices = new ArrayList<>();
+  private final Deque<DatabaseKey> ready = new ArrayDeque<>();
+
+  void add(Notice notice) {
+    notices.add(notice);
+  }
+
+  /** Notes that blocked clients may now be served from a key. */
+  void addReady(DatabaseKey key) {
+    if (!ready.contains(key)) {
+      ready.add(key);
+    }
+  }
+
+  public boolean isEmpty() {
+    return notices.isEmpty() && ready.isEmpty();
+  }
+
+  /** Removes and returns all notices, in order. */
+  List<Notice> takeNotices() {
+    if (notices.isEmpty()) {
+      return List.of();
+    }
+    List<Notice> taken = List.copyOf(notices);
+    notices.clear();
+    return taken;
+  }
+
+  /** Removes and returns the next ready key; null when there is none. */
+  @Nullable DatabaseKey takeReady() {
+    return ready.poll();
+  }
+
+  /** Moves another worker's notes here; the other will not act on them. */
+  public void takeOver(PostCommandTasks other) {
+    notices.addAll(other.notices);
+    other.ready.forEach(this::addReady);
+    other.clear();
+  }
+
+  void clear() {
+    notices.clear();
+    ready.clear();
+  }
+}

@@ -1,0 +1,35 @@
+package io.hydrion.execution;
+
+import io.hydrion.acl.Users;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.config.Settings;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.metrics.Telemetry;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.session.BlockedClients;
+import io.hydrion.session.ClientMemory;
+import io.hydrion.session.PubSub;
+import io.hydrion.session.Sessions;
+import io.hydrion.session.Watches;
+import io.hydrion.store.Keyspace;
+import io.hydrion.time.Clock;
+import java.util.random.RandomGenerator;
+
+/** What all threads that run commands share. Everything in it is thread-safe. */
+public record ServerContext(
+    Settings settings,
+    Clock clock,
+    RandomGenerator random,
+    Keyspace keyspace,
+    MemoryBudget budget,
+    CommandTable commands,
+    ServerFlags conditions,
+    Users users,
+    Sessions sessions,
+    AccessTracker usage,
+    Watches watches,
+    BlockedClients waiters,
+    PubSub pubSub,
+    ClientMemory clientMemory,
+    Journal journal,
+    Telemetry observation) {}

@@ -1,0 +1,78 @@
+package io.hydrion.execution.dispatch;
+
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Transactions;
+import io.hydrion.session.Session;
+import java.util.function.Consumer;
+
+/** Removes what the parts of a server hold for a client when it leaves. Thread-safe. */
+public final class ClientLifecycle {
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final Transactions transactions;
+  private final Pause pause;
+  private final Consumer<Session> endEventSubscriptions;
+  private final Consumer<Session> forgetReplica;
+
+  public ClientLifecycle(
+      ServerContext environment,
+      CommandExecutor execution,
+      Transactions transactions,
+      Pause pause,
+      Consumer<Session> endEventSubscriptions,
+      Consumer<Session> forgetReplica) {
+    this.environment = environment;
+    this.execution = execution;
+    this.transactions = transactions;
+    this.pause = pause;
+    this.endEventSubscriptions = endEventSubscriptions;
+    this.forgetReplica = forgetReplica;
+  }
+
+  /** Removes a client whose connection has ended. */
+  public void disconnected(Session session) {
+    environment.sessions().remove(session);
+    environment.clientMemory().forget(session);
+    endDeliveries(session);
+    transactions.discard(session);
+    forgetReplica.accept(session);
+    Session.Forwarding forwarding = session.forwarding();
+    if (forwarding != null) {
+      forwarding.close();
+    }
+  }
+
+  private void endDeliveries(Session session) {
+    environment.pubSub().forget(session);
+    endEventSubscriptions.accept(session);
+    environment.observation().monitors().remove(session);
+    pause.forget(session);
+    execution.blocking().forget(session);
+  }
+
+  /**
+   * Cancels the wait of a blocked or postponed client.
+   *
+   * @return false when its output has been told to resume, or is about to be
+   */
+  public boolean cancelWait(Session session) {
+    execution.background().interrupt(session); // and tells the output to resume
+    return execution.blocking().forget(session) || pause.forget(session);
+  }
+
+  /** Closes a client's connection at once, whatever it is doing (CLIENT KILL). */
+  public void kill(Session session) {
+    kill(session, false);
+  }
+
+  /** As above; if {@code gently}, after the reply to the command that it is running. */
+  void kill(Session session, boolean gently) {
+    environment.sessions().remove(session);
+    endDeliveries(session);
+    execution.background().interrupt(session);
+    session.closeAfterReply();
+    session.outlet().close(gently);
+  }
+}

@@ -1,0 +1,283 @@
+package io.hydrion.execution.dispatch;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.Authorization;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.Transactions;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.metrics.Monitors;
+import io.hydrion.protocol.Errors;
+import io.hydrion.session.Session;
+import io.hydrion.session.Transaction;
+import io.hydrion.util.Bytes;
+import java.util.Locale;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The checks before a command runs, in Redis's order, for commands that need more than the quick
+ * check.
+ */
+final class CommandPreconditions {
+  private static final Logger LOG = LogManager.getLogger(CommandPreconditions.class);
+  private static final int QUOTED_MAX = 128;
+
+  /** What clients in MONITOR or replica mode must not run. */
+  private static final int KEYSPACE =
+      CommandFlags.READONLY | CommandFlags.WRITE | CommandFlags.MAY_REPLICATE;
+
+  /** Writes that need memory, and scripts, which are refused only when they try one. */
+  static final int MAY_GROW = CommandFlags.DENYOOM | CommandFlags.MAY_REPLICATE;
+
+  private final ServerContext environment;
+  private final ServerFlags conditions;
+  private final Transactions transactions;
+  private final Pause pause;
+  private final Eviction eviction;
+  private final Reclaimer reclaimer;
+  private final CommandExecutor execution;
+
+  CommandPreconditions(
+      ServerContext environment,
+      CommandExecutor execution,
+      Transactions transactions,
+      Pause pause,
+      Eviction eviction,
+      Reclaimer reclaimer) {
+    this.reclaimer = reclaimer;
+    this.environment = environment;
+    this.execution = execution;
+    this.transactions = transactions;
+    this.pause = pause;
+    this.eviction = eviction;
+    conditions = environment.conditions();
+  }
+
+  /**
+   * Checks a command. If it does not pass, an error has been written or the session halted.
+   *
+   * @param row the row for its name, or null
+   * @return the command to run, which may be a subcommand; null when nothing is to run
+   */
+  @Nullable CommandSpec pass(
+      Session session, Worker worker, Request request, @Nullable CommandSpec row) {
+    if (request.is(0, "post") || request.is(0, "host:")) {
+      LOG.warn(
+          "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host:"
+              + " commands to Hydrion. Connection from {} aborted.",
+          session.address());
+      session.cutOff();
+      return null;
+    }
+    CommandSpec command = row == null ? null : request.resolve(row);
+    if (command == null || !command.accepts(request.argc())) {
+      return reject(session, worker, command, misuse(request, row, command));
+    }
+    String error = permission(session, request, command);
+    if (error != null) {
+      return reject(session, worker, command, error);
+    }
+    error = execution.refusal(worker, request);
+    Transaction transaction = session.transaction();
+    if (error != null) {
+      if (transaction != null
+          && !command.has(CommandFlags.NOT_QUEUED)
+          && execution.mayPassOn(request, error)) {
+        return queue(
+            session,
+            worker,
+            request,
+            transaction); // the server that runs EXEC does the other checks
+      }
+      refuse(session, worker, request, error);
+      return null;
+    }
+    if (!makeRoom(session, worker, request)) {
+      return reject(session, worker, command, Errors.OUT_OF_MEMORY);
+    }
+    error = writeError(request);
+    if (error != null) {
+      return reject(session, worker, command, error);
+    }
+    if ((conditions.restrictions() & ServerFlags.LACKS_REPLICAS) != 0
+        && request.does(CommandFlags.WRITE)) {
+      return reject(session, worker, command, Errors.NO_REPLICAS);
+    }
+    if ((session.restrictions() & Session.SUBSCRIBED) != 0
+        && !command.has(CommandFlags.WHILE_SUBSCRIBED)) {
+      return reject(
+          session,
+          worker,
+          command,
+          "ERR Can't execute '"
+              + command.fullName()
+              + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in"
+              + " this context");
+    }
+    if ((conditions.restrictions() & ServerFlags.STALE) != 0 && !request.does(CommandFlags.STALE)) {
+      return reject(session, worker, command, Errors.STALE);
+    }
+    if ((conditions.restrictions() & ServerFlags.LOADING) != 0
+        && !request.does(CommandFlags.LOADING)) {
+      return reject(session, worker, command, Errors.LOADING);
+    }
+    if ((conditions.restrictions() & ServerFlags.BUSY) != 0
+        && !command.has(CommandFlags.ALLOW_BUSY)) {
+      return reject(session, worker, command, conditions.busyError());
+    }
+    if ((session.isMonitor() || session.peer() == Session.Peer.REPLICA)
+        && (command.flags() & KEYSPACE) != 0) {
+      return reject(session, worker, command, "ERR Replica can't interact with the keyspace");
+    }
+    if (!session.isMonitor()
+        && session.peer() != Session.Peer.REPLICA
+        && pause.postpones(session, request.flags())) {
+      session.setHalt(Session.Halt.POSTPONED);
+      return null;
+    }
+    return transaction != null && !command.has(CommandFlags.NOT_QUEUED)
+        ? queue(session, worker, request, transaction)
+        : command;
+  }
+
+  /** Makes room for what a command may store, in the budget and on the heap. */
+  private boolean makeRoom(Session session, Worker worker, Request request) {
+    if ((request.flags() & MAY_GROW) == 0) {
+      return true;
+    }
+    long bytes =
+        request.byteCount()
+            + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
+    return (eviction.makeRoom(worker, bytes) || !request.does(CommandFlags.DENYOOM))
+        && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, bytes));
+  }
+
+  private @Nullable CommandSpec queue(
+      Session session, Worker worker, Request request, Transaction transaction) {
+    if (!transactions.add(session, transaction, request)) {
+      return reject(session, worker, request.command(), Errors.OUT_OF_MEMORY);
+    }
+    worker.out().raw(QUEUED);
+    return null;
+  }
+
+  /** Replies what the guard says, unless another server runs the command. */
+  private void refuse(Session session, Worker worker, Request request, String error) {
+    CommandSpec command = request.command();
+    if (execution.forward(request, error)) {
+      return;
+    }
+    worker.stats().rejected[command.id()]++;
+    Transaction transaction = session.transaction();
+    if (command.has(CommandFlags.LOCKS_QUEUED)) {
+      transactions.discard(session);
+    } else if (transaction != null) {
+      transaction.fail();
+    }
+    worker.out().error(error);
+  }
+
+  /** Why a write is refused; PING, too, when changes cannot be persisted. */
+  private @Nullable String writeError(Request request) {
+    if (request.does(CommandFlags.WRITE)) {
+      return conditions.writeError();
+    }
+    return request.command().name().equals("ping")
+        ? conditions.writeError(ServerFlags.CANNOT_SAVE | ServerFlags.CANNOT_LOG)
+        : null;
+  }
+
+  private static final byte[] QUEUED = Bytes.of("+QUEUED\r\n");
+
+  /** The error for an unknown command or a wrong number of arguments. */
+  private static String misuse(
+      Request request, @Nullable CommandSpec row, @Nullable CommandSpec command) {
+    if (row == null) {
+      return unknownCommand(request);
+    }
+    if (command == null) {
+      return "ERR unknown subcommand '"
+          + cut(request, 1, QUOTED_MAX)
+          + "'. Try "
+          + row.name().toUpperCase(Locale.ROOT)
+          + " HELP.";
+    }
+    return Errors.wrongArity(command.fullName());
+  }
+
+  private @Nullable String permission(Session session, Request request, CommandSpec command) {
+    if (command.has(CommandFlags.PROTECTED)
+        && !environment.settings().enableDebugCommand().allows(session.isLocal())) {
+      return "ERR "
+          + command.name().toUpperCase(Locale.ROOT)
+          + " command not allowed. If the enable-debug-command option is set to \"local\", you can"
+          + " run it from a local connection, otherwise you need to set this option in the"
+          + " configuration file, and then restart the server.";
+    }
+    if (!session.isAuthenticated()
+        && !command.has(CommandFlags.NO_AUTH)
+        && environment.users().needLogin()) {
+      return Errors.NO_AUTH;
+    }
+    if (session.isInTransaction() && command.has(CommandFlags.NO_MULTI)) {
+      return "ERR Command not allowed inside a transaction";
+    }
+    return Authorization.refuse(session, request);
+  }
+
+  @Nullable CommandSpec reject(
+      Session session, Worker worker, @Nullable CommandSpec command, String error) {
+    Transaction transaction = session.transaction();
+    if (transaction != null) {
+      transaction.fail();
+    }
+    if (command != null) {
+      worker.stats().rejected[command.id()]++;
+      if (command.has(CommandFlags.LOCKS_QUEUED)) {
+        abortTransaction(session, worker, error);
+        return null;
+      }
+    }
+    worker.out().error(error);
+    return null;
+  }
+
+  /** A refused EXEC still ends the transaction. */
+  private void abortTransaction(Session session, Worker worker, String error) {
+    worker.locks().release();
+    transactions.discard(session);
+    String reason = error.startsWith("ERR ") ? error.substring(4) : error;
+    worker.out().error("EXECABORT Transaction discarded because of: " + reason);
+    Monitors monitors = environment.observation().monitors();
+    if (!monitors.isEmpty()) {
+      monitors.feed(worker, worker.request(), session, worker.request().db().index());
+    }
+  }
+
+  private static String unknownCommand(Request request) {
+    StringBuilder args = new StringBuilder();
+    for (int i = 1; i < request.argc() && args.length() < QUOTED_MAX; i++) {
+      int room = QUOTED_MAX - args.length();
+      args.append('\'').append(cut(request, i, room)).append("' ");
+    }
+    return "ERR unknown command '"
+        + cut(request, 0, QUOTED_MAX)
+        + "', with args beginning with: "
+        + args;
+  }
+
+  /** An argument up to its first zero byte, cut to the given number of characters. */
+  private static String cut(Request request, int i, int most) {
+    String text = request.text(i, most);
+    int zero = text.indexOf('\0');
+    return zero < 0 ? text : text.substring(0, zero);
+  }
+}

@@ -1,0 +1,303 @@
+package io.hydrion.execution.dispatch;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Effects;
+import io.hydrion.execution.InternalSession;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.PostCommandTasks;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.session.PendingReplies;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.SeededHash;
+import io.hydrion.util.Slots;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and writes keys of database 0 for threads of the embedding application. Thread-safe. */
+public final class DirectAccess {
+  /*
+   * Each shard has its own worker for these calls, used only under the shard's lock: calls on
+   * different shards share nothing, and the number of workers does not depend on that of threads.
+   * What a call leaves to do after the lock is released goes to one additional worker.
+   */
+  private static final int KEY_BYTES = 256;
+
+  private static final CommandSpec SET =
+      CommandDefinition.row(
+              "set", -3, "string", "1.0.0", CommandFlags.WRITE | CommandFlags.DENYOOM, "key value")
+          .summary("Sets a string.")
+          .event("set")
+          .run((request, out) -> {})
+          .command();
+
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final Eviction eviction;
+  private final Reclaimer reclaimer;
+  private final Pause pause;
+  private final LongConsumer awaitLog;
+  private final Consumer<PendingReplies> awaitReplicas;
+  private final Keyspace keyspace;
+  private final AtomicReferenceArray<@Nullable Caller> callers;
+
+  /** Guarded by itself. */
+  private final Worker settler;
+
+  /**
+   * @param awaitLog waits until the append log is safe up to a position; throws when that fails
+   * @param awaitReplicas waits until replicas have confirmed a change; throws when they do not
+   */
+  public DirectAccess(
+      ServerContext environment,
+      CommandExecutor execution,
+      Eviction eviction,
+      Reclaimer reclaimer,
+      Pause pause,
+      LongConsumer awaitLog,
+      Consumer<PendingReplies> awaitReplicas) {
+    this.environment = environment;
+    this.execution = execution;
+    this.eviction = eviction;
+    this.reclaimer = reclaimer;
+    this.pause = pause;
+    this.awaitLog = awaitLog;
+    this.awaitReplicas = awaitReplicas;
+    keyspace = environment.keyspace();
+    settler = new Worker(environment);
+    callers = new AtomicReferenceArray<>(keyspace.shardCount());
+  }
+
+  /** What the calls on a shard use, under its lock. */
+  private static final class Caller {
+    final Shard shard;
+    final Worker worker;
+    final Database db;
+    final Entry entry = new Entry();
+    final byte[] keyBytes = new byte[KEY_BYTES];
+
+    Caller(Shard shard, Worker worker) {
+      this.shard = shard;
+      this.worker = worker;
+      db = worker.request().db();
+      int[] nothing = {};
+      worker.request().point(InternalSession.SESSION, SET, Bytes.EMPTY, nothing, nothing, 0, 0);
+    }
+
+    /** Points at a key, at the current time. */
+    void point(byte[] key, int slot, long seed) {
+      worker.readClock();
+      worker.effects().begin();
+      int hash = (int) (SeededHash.of(key, 0, key.length, seed) >>> 32);
+      if (key.length > KEY_BYTES) {
+        entry.key(key, 0, key.length, slot, hash);
+        return;
+      }
+      // Copying is cheaper than the write barrier of a stored reference, and keeps no caller's
+      // array alive.
+      System.arraycopy(key, 0, keyBytes, 0, key.length);
+      entry.key(keyBytes, 0, key.length, slot, hash);
+    }
+  }
+
+  /** Locks the shard of a key and points at it; {@link #end} must follow. */
+  private Caller begin(byte[] key) {
+    int slot = Slots.of(key, 0, key.length);
+    Shard shard = keyspace.shardOfSlot(slot);
+    shard.lock();
+    Caller caller = callers.getPlain(shard.index());
+    if (caller == null) {
+      caller = new Caller(shard, new Worker(environment));
+      callers.setPlain(shard.index(), caller);
+    }
+    caller.point(key, slot, keyspace.seed());
+    return caller;
+  }
+
+  /** As {@link #begin}, for a change: waits until writes are allowed. */
+  private Caller beginChange(byte[] key) {
+
+    String error = environment.conditions().writeError();
+    if (error != null) {
+      throw new UncheckedIOException(new IOException(error));
+    }
+    while (true) {
+      Caller caller = begin(key);
+      if ((environment.conditions().restrictions() & ServerFlags.PAUSED) == 0) {
+        return caller;
+      }
+      end(caller);
+      pause.awaitWrites();
+    }
+  }
+
+  /** Ends a call that has changed nothing. */
+  private void end(Caller caller) {
+    end(caller, false);
+  }
+
+  /** Ends a call; waits until its changes are safe in the log, and with replicas. */
+  private void end(Caller caller, boolean isChange) {
+    Worker worker = caller.worker;
+    long position;
+    PostCommandTasks changes = null;
+    PendingReplies unconfirmed = null;
+    try {
+      worker.effects().append();
+      position = worker.effects().takePosition();
+      ServerFlags conditions = environment.conditions();
+      if (conditions.holdsReplies() && conditions.holds(InternalSession.SESSION, isChange)) {
+        unconfirmed = new PendingReplies();
+        long offset = environment.journal().changedOffset();
+        boolean needsAll = conditions.needsAll(InternalSession.SESSION);
+        unconfirmed.add(0, 0, offset, isChange, needsAll);
+      }
+      if (!worker.changes().isEmpty()) {
+        changes = new PostCommandTasks();
+        changes.takeOver(worker.changes());
+      }
+    } finally {
+      if (caller.entry.valueLength() > Reclaimer.LARGE_BYTES) {
+        caller.entry.clear();
+      }
+      caller.shard.unlock();
+    }
+    if (changes != null) {
+      settle(changes);
+    }
+    if (position != 0) {
+      awaitLog.accept(position);
+    }
+    if (unconfirmed != null) {
+      awaitReplicas.accept(unconfirmed);
+    }
+  }
+
+  private void settle(PostCommandTasks changes) {
+    synchronized (settler) {
+      settler.begin(environment.clock().nanos());
+      try {
+        settler.changes().takeOver(changes);
+        execution.settle(settler);
+      } finally {
+        settler.end();
+      }
+    }
+  }
+
+  private void makeRoom(int bytes) {
+
+    boolean isLarge = bytes > Reclaimer.LARGE_BYTES;
+    if (eviction.isWithinLimit() && !isLarge && !reclaimer.needsAssistance()) {
+      return;
+    }
+    Worker worker = execution.spareWorkers().take();
+    try {
+      reclaimer.assist(worker, bytes);
+      if (!eviction.makeRoom(worker, bytes)
+          || (isLarge && !reclaimer.makeRoomToStore(worker, bytes))) {
+        throw new StoreFullException("used memory is above maxmemory");
+      }
+    } finally {
+      execution.spareWorkers().giveBack(worker);
+    }
+  }
+
+  public byte @Nullable [] get(byte[] key) {
+    Caller caller = begin(key);
+    try {
+      return findString(caller) ? caller.entry.copyValue() : null;
+    } finally {
+      end(caller);
+    }
+  }
+
+  public int get(byte[] key, byte[] into) {
+    Caller caller = begin(key);
+    try {
+      if (!findString(caller)) {
+        return -1;
+      }
+      Entry entry = caller.entry;
+      int n = entry.valueLength();
+      System.arraycopy(entry.bytes(), entry.valueOffset(), into, 0, Math.min(n, into.length));
+      return n;
+    } finally {
+      end(caller);
+    }
+  }
+
+  private static boolean findString(Caller caller) {
+    Entry entry = caller.entry;
+    if (!caller.db.read(entry)) {
+      return false;
+    }
+    if (!entry.isString() || entry.isTable()) {
+      throw new ClassCastException("the key holds a " + entry.typeName());
+    }
+    return true;
+  }
+
+  /** Sets a key; {@code ttlMillis} 0 means no expiry. */
+  public void set(byte[] key, byte[] value, long ttlMillis) {
+    makeRoom(value.length);
+    Caller caller = beginChange(key);
+    try {
+      Entry entry = caller.entry;
+      caller.db.write(entry);
+      long expireAt = ttlMillis == 0 ? Partition.NEVER : caller.worker.nowMillis() + ttlMillis;
+      caller.db.setString(entry, value, 0, value.length, expireAt);
+      Effects effects = caller.worker.effects();
+      effects.named().begin(0, ttlMillis == 0 ? 3 : 5).word("SET").bytes(key).bytes(value);
+      if (ttlMillis != 0) {
+        effects.word("PXAT").number(expireAt);
+      }
+    } finally {
+      end(caller, true);
+    }
+  }
+
+  public boolean delete(byte[] key) {
+    Caller caller = beginChange(key);
+    boolean found = false;
+    try {
+      found = caller.db.write(caller.entry);
+      if (found) {
+        caller.db.delete(caller.entry, "del");
+        caller.worker.effects().named().begin(0, 2).word("DEL").bytes(key);
+      }
+      return found;
+    } finally {
+      end(caller, found);
+    }
+  }
+
+  public boolean exists(byte[] key) {
+    Caller caller = begin(key);
+    try {
+      return caller.db.readQuietly(caller.entry);
+    } finally {
+      end(caller);
+    }
+  }
+
+  public long size() {
+    return keyspace.countKeys(0);
+  }
+}

@@ -1,0 +1,231 @@
+package io.hydrion.execution.dispatch;
+
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.LongCommands;
+import io.hydrion.execution.NoCommand;
+import io.hydrion.execution.Pause;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.Transactions;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.protocol.CommandBatch;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespDecoder;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import io.hydrion.session.Sessions;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Takes the commands of one read through the checks and runs them, in order, on the thread that
+ * read them. Thread-safe.
+ */
+public final class Dispatcher {
+  /** How often a command runs again after it has found no memory. */
+  private static final int REPEATS_MAX = 3;
+
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final ServerFlags conditions;
+  private final Eviction eviction;
+  private final Sessions sessions;
+  private final Reclaimer reclaimer;
+  private final CommandPreconditions gate;
+
+  public Dispatcher(
+      ServerContext environment,
+      CommandExecutor execution,
+      Transactions transactions,
+      Pause pause,
+      Eviction eviction,
+      Reclaimer reclaimer,
+      Sessions sessions) {
+    this.environment = environment;
+    this.execution = execution;
+    this.eviction = eviction;
+    this.reclaimer = reclaimer;
+    this.sessions = sessions;
+    conditions = environment.conditions();
+    gate =
+        new CommandPreconditions(environment, execution, transactions, pause, eviction, reclaimer);
+  }
+
+  /**
+   * Runs the commands in a range of bytes and leaves their replies in the worker's writer.
+   *
+   * @return the offset of the first byte to keep: an incomplete command, or, when the session has
+   *     been halted or its turn is over, the commands still to run
+   */
+  public int process(Session session, Worker worker, byte[] a, int from, int end) {
+    CommandBatch batch = worker.batch();
+    RespDecoder decoder = session.decoder();
+    RespWriter out = worker.out();
+    out.setResp3(session.isResp3());
+    if (!session.isAuthenticated()) {
+      decoder.setAuthenticated(!environment.users().needLogin());
+    }
+    worker.begin(session, end - from, a.length - end);
+    eviction.makeRoom(worker); // clients' buffers count too, and reads make them grow
+    int at = from;
+    long drained = out.drained();
+    long changes = worker.stats().dirty;
+    try {
+      while (at < end) {
+        batch.clear();
+        int most = session.isAuthenticated() ? CommandBatch.COMMANDS_MAX : 1;
+        int next = decoder.decode(a, at, end, batch, most);
+        int count = batch.count();
+        if (count > 0) {
+          worker.prefetch().prepare(batch, session.database(), a);
+        }
+        for (int i = 0; i < count; i++) {
+          run(session, worker, a, i);
+          if (worker.longTurn() != null) {
+            i = startLongTurn(session, worker, a, i);
+          }
+          if (session.halt() != Session.Halt.NONE || worker.isTurnOver()) {
+            decoder.restore(a);
+            decoder.reset();
+            int start = i == 0 ? at : batch.end(i - 1);
+            return session.halt() == Session.Halt.POSTPONED ? start : batch.end(i);
+          }
+        }
+        at = next;
+        String error = decoder.error();
+        if (error != null) {
+          out.error("ERR " + error);
+          session.closeAfterReply();
+          return end;
+        }
+        if (count < most && !decoder.endedEarly()) {
+          break;
+        }
+      }
+    } finally {
+      if (worker.request().session() == session && session.lastCommand() != worker.running()) {
+        session.setLastCommand(worker.running());
+      }
+      if (sessions.isReplyBufferResizing()) {
+        session.noteReplies(
+            out.drained() - drained + out.length(),
+            worker.nowMillis(),
+            sessions.replyPeakResetMs());
+      }
+      worker.end();
+      if (worker.stats().dirty != changes) {
+        reclaimer.assist(worker, end - from);
+      }
+    }
+    return at;
+  }
+
+  private void run(Session session, Worker worker, byte[] a, int i) {
+    CommandSpec command = worker.prefetch().command(i);
+    Request request = point(session, worker, a, i, command);
+    if (command != null
+        && isUnrestricted(session, command, request)
+        && execution.run(worker, request, 0) == CommandExecutor.Outcome.DONE) {
+      return;
+    }
+    RespWriter out = worker.out();
+    out.setMuted(session.beginReply());
+    boolean asks = session.isAsking();
+    runChecked(session, worker, a, i, command);
+    if (asks && !session.isInTransaction()) {
+      session.setAsking(false); // it holds for one command or transaction
+    }
+    session.endReply();
+    out.setMuted(false);
+  }
+
+  /**
+   * Starts the long command that the client waits for, together with those that follow it in the
+   * batch.
+   *
+   * @param i the position of the long command in the batch
+   * @return the position of the last command that belongs to it
+   */
+  private int startLongTurn(Session session, Worker worker, byte[] a, int i) {
+    int last = i;
+    while (last + 1 < worker.batch().count() && joinsLongTurn(session, worker, a, last + 1)) {
+      last++;
+    }
+    LongCommands.Turn turn = worker.longTurn();
+    worker.setLongTurn(null);
+    if (turn != null) {
+      turn.start();
+    }
+    return last;
+  }
+
+  private boolean joinsLongTurn(Session session, Worker worker, byte[] a, int i) {
+    CommandSpec command = worker.prefetch().command(i);
+    return command != null
+        && isUnrestricted(session, command, point(session, worker, a, i, command))
+        && execution.joinLongTurn(worker, worker.request());
+  }
+
+  /** Whether a command needs none of the gate's checks. */
+  private boolean isUnrestricted(Session session, CommandSpec command, Request request) {
+    return (session.restrictions() | conditions.restrictions() | command.restrictions()) == 0
+        && command.accepts(request.argc())
+        && request.byteCount() <= Reclaimer.LARGE_BYTES
+        && ((command.flags() & CommandPreconditions.MAY_GROW) == 0 || eviction.isWithinLimit());
+  }
+
+  private static Request point(
+      Session session, Worker worker, byte[] a, int i, @Nullable CommandSpec command) {
+    CommandBatch batch = worker.batch();
+    Request request = worker.request();
+    request.point(
+        session,
+        command == null ? NoCommand.COMMAND : command,
+        a,
+        batch.offsets(),
+        batch.lengths(),
+        batch.first(i),
+        batch.argc(i));
+    request.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
+    return request;
+  }
+
+  /**
+   * Runs a command that has to pass all checks, and repeats them if restrictions change before it
+   * runs.
+   */
+  private void runChecked(
+      Session session, Worker worker, byte[] a, int i, @Nullable CommandSpec command) {
+    int failures = 0;
+    while (true) {
+      Request request = point(session, worker, a, i, command);
+      int restrictions = conditions.restrictions();
+      CommandSpec passed = gate.pass(session, worker, request, command);
+      if (passed == null) {
+        return;
+      }
+      switch (execution.run(worker, request, restrictions)) {
+        case DONE -> {
+          return;
+        }
+        case BUSY -> {
+          gate.reject(session, worker, passed, Errors.BUSY);
+          return;
+        }
+        case NO_MEMORY -> {
+          // A command may need several such allocations at once.
+          if (++failures > REPEATS_MAX
+              || !reclaimer.makeRoomOnHeap(
+                  worker, failures * (worker.lackingBytes + Reclaimer.LARGE_BYTES))) {
+            gate.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
+            return;
+          }
+        }
+        case CHECK_AGAIN -> {}
+      }
+    }
+  }
+}

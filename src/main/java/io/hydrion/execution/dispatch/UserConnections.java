@@ -1,0 +1,64 @@
+package io.hydrion.execution.dispatch;
+
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.session.PubSub;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Applies changes of users to their connections. Thread-safe. */
+public final class UserConnections implements Users.Clients {
+  private final ServerContext environment;
+  private final ClientLifecycle clients;
+
+  public UserConnections(ServerContext environment, ClientLifecycle clients) {
+    this.environment = environment;
+    this.clients = clients;
+  }
+
+  private void forEach(User user, Consumer<Session> action) {
+    environment.sessions().all().stream()
+        .filter(session -> session.account() == user)
+        .forEach(action);
+  }
+
+  @Override
+  public void changed(User user, @Nullable List<String> channels) {
+    forEach(
+        user,
+        session -> {
+          session.updateRights();
+          boolean seesEvents = session.isLimited() && session.eventSubscriptions() > 0;
+          if (seesEvents || (channels != null && isBeyond(session, channels))) {
+            close(session);
+          }
+        });
+  }
+
+  /** Whether a client is subscribed to more than these channels. */
+  private static boolean isBeyond(Session session, List<String> channels) {
+    for (PubSub.Kind kind : PubSub.Kind.values()) {
+      boolean isPattern = kind == PubSub.Kind.PATTERN;
+      if (PubSub.isSubscribed(
+          session, kind, name -> !Users.allowsChannel(channels, Bytes.string(name), isPattern))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  @Override
+  public void removed(User user) {
+    forEach(user, this::close);
+  }
+
+  /** Closes a connection, but not before the reply to the command that causes it. */
+  private void close(Session session) {
+    session.logout(environment.users().defaultUser());
+    clients.kill(session, true);
+  }
+}

@@ -1,0 +1,283 @@
+package io.hydrion.execution.eviction;
+
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.HeapTrimmer;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.store.Defragmenter;
+import io.hydrion.store.Defragmenter.Progress;
+import io.hydrion.util.Scheduler;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Decides when memory is defragmented and given back. That normally happens in the background;
+ * writers assist when it falls behind, and a request that finds no room reclaims directly, as in
+ * Linux. Thread-safe; callers are not in the middle of a command.
+ */
+public final class Reclaimer {
+  private static final Logger LOG = LogManager.getLogger(Reclaimer.class);
+
+  /** Requests above this size are checked for room before they run. */
+  public static final int LARGE_BYTES = SlabAllocator.SMALL_MAX;
+
+  private static final long TICK_MS = 100;
+  private static final long BLOCKED_MS = 5;
+  private static final int TICKS_PER_RETRY = 300;
+  private static final int TICKS_PER_WARNING = 600;
+
+  /** The background thread pauses after each step, and looks at its other tasks after these. */
+  private static final int STEPS_PER_TURN = 16;
+
+  private static final long PAUSE_NS = 200_000;
+
+  /** An assisting writer does a step per this many bytes of its commands. */
+  private static final int BYTES_PER_ASSIST = 8 << 10;
+
+  private static final int ASSISTS_MAX = 32;
+  private static final int DIRECT_ROUNDS_MAX = 12;
+  private static final int DIRECT_STEPS_MAX = 50_000;
+
+  /** A shard that is held counts as this many steps, so that nobody waits long for it. */
+  private static final int BLOCKED_STEPS = 100;
+
+  private final ServerContext environment;
+  private final Eviction eviction;
+  private final MemoryBudget budget;
+  private final SlabAllocator slabs;
+  private final Defragmenter defragmenter;
+  private final Scheduler timers;
+  private final AtomicBoolean isPurgeWanted = new AtomicBoolean();
+  private final AtomicLong defragMillis = new AtomicLong();
+
+  /**
+   * When the current defragmentation began to move data, in ms since the epoch; 0: there is none.
+   */
+  private volatile long defragSince;
+
+  private volatile boolean hasRefused;
+  private volatile Defragmenter.Counts countsAtReset;
+
+  // These belong to the timers' thread.
+  private long ticks;
+  private long nextWarningTick;
+  private long hitsWhenIdle;
+  private boolean isContinuing;
+  private boolean isPurging;
+
+  /**
+   * @param timers a thread that never waits for a shard
+   */
+  public Reclaimer(ServerContext environment, Eviction eviction, Scheduler timers) {
+    this.environment = environment;
+    this.eviction = eviction;
+    this.timers = timers;
+    budget = environment.budget();
+    slabs = environment.keyspace().slabs();
+    defragmenter = environment.keyspace().defragmenter();
+    countsAtReset = defragmenter.counts();
+  }
+
+  /** Starts the background work, and follows maxmemory. */
+  public void start() {
+    environment.settings().addListener(this::applyLimit, "maxmemory");
+    environment.settings().addListener(eviction::shrinkSoon, "maxmemory-policy");
+    slabs.prepareOn(task -> timers.after(0, task));
+    timers.every(TICK_MS, this::tick);
+  }
+
+  private void applyLimit() {
+    long wanted = environment.settings().maxmemory();
+    budget.setMaxmemory(wanted);
+    if (Long.compareUnsigned(wanted, budget.capacity()) > 0) {
+      LOG.warn(
+          "maxmemory is {} bytes, but this machine or heap has room for {}. The lower limit"
+              + " applies.",
+          Long.toUnsignedString(wanted),
+          budget.capacity());
+    }
+    eviction.shrinkSoon();
+  }
+
+  /** Defragments, and then returns all free memory to the system, without waiting for it. */
+  public void purge() {
+    isPurgeWanted.set(true);
+  }
+
+  private void tick() {
+    budget.refresh();
+    slabs.trim();
+    BufferPool.trim();
+    warnIfHeapIsTheLimit();
+    boolean purges = isPurgeWanted.getAndSet(false);
+    isPurging |= purges;
+    if (++ticks % TICKS_PER_RETRY == 0 || purges) {
+      defragmenter.request(Effort.RETRY);
+    }
+    if (!isContinuing) {
+      defragment();
+    }
+  }
+
+  private void warnIfHeapIsTheLimit() {
+    boolean isFull =
+        hasRefused
+            || slabs.isStarved()
+            || (environment.settings().maxmemory() == 0 && !budget.isWithinLimit());
+    if (isFull && ticks >= nextWarningTick) {
+      hasRefused = false;
+      nextWarningTick = ticks + TICKS_PER_WARNING;
+      LOG.warn(
+          "The heap is full, with {} bytes in use. Writes cause evictions or are refused, large"
+              + " ones first. Lower maxmemory or add memory.",
+          budget.used());
+    }
+  }
+
+  private void defragment() {
+    isContinuing = false;
+    Progress progress = Progress.WORKING;
+    for (int i = 0; i < STEPS_PER_TURN && progress == Progress.WORKING; i++) {
+      progress = defragmenter.step(Defragmenter.STEP_WORK);
+      if (defragmenter.counts().hits() != hitsWhenIdle) {
+        if (!isDefragmenting()) {
+          defragSince = environment.clock().millis();
+        }
+        LockSupport.parkNanos(PAUSE_NS);
+      }
+    }
+    if (progress != Progress.IDLE) {
+      isContinuing = true;
+      Future<?> unused =
+          timers.after(progress == Progress.BLOCKED ? BLOCKED_MS : 0, this::defragment);
+    } else {
+      endDefragmentation();
+    }
+  }
+
+  private void endDefragmentation() {
+    hitsWhenIdle = defragmenter.counts().hits();
+    defragMillis.addAndGet(currentDefragMillis());
+    defragSince = 0;
+    if (isPurging) {
+      isPurging = false;
+      slabs.releaseEmpty();
+      BufferPool.clear();
+      HeapTrimmer.request();
+    }
+  }
+
+  /** Whether defragmentation is falling behind, or the heap has no room for another slab. */
+  public boolean needsAssistance() {
+    return isOutOfSlabs() || (isDefragmenting() && budget.isOverdrawn());
+  }
+
+  private boolean isOutOfSlabs() {
+    return slabs.isStarved() && slabs.heapBytesFor(LARGE_BYTES) > 0;
+  }
+
+  /** Makes a client that has written this many bytes help, if that is needed. */
+  public void assist(Worker worker, int bytes) {
+    if (isOutOfSlabs() && (budget.isWithinLimit() || eviction.makeRoom(worker))) {
+      boolean unused = makeRoom(worker, LARGE_BYTES, 0);
+    }
+    if (needsAssistance()) {
+      runSteps(Math.min(ASSISTS_MAX, bytes / BYTES_PER_ASSIST));
+    }
+  }
+
+  private void runSteps(int most) {
+    for (int left = most; left > 0; ) {
+      left -=
+          switch (defragmenter.step(Defragmenter.STEP_WORK)) {
+            case WORKING -> 1;
+            case BLOCKED -> BLOCKED_STEPS;
+            case IDLE -> left;
+          };
+    }
+  }
+
+  /** Makes room for a large value, and for its copies in log and backlog, which must not fail. */
+  public boolean makeRoomToStore(Worker worker, long bytes) {
+    Journal journal = environment.journal();
+    int readers = (journal.log() != null ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
+    return makeRoom(worker, bytes + bytes / 16, readers == 0 ? 0 : (1 + readers) * bytes);
+  }
+
+  /** Makes room on the heap for a large array; false when there is none. */
+  public boolean makeRoomOnHeap(Worker worker, long bytes) {
+    return makeRoom(worker, 0, bytes);
+  }
+
+  /**
+   * Makes room for a span and for arrays by defragmenting and, if the policy allows it, evicting.
+   * Nothing is evicted for a request that would not fit anyway.
+   */
+  private boolean makeRoom(Worker worker, long spanBytes, long arrayBytes) {
+    if (Heap.hasRoomFor(heapBytes(spanBytes, arrayBytes))) {
+      return true;
+    }
+    worker.locks().release();
+    for (int round = 0; round < DIRECT_ROUNDS_MAX; round++) {
+      worker.forgetValues();
+      runSteps(DIRECT_STEPS_MAX);
+      if (heapBytes(spanBytes, arrayBytes) > 0) {
+        slabs.releaseEmpty();
+      }
+      long needed = heapBytes(spanBytes, arrayBytes);
+      if (Heap.hasRoomFor(needed)) {
+        return true;
+      }
+      long shortage = Heap.shortage(needed);
+      long keys = environment.keyspace().memory();
+      // Keys that a snapshot still holds, or that could not be moved together, free nothing.
+      boolean isFutile = round > 0 && slabs.reservedBytes() > keys + keys / 2 + shortage;
+      if (shortage > keys - keys / 4
+          || isFutile
+          || !eviction.evictBytes(worker, Math.max(shortage, keys / 64))) {
+        break;
+      }
+      defragmenter.request(Effort.URGENT);
+    }
+    hasRefused = true;
+    return false;
+  }
+
+  private long heapBytes(long spanBytes, long arrayBytes) {
+    return arrayBytes + (spanBytes == 0 ? 0 : slabs.heapBytesFor(spanBytes));
+  }
+
+  // ---- statistics
+
+  public boolean isDefragmenting() {
+    return defragSince != 0;
+  }
+
+  /** For how long the current defragmentation has been going on. */
+  public long currentDefragMillis() {
+    long since = defragSince;
+    return since == 0 ? 0 : Math.max(0, environment.clock().millis() - since);
+  }
+
+  public long totalDefragMillis() {
+    return defragMillis.get() + currentDefragMillis();
+  }
+
+  public Defragmenter.Counts defragCounts() {
+    return defragmenter.counts().since(countsAtReset);
+  }
+
+  public void resetCounts() {
+    countsAtReset = defragmenter.counts();
+    defragMillis.set(0);
+  }
+}

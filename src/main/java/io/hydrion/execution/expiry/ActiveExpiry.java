@@ -1,0 +1,256 @@
+package io.hydrion.execution.expiry;
+
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.LocalExpiries;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.execution.Worker;
+import io.hydrion.session.DatabaseKey;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.util.Scheduler;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+
+/**
+ * Removes expired keys and hash fields that no command touches. Runs on the timers' thread, in
+ * steps that hold a shard's lock for a few dozen keys or a few hundred fields.
+ */
+public final class ActiveExpiry {
+  private static final int KEYS_PER_STEP = 64;
+  private static final int FIELDS_PER_STEP = 256;
+  private static final long CYCLE_NS_MAX = 25_000_000;
+  private static final long LOCAL_NS_MAX = 1_000_000;
+
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final ServerFlags conditions;
+  private final Worker worker;
+  private int nextShard;
+  private final AtomicInteger suspensions = new AtomicInteger();
+  private volatile boolean active = true;
+  private volatile boolean isPaused;
+  private volatile long timeCapReached;
+  private volatile long nanos;
+
+  public ActiveExpiry(ServerContext environment, CommandExecutor execution) {
+    this.environment = environment;
+    this.execution = execution;
+    conditions = environment.conditions();
+    worker = new Worker(environment);
+  }
+
+  /** Turns active expiry on or off (DEBUG SET-ACTIVE-EXPIRE). */
+  public void setActive(boolean value) {
+    active = value;
+  }
+
+  /** Stops or resumes all cycles (DEBUG PAUSE-CRON). */
+  public void setPaused(boolean value) {
+    isPaused = value;
+  }
+
+  /** Runs a cycle {@code hz} times a second from now on. */
+  public void start(Scheduler timers) {
+    var unused =
+        timers.after(
+            1000 / environment.settings().hz(),
+            () -> {
+              try {
+                if (!isPaused) {
+                  long began = environment.clock().nanos();
+                  run(CYCLE_NS_MAX);
+                  environment
+                      .observation()
+                      .took("expire-cycle", environment.clock().nanos() - began);
+                }
+              } finally {
+                start(timers);
+              }
+            });
+  }
+
+  /**
+   * Suspends active expiry while another server decides when some keys expire; {@link #resume} must
+   * follow.
+   */
+  public void suspend() {
+    suspensions.incrementAndGet();
+  }
+
+  public void resume() {
+    suspensions.decrementAndGet();
+  }
+
+  /**
+   * Removes all hash fields that expired while the server was down: otherwise their hashes would
+   * still seem to exist. Expired keys need no such step. Called before the first command.
+   */
+  public void removeFields() {
+    worker.readClock();
+    Keyspace keyspace = environment.keyspace();
+    Entry entry = new Entry();
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      for (int db = 0; db < keyspace.databases(); db++) {
+        boolean hasMore = true;
+        while (hasMore) {
+          hasMore = expireFields(keyspace.shard(i), db, entry);
+        }
+      }
+    }
+  }
+
+  /** Removes expired keys and fields, for at most this many nanoseconds. */
+  @SuppressWarnings("NonAtomicVolatileUpdate") // only the cron thread counts
+  public void run(long budgetNs) {
+    if (active && suspensions.get() == 0 && conditions.expiresLocalKeys()) {
+      expireLocalKeys();
+    }
+    if (!active || suspensions.get() > 0 || !conditions.expiresKeys()) {
+      return;
+    }
+    execution.localExpiries().clear();
+    worker.readClock();
+    long began = environment.clock().nanos();
+    if (!removeUntil(began + budgetNs)) {
+      timeCapReached = timeCapReached + 1;
+    }
+    long elapsed = environment.clock().nanos() - began;
+    nanos = nanos + elapsed;
+    worker.stats().cycled(elapsed, 0);
+    worker.forgetValues();
+  }
+
+  /** Removes what clients have created on a replica, for a short time. */
+  private void expireLocalKeys() {
+    LocalExpiries local = execution.localExpiries();
+    long deadline = environment.clock().nanos() + LOCAL_NS_MAX;
+    worker.readClock();
+    for (DatabaseKey key; (key = local.next()) != null; ) {
+      byte[] name = key.key().bytes();
+      Entry entry = new Entry().key(name, 0, name.length, environment.keyspace().seed());
+      int database = key.database();
+      boolean[] stays = {false};
+      int unused =
+          step(
+              environment.keyspace().shardOfSlot(entry.slot()),
+              database,
+              ServerFlags::expiresLocalKeys,
+              (partition, db) -> {
+                if (partition.find(entry) && entry.hasExpiry()) {
+                  stays[0] = entry.expireAt() > worker.nowMillis();
+                  if (!stays[0]) {
+                    db.noteExpired(entry);
+                    partition.delete(entry);
+                  }
+                }
+                return 0;
+              });
+      if (!stays[0]) {
+        local.forget(key);
+      }
+      if (environment.clock().nanos() - deadline > 0) {
+        return;
+      }
+    }
+  }
+
+  /**
+   * Removes expired keys and fields, starting at the shard where the last call stopped; false when
+   * time ran out before all shards had their turn.
+   */
+  private boolean removeUntil(long deadline) {
+    Keyspace keyspace = environment.keyspace();
+    Entry entry = new Entry();
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      Shard shard = keyspace.shard(nextShard);
+      for (int db = 0; db < keyspace.databases(); db++) {
+        boolean hasMore = true;
+        while (hasMore) {
+          boolean hasMoreKeys = expireKeys(shard, db, entry);
+          hasMore = expireFields(shard, db, entry) || hasMoreKeys;
+          if (hasMore && environment.clock().nanos() > deadline) {
+            return false;
+          }
+          if (hasMore) {
+            Thread.yield(); // on a single core, clients would otherwise wait for the end of a time
+            // slice
+          }
+        }
+      }
+      nextShard = (nextShard + 1) & (keyspace.shardCount() - 1);
+    }
+    return true;
+  }
+
+  /** How many runs ended because their time was up. */
+  public long timeCapReached() {
+    return timeCapReached;
+  }
+
+  /** The total time of all runs, in nanoseconds. */
+  public long nanos() {
+    return nanos;
+  }
+
+  public void resetCounts() {
+    timeCapReached = 0;
+    nanos = 0;
+  }
+
+  /** Removes some keys; false when the partition has no more expired ones. */
+  private boolean expireKeys(Shard shard, int database, Entry entry) {
+    Partition seen = shard.partition(database);
+    if (seen == null || seen.expiring() == 0) {
+      return false;
+    }
+    Step step =
+        (partition, db) ->
+            partition.expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db::noteExpired);
+    return step(shard, database, step) >= KEYS_PER_STEP;
+  }
+
+  /** Removes some hash fields; false when the partition has no more expired ones. */
+  private boolean expireFields(Shard shard, int database, Entry entry) {
+    Partition seen = shard.partition(database);
+    if (seen == null || seen.fieldExpiring() == 0) {
+      return false;
+    }
+    Step step =
+        (partition, db) ->
+            partition.expireFieldsDue(
+                worker.nowMillis(),
+                FIELDS_PER_STEP,
+                entry,
+                hash -> db.sweepFields(hash, FIELDS_PER_STEP));
+    return step(shard, database, step) >= FIELDS_PER_STEP;
+  }
+
+  private interface Step {
+    int run(Partition partition, Database db);
+  }
+
+  private int step(Shard shard, int database, Step step) {
+    return step(shard, database, ServerFlags::expiresKeys, step);
+  }
+
+  private int step(Shard shard, int database, Predicate<ServerFlags> mayRun, Step step) {
+    int looked = 0;
+    execution.begin(worker, shard.index());
+    try {
+      Partition partition = shard.partition(database);
+      if (partition != null && mayRun.test(conditions)) { // checked again, under the lock
+        Database db = worker.request().db();
+        db.select(database);
+        looked = step.run(partition, db);
+      }
+    } finally {
+      execution.end(worker);
+    }
+    execution.settle(worker);
+    return looked;
+  }
+}

@@ -1,0 +1,216 @@
+package io.hydrion.execution.replay;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.protocol.RespDecoder;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
+import java.io.IOException;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Consecutive commands from the primary that several threads apply at once, each to its own shards.
+ * Belongs to the follower's thread.
+ */
+public final class ParallelBatch {
+  /*
+   * The follower locks all shards of the batch, and lends each lock to the thread that runs the
+   * shard's lane. It releases them when all lanes are done, and logs their effects as one record.
+   * So clients, snapshots and the append log see the whole batch or none of it.
+   *
+   * The follower runs every lane that no other thread has started, so it never waits for a thread
+   * to wake up.
+   */
+
+  /** The follower's thread splits the stream, and cannot keep more threads busy. */
+  private static final int LANES_MAX = 8;
+
+  /** A smaller batch is done before another thread is awake. */
+  private static final int SHARED_BYTES_MIN = 8 * 1024;
+
+  /** Copying a longer command to its lane costs as much as running it. */
+  private static final int COMMAND_BYTES_MAX = 16 * 1024;
+
+  private static final int IDLE_SECONDS = 10;
+
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final Session session;
+  private final Lane[] lanes;
+  private final ThreadPoolExecutor threads;
+  private final Semaphore finished = new Semaphore(0);
+  private long shards;
+  private int length;
+
+  /** For a server with at least two I/O threads. */
+  ParallelBatch(
+      ServerContext environment,
+      CommandExecutor execution,
+      Session session,
+      Supplier<Worker> newWorker) {
+    this.environment = environment;
+    this.execution = execution;
+    this.session = session;
+    lanes = new Lane[Math.min(environment.settings().ioThreads(), LANES_MAX)];
+    for (int i = 0; i < lanes.length; i++) {
+      lanes[i] = new Lane(newWorker.get());
+    }
+    threads =
+        new ThreadPoolExecutor(
+            lanes.length - 1,
+            lanes.length - 1,
+            IDLE_SECONDS,
+            TimeUnit.SECONDS,
+            new ArrayBlockingQueue<>(lanes.length),
+            Thread.ofPlatform().name("hydrion-replica-", 1).daemon().factory(),
+            new ThreadPoolExecutor.DiscardPolicy());
+    threads.allowCoreThreadTimeOut(true);
+  }
+
+  /**
+   * Adds a command if it writes to a single shard; otherwise returns false.
+   *
+   * @param a holds the command as it was received
+   */
+  boolean add(Request request, byte[] a, int off, int len) {
+    CommandSpec command = request.command();
+    if (len > COMMAND_BYTES_MAX
+        || a[off] != '*' // decoding has changed the bytes of an inline command
+        || !command.has(CommandFlags.WRITE)
+        || request.does(
+            CommandFlags.UNDECLARED_KEYS
+                | CommandFlags.LONG
+                | CommandFlags.BLOCKING
+                | CommandFlags.ALL_SHARDS)) {
+      return false;
+    }
+    long needed = command.hasOneKey() ? 1L << request.shardOfKey(1) : request.shardSet();
+    if (Long.bitCount(needed) != 1) {
+      return false;
+    }
+    Lane lane = lanes[Long.numberOfTrailingZeros(needed) % lanes.length];
+    lane.input.raw(a, off, len);
+    lane.ownShards |= needed;
+    shards |= needed;
+    length += len;
+    return true;
+  }
+
+  /** The shards that the commands write to. */
+  public long shards() {
+    return shards;
+  }
+
+  /** The length of all commands in bytes. */
+  int length() {
+    return length;
+  }
+
+  /**
+   * Runs the commands and empties the batch.
+   *
+   * @param owner holds the locks of {@link #shards}, and receives the effects and changes
+   * @throws IllegalStateException if only some of the commands have run
+   */
+  public void run(Worker owner) {
+    int pending = 0;
+    for (Lane lane : lanes) {
+      if (lane.ownShards != 0) {
+        lane.isPending.set(true);
+        pending++;
+      }
+    }
+    try {
+      for (int i = 1; i < pending && length >= SHARED_BYTES_MIN; i++) {
+        threads.execute(this::runPending);
+      }
+    } finally {
+      runPending();
+      finished.acquireUninterruptibly(pending);
+      environment.keyspace().locks().takeOver(shards);
+    }
+    for (Lane lane : lanes) {
+      if (lane.failure != null) {
+        throw new IllegalStateException("a batch was applied in part", lane.failure);
+      }
+      owner.effects().takeOver(lane.worker.effects());
+      owner.changes().takeOver(lane.worker.changes());
+      lane.input.clear();
+      lane.ownShards = 0;
+    }
+    shards = 0;
+    length = 0;
+  }
+
+  private void runPending() {
+    for (Lane lane : lanes) {
+      if (lane.isPending.compareAndSet(true, false)) {
+        try {
+          lane.apply();
+        } catch (IOException | RuntimeException | Error e) {
+          lane.failure = e;
+        } finally {
+          finished.release();
+        }
+      }
+    }
+  }
+
+  /** Ends the threads. */
+  void close() {
+    threads.close();
+    for (Lane lane : lanes) {
+      lane.worker.retire();
+    }
+  }
+
+  /** The commands for some of the shards, in the primary's order. */
+  private final class Lane implements RecordedCommands.Target {
+    final RespWriter input = new RespWriter();
+    final AtomicBoolean isPending = new AtomicBoolean();
+    final Worker worker;
+    final RecordedCommands commands;
+    long ownShards;
+    @Nullable Throwable failure;
+
+    Lane(Worker worker) {
+      this.worker = worker;
+      worker.effects().collect();
+      commands = new RecordedCommands(environment, worker, session, new RespDecoder());
+    }
+
+    void apply() throws IOException {
+      environment.keyspace().locks().takeOver(ownShards);
+      worker.begin(session, input.length(), 0);
+      try {
+        worker.out().setMuted(true);
+        worker.locks().awaitAll(ownShards);
+        if (commands.read(input.bytes(), 0, input.length(), this) < input.length()) {
+          refuse("a command cannot be decoded");
+        }
+      } finally {
+        worker.end();
+      }
+    }
+
+    @Override
+    public void run(Request request, int end) {
+      execution.runLocked(worker, request);
+    }
+
+    @Override
+    public void refuse(String why) throws IOException {
+      throw new IOException(why);
+    }
+  }
+}

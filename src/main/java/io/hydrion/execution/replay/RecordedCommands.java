@@ -1,0 +1,104 @@
+package io.hydrion.execution.replay;
+
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.protocol.CommandBatch;
+import io.hydrion.protocol.RespDecoder;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+
+/**
+ * Reads commands that have already run elsewhere: those of an append log or of a primary. They have
+ * their original names, whatever rename-command says. Belongs to one thread.
+ */
+public final class RecordedCommands {
+  private static final int QUOTED_MAX = 128;
+
+  private final ServerContext environment;
+  private final Worker worker;
+  private final Session session;
+  private final RespDecoder decoder;
+  private boolean prefetches = true;
+
+  /** Gets the commands in order. */
+  public interface Target {
+    /**
+     * Runs a command.
+     *
+     * @param end the offset after it
+     */
+    void run(Request request, int end) throws IOException;
+
+    /** Called for a command that does not exist here or does not take such arguments. */
+    void refuse(String why) throws IOException;
+  }
+
+  public RecordedCommands(ServerContext environment, Worker worker, Session session) {
+    this(environment, worker, session, session.decoder());
+  }
+
+  RecordedCommands(ServerContext environment, Worker worker, Session session, RespDecoder decoder) {
+    this.decoder = decoder;
+    this.environment = environment;
+    this.worker = worker;
+    this.session = session;
+  }
+
+  /** Sets whether keys are prefetched, which only pays if this thread runs their commands. */
+  void setPrefetches(boolean value) {
+    prefetches = value;
+  }
+
+  /**
+   * Passes all whole commands in a range on.
+   *
+   * @return the offset after the last one; the bytes from there on must be passed again, unless the
+   *     session's decoder has an error: then they are no commands
+   */
+  public int read(byte[] a, int from, int end, Target target) throws IOException {
+    CommandBatch batch = worker.batch();
+    int at = from;
+    while (at < end) {
+      batch.clear();
+      int next = decoder.decode(a, at, end, batch, CommandBatch.COMMANDS_MAX);
+      if (prefetches) {
+        worker.prefetch().prepare(batch, session.database(), a);
+      }
+      for (int i = 0; i < batch.count(); i++) {
+        run(a, i, target);
+      }
+      if (next == at) {
+        break;
+      }
+      at = next;
+    }
+    return at;
+  }
+
+  private void run(byte[] a, int i, Target target) throws IOException {
+    CommandBatch batch = worker.batch();
+    int first = batch.first(i);
+    int name = batch.offsets()[first];
+    int nameLength = batch.lengths()[first];
+    CommandSpec row = environment.commands().findOriginal(a, name, nameLength);
+    if (row == null) {
+      String cut = Bytes.string(a, name, Math.min(nameLength, QUOTED_MAX));
+      target.refuse("Unknown command '" + cut + "'");
+      return;
+    }
+    Request request = worker.request();
+    request.point(session, row, a, batch.offsets(), batch.lengths(), first, batch.argc(i));
+    if (prefetches && row == worker.prefetch().command(i)) {
+      request.pointHashes(worker.prefetch().slots(), worker.prefetch().hashes());
+    }
+    CommandSpec command = request.resolve(row);
+    if (command == null || !command.accepts(request.argc())) {
+      target.refuse("Wrong arguments of '" + row.name() + "'");
+    } else {
+      target.run(request, batch.end(i));
+    }
+  }
+}

@@ -1,0 +1,326 @@
+package io.hydrion.execution.replay;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Transactions;
+import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.protocol.Errors;
+import io.hydrion.session.Session;
+import io.hydrion.session.Transaction;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the changes of this server's primary: its commands pass all checks, and they run as they
+ * did there, whatever the time is. Belongs to one thread.
+ */
+public final class ReplicationApplier implements RecordedCommands.Target {
+  /*
+   * The buffer holds the bytes from `start` on, the first that have not been passed on to this
+   * server's own replicas. Bytes are passed on under the locks of the keys that they have changed,
+   * and those of a transaction all at once: so whoever takes a snapshot finds keys and offset in
+   * step.
+   */
+  private static final Logger LOG = LogManager.getLogger(ReplicationApplier.class);
+  private static final int BUFFER_MIN = 64 * 1024;
+  private static final int KEPT_MAX = 1024 * 1024;
+
+  /** A value is in the buffer, in the store, and on its way to log or backlog. */
+  private static final int COPIES = 3;
+
+  /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
+  private static final int BEHIND_BYTES = 32 * 1024;
+
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final Transactions transactions;
+  private final Session session;
+  private final Worker worker;
+  private final RecordedCommands commands;
+
+  /** Whether the stream becomes that of this server, and not only its effects. */
+  private final boolean passesOn;
+
+  /** The commands from {@link #start} on that have not run yet; created on first use. */
+  private @Nullable ParallelBatch batch;
+
+  /** Whether the bytes before the next command hold one that cannot run here. */
+  private boolean hasSkipped;
+
+  private boolean isBatching;
+  private int batchedBytes;
+  private volatile boolean hasFailed;
+  private volatile boolean hasDiverged;
+  private volatile boolean isStopped;
+  private byte[] buffer = Bytes.EMPTY;
+  private int start;
+
+  /** Up to where commands have been decoded. */
+  private int decoded;
+
+  private int end;
+
+  /**
+   * @param session represents the primary; keeps its database between connections
+   * @param passesOn whether this server is a replica, whose own replicas get the same stream; if
+   *     not, the commands become part of its own
+   */
+  public ReplicationApplier(
+      ServerContext environment,
+      CommandExecutor execution,
+      Transactions transactions,
+      Session session,
+      boolean passesOn) {
+    this.passesOn = passesOn;
+    this.environment = environment;
+    this.execution = execution;
+    this.transactions = transactions;
+    this.session = session;
+    worker = newWorker();
+    commands = new RecordedCommands(environment, worker, session);
+    session.setPeer(Session.Peer.PRIMARY);
+    session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
+  }
+
+  private Worker newWorker() {
+    Worker made = new Worker(environment);
+    made.out().setErrorListener(text -> failed(made.request(), text));
+    return made;
+  }
+
+  private void failed(Request request, String text) {
+    hasFailed = true;
+    if (text.equals(Errors.OUT_OF_MEMORY) || text.equals(Errors.DB_INDEX)) {
+      hasDiverged = true;
+    }
+    LOG.error(
+        "== CRITICAL == This replica is sending an error to its master: '{}' after processing the"
+            + " command '{}'",
+        text,
+        request.command().fullName());
+    environment.observation().errors().count(text);
+  }
+
+  /** Forgets what has been received but not applied: the primary will send it again. */
+  public void reset() {
+    session.decoder().reset();
+    transactions.discard(session);
+    buffer = Bytes.EMPTY;
+    start = 0;
+    decoded = 0;
+    end = 0;
+  }
+
+  /** Retires the worker; the follower is no longer used. */
+  public void close() {
+    reset();
+    worker.retire();
+    if (batch != null) {
+      batch.close();
+    }
+  }
+
+  /**
+   * Receives bytes of the primary's stream, and applies all whole commands.
+   *
+   * @throws IOException when the bytes are no commands, or a command is too long
+   */
+  public void receive(byte[] a, int off, int len) throws IOException {
+    reserve(len);
+    System.arraycopy(a, off, buffer, end, len);
+    end += len;
+    worker.begin(session, end - decoded, buffer.length - end);
+    worker.out().setMuted(true);
+    isBatching = len >= BEHIND_BYTES && mayBatch();
+    commands.setPrefetches(!isBatching || batchedBytes < len / 2); // judged by the previous read
+    batchedBytes = 0;
+    try {
+      decoded = commands.read(buffer, decoded, end, this);
+      runBatch();
+    } catch (RuntimeException | Error e) {
+      hasDiverged = true;
+      throw e;
+    } finally {
+      worker.end();
+    }
+    String misuse = session.decoder().error();
+    if (misuse != null) {
+      throw new IOException("the primary has sent what is no command: " + misuse);
+    }
+    if (session.isClosing()) {
+      throw new IOException("a transaction of the primary is too long");
+    }
+  }
+
+  /** Monitors and subscribers to keyspace events get the changes in the primary's order. */
+  private boolean mayBatch() {
+    return passesOn
+        && environment.settings().ioThreads() > 1
+        && environment.observation().monitors().isEmpty()
+        && environment.conditions().notifiedClasses() == 0;
+  }
+
+  private boolean addToBatch(Request request, int after) {
+    if (batch == null) {
+      batch = new ParallelBatch(environment, execution, session, this::newWorker);
+    }
+    int from = start + batch.length();
+    return batch.add(request, buffer, from, after - from);
+  }
+
+  /** Runs the commands that wait in the batch; the next command may run after that. */
+  private void runBatch() throws IOException {
+    if (batch != null && batch.length() > 0) {
+      int length = batch.length();
+      worker.effects().setSource(buffer, start, length);
+      while (!execution.runBatch(worker, batch.shards(), batch::run)) {
+        checkNotStopped();
+      }
+      start += length;
+      batchedBytes += length;
+    }
+    checkNotDiverged();
+  }
+
+  private void checkNotDiverged() throws IOException {
+    if (hasDiverged) {
+      throw new IOException("this server lacks the memory or the database for a change");
+    }
+  }
+
+  private void reserve(int more) throws IOException {
+    int kept = end - start;
+    if (buffer.length - end >= more && kept > 0) {
+      return;
+    }
+    byte[] from = buffer;
+    if (buffer.length < kept + more || (buffer.length > KEPT_MAX && kept + more < KEPT_MAX / 2)) {
+      long wanted =
+          Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
+      if (kept + (long) more > environment.settings().clientQueryBufferLimit()
+          || wanted > Integer.MAX_VALUE - 128
+          || (wanted > KEPT_MAX && !Heap.hasRoomFor(COPIES * wanted))) {
+        throw new IOException("no room for a command of the primary");
+      }
+      buffer = BufferPool.take((int) wanted);
+    }
+    System.arraycopy(from, start, buffer, 0, kept);
+    if (from != buffer) {
+      BufferPool.release(from);
+    }
+    decoded -= start;
+    end = kept;
+    start = 0;
+  }
+
+  @Override
+  public void run(Request request, int after) throws IOException {
+    Transaction transaction = session.transaction();
+    if (transaction != null && !request.command().has(CommandFlags.NOT_QUEUED)) {
+      if (!transactions.add(session, transaction, request)) {
+        session.closeAfterReply();
+      }
+      return;
+    }
+    if (isBatching && !hasSkipped && addToBatch(request, after)) {
+      return;
+    }
+    runBatch();
+    hasSkipped = false;
+    boolean begins = request.command().name().equals("multi");
+    boolean mayBePutOff =
+        request.command().name().equals("replconf"); // with events, for a full disk
+    if (!begins && !mayBePutOff && passesOn) {
+      worker.effects().setSource(buffer, start, after - start);
+    }
+    while (execution.run(worker, request, environment.conditions().restrictions())
+        != CommandExecutor.Outcome.DONE) {
+      checkNotStopped(); // another thread holds the keys, or a restriction has changed
+    }
+    if (session.isClosing()) { // the primary sends again what has not been passed on
+      throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
+    }
+    if (mayBePutOff && passesOn) {
+      environment.journal().pass(buffer, start, after - start);
+    }
+    if (!begins) {
+      worker.effects().passSource(); // of a command without effects
+      start = after;
+    }
+    checkNotDiverged();
+  }
+
+  /** Whether a command could not run as it did at the primary. */
+  public boolean hasFailed() {
+    return hasFailed;
+  }
+
+  /** Whether a change was lost, so that only a full sync can restore the primary's data. */
+  public boolean hasDiverged() {
+    return hasDiverged;
+  }
+
+  @Override
+  public void refuse(String why) {
+    hasSkipped = true;
+    hasFailed = true;
+    LOG.error("The primary has sent a command that cannot run here: {}", why);
+  }
+
+  /**
+   * Swaps all keys with those that have been loaded into the databases beside them.
+   *
+   * @param before runs first, while no command does; if it throws, the keys stay
+   */
+  public void replaceKeys(Runnable before) throws IOException {
+    int databases = environment.keyspace().databases();
+    runAlone(
+        () -> {
+          before.run();
+          Database db = worker.request().db();
+          for (int i = 0; i < databases; i++) {
+            db.swap(i, databases + i);
+          }
+        });
+  }
+
+  /**
+   * Runs a task while no command, script or function does.
+   *
+   * @throws IOException when the follower is stopped while it waits for them
+   */
+  public void runAlone(Runnable task) throws IOException {
+    while (!worker.locks().holdAll(environment.keyspace().allShards(), true)) {
+      checkNotStopped();
+    }
+    try {
+      worker.readClock();
+      task.run();
+    } finally {
+      worker.locks().release();
+    }
+    execution.settle(worker);
+  }
+
+  /**
+   * Makes the follower give up waiting for locks; any thread may call this. A transaction with
+   * REPLICAOF holds its locks while it waits for the follower to end.
+   */
+  public void stop() {
+    isStopped = true;
+  }
+
+  private void checkNotStopped() throws IOException {
+    if (isStopped) {
+      throw new IOException("replication has been stopped");
+    }
+  }
+}

@@ -1,0 +1,408 @@
+package io.hydrion.lua.interpreter;
+
+import static io.hydrion.lua.Syntax.isOpen;
+
+import io.hydrion.lua.CallSite;
+import io.hydrion.lua.LuaString;
+import io.hydrion.lua.Site;
+import io.hydrion.lua.Site.Operand;
+import io.hydrion.lua.Syntax;
+import io.hydrion.lua.Syntax.Expression;
+import io.hydrion.lua.Syntax.Operator;
+import io.hydrion.lua.Syntax.Statement;
+import io.hydrion.lua.Syntax.Variable;
+import io.hydrion.lua.interpreter.InterpretedCode.Body;
+import io.hydrion.lua.interpreter.StatementNodes.Target;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Makes the nodes of a function from its syntax tree. */
+final class InterpreterBuilder {
+  /** Frames of the JVM between a call and the first statement. */
+  private static final int CALL_FRAMES = 5;
+
+  private final Syntax.Function function;
+
+  /** Slots for temporaries, after those of the local variables. */
+  private int slots;
+
+  private int depth;
+  private int deepest;
+
+  InterpreterBuilder(Syntax.Function function) {
+    this.function = function;
+    this.slots = Math.max(InterpretedCode.SLOTS_MIN, function.slots);
+  }
+
+  Body build() {
+    StatementNode[] actions = block(function.body);
+    int[] captured =
+        function.parameters.stream().filter(v -> v.captured).mapToInt(v -> v.slot).toArray();
+    return new Body(actions, captured, slots + (function.isVararg ? 1 : 0), deepest + CALL_FRAMES);
+  }
+
+  private void enter(int frames) {
+    depth += frames;
+    deepest = Math.max(deepest, depth);
+  }
+
+  private Site site(int line, @Nullable Operand... operands) {
+    return new Site(function.chunk, line, operands);
+  }
+
+  // ---- statements
+
+  private StatementNode[] block(Syntax.@Nullable Block block) {
+    if (block == null) {
+      return new StatementNode[0];
+    }
+    enter(2);
+    StatementNode[] actions = new StatementNode[block.statements().size()];
+    for (int i = 0; i < actions.length; i++) {
+      actions[i] = build(block.statements().get(i));
+    }
+    depth -= 2;
+    return actions;
+  }
+
+  private StatementNode build(Statement statement) {
+    return switch (statement) {
+      case Syntax.LocalDeclaration s -> declaration(s);
+      case Syntax.LocalFunction s -> {
+        ExpressionNode closure = new AccessNodes.Closure(s.prototype());
+        yield s.variable().captured
+            ? new StatementNodes.DeclareFunction(s.variable().slot, closure)
+            : new StatementNodes.SetLocal(s.variable().slot, closure);
+      }
+      case Syntax.Assignment s -> assignment(s);
+      case Syntax.CallStatement s -> new StatementNodes.Evaluate(build(s.call()));
+      case Syntax.Do s -> new StatementNodes.Do(block(s.body()));
+      case Syntax.While s ->
+          new LoopNodes.While(build(s.condition()), block(s.body()), site(s.line()));
+      case Syntax.Repeat s ->
+          new LoopNodes.Repeat(block(s.body()), build(s.condition()), site(s.line()));
+      case Syntax.If s -> {
+        StatementNode[][] blocks = new StatementNode[s.blocks().size()][];
+        for (int i = 0; i < blocks.length; i++) {
+          blocks[i] = block(s.blocks().get(i));
+        }
+        yield new StatementNodes.If(buildAll(s.conditions()), blocks, block(s.otherwise()));
+      }
+      case Syntax.NumericFor s ->
+          new LoopNodes.NumericFor(
+              s.variable(),
+              build(s.start()),
+              build(s.limit()),
+              s.step() == null ? null : build(s.step()),
+              block(s.body()),
+              site(s.line()));
+      case Syntax.GenericFor s ->
+          new LoopNodes.GenericFor(
+              s.variables().toArray(Variable[]::new),
+              buildAll(s.values()),
+              block(s.body()),
+              site(s.line(), new Operand("local", "(for generator)")));
+      case Syntax.Return s -> returned(s);
+      case Syntax.Break s -> new StatementNodes.Break();
+    };
+  }
+
+  private StatementNode declaration(Syntax.LocalDeclaration s) {
+    Variable first = s.variables().getFirst();
+    if (s.variables().size() == 1 && s.values().size() <= 1) {
+      ExpressionNode value =
+          s.values().isEmpty() ? new AccessNodes.Constant(null) : build(s.values().getFirst());
+      return first.captured
+          ? new StatementNodes.DeclareCaptured(first.slot, value)
+          : new StatementNodes.SetLocal(first.slot, value);
+    }
+    return new StatementNodes.DeclareAll(
+        s.variables().toArray(Variable[]::new), buildAll(s.values()));
+  }
+
+  private StatementNode returned(Syntax.Return s) {
+    if (s.values().size() != 1) {
+      return new StatementNodes.ReturnAll(buildAll(s.values()));
+    }
+    return new StatementNodes.Return(
+        switch (s.values().getFirst()) {
+          case Syntax.Call call -> call(call, build(call.function()), true);
+          case Syntax.MethodCall call -> call(call, build(call.object()), true);
+          case Expression other -> build(other);
+        });
+  }
+
+  private StatementNode assignment(Syntax.Assignment s) {
+    if (s.targets().size() > 1 || s.values().size() > 1) {
+      Target[] targets = s.targets().stream().map(t -> target(t, s.line())).toArray(Target[]::new);
+      return new StatementNodes.SetAll(targets, buildAll(s.values()));
+    }
+    Expression value = s.values().getFirst();
+    return switch (s.targets().getFirst()) {
+      case Syntax.Local t ->
+          t.variable().captured
+              ? new StatementNodes.SetCaptured(t.variable().slot, build(value))
+              : new StatementNodes.SetLocal(t.variable().slot, build(value));
+      case Syntax.Outer t -> new StatementNodes.SetUpvalue(t.index(), build(value));
+      case Syntax.Global t ->
+          new StatementNodes.SetGlobal(t.name(), build(value), site(s.line(), (Operand) null));
+      case Syntax.Index t -> {
+        List<ExpressionNode> waiting = new ArrayList<>();
+        ExpressionNode[] parts = inOrder(waiting, t.object(), t.key(), value);
+        Site site = site(s.line(), Operand.of(t.object()));
+        StatementNode set = new StatementNodes.SetIndex(parts[0], parts[1], parts[2], site);
+        yield waiting.isEmpty()
+            ? set
+            : new StatementNodes.Delayed(waiting.toArray(ExpressionNode[]::new), set);
+      }
+      case Expression other -> throw new AssertionError(other);
+    };
+  }
+
+  private Target target(Expression target, int line) {
+    return switch (target) {
+      case Syntax.Local t -> new Target(t.variable().slot, t.variable().captured, -1, null);
+      case Syntax.Outer t -> new Target(-1, false, t.index(), null);
+      case Syntax.Global t -> {
+        ExpressionNode name = new AccessNodes.Constant(t.name());
+        Site site = site(line, (Operand) null);
+        yield new Target(
+            -1, false, -1, new Target.Field(new AccessNodes.Environment(), name, site));
+      }
+      case Syntax.Index t -> {
+        Site site = site(line, Operand.of(t.object()));
+        yield new Target(-1, false, -1, new Target.Field(build(t.object()), build(t.key()), site));
+      }
+      case Expression other -> throw new AssertionError(other);
+    };
+  }
+
+  // ---- expressions
+
+  private ExpressionNode[] buildAll(List<Expression> expressions) {
+    ExpressionNode[] nodes = new ExpressionNode[expressions.size()];
+    for (int i = 0; i < nodes.length; i++) {
+      nodes[i] = build(expressions.get(i));
+    }
+    return nodes;
+  }
+
+  private ExpressionNode build(Expression e) {
+    if (e.spine() > Syntax.SPINE_MAX) {
+      return chain(e);
+    }
+    enter(2);
+    ExpressionNode node =
+        switch (e) {
+          case Syntax.Constant c -> new AccessNodes.Constant(c.value());
+          case Syntax.Varargs v -> new AccessNodes.Varargs();
+          case Syntax.Local l ->
+              l.variable().captured
+                  ? new AccessNodes.Captured(l.variable().slot)
+                  : new AccessNodes.Local(l.variable().slot);
+          case Syntax.Outer o -> new AccessNodes.Upvalue(o.index());
+          case Syntax.Global g -> new AccessNodes.Global(g.name(), site(g.line(), (Operand) null));
+          case Syntax.Closure c -> new AccessNodes.Closure(c.prototype());
+          case Syntax.Unary u -> unary(u);
+          case Syntax.Single s ->
+              isOpen(s.expression())
+                  ? new AccessNodes.Single(build(s.expression()))
+                  : build(s.expression());
+          case Syntax.Constructor c -> constructor(c);
+          default -> buildOn(e, null);
+        };
+    depth -= 2;
+    return node;
+  }
+
+  /** Builds a left-nested expression; {@code left} is its left part, if already built. */
+  private ExpressionNode buildOn(Expression e, @Nullable ExpressionNode left) {
+    return switch (e) {
+      case Syntax.Index i -> index(i, left);
+      case Syntax.Call c -> call(c, left != null ? left : build(c.function()), false);
+      case Syntax.MethodCall c -> call(c, left != null ? left : build(c.object()), false);
+      case Syntax.Binary b -> binary(b, left);
+      case Syntax.Logical l -> {
+        ExpressionNode first = left != null ? left : build(l.left());
+        yield l.isAnd()
+            ? new OperatorNodes.And(first, build(l.right()))
+            : new OperatorNodes.Or(first, build(l.right()));
+      }
+      default -> build(e);
+    };
+  }
+
+  private static @Nullable Expression left(Expression e) {
+    return switch (e) {
+      case Syntax.Index i -> i.object();
+      case Syntax.Call c -> c.function();
+      case Syntax.MethodCall c -> c.object();
+      case Syntax.Binary b -> b.left();
+      case Syntax.Logical l -> l.left();
+      default -> null;
+    };
+  }
+
+  /** Long chains are computed link by link. */
+  private ExpressionNode chain(Expression e) {
+    int slot = slots++;
+    List<Expression> spine = new ArrayList<>();
+    Expression at = e;
+    while (at != null && at.spine() > 0) {
+      spine.add(at);
+      at = left(at);
+    }
+    assert at != null;
+    Collections.reverse(spine);
+    ExpressionNode[] links = new ExpressionNode[spine.size() + 1];
+    links[0] = build(at);
+    ExpressionNode previous = new AccessNodes.Local(slot);
+    for (int i = 0; i < spine.size(); i++) {
+      links[i + 1] = buildOn(spine.get(i), previous);
+    }
+    return new AccessNodes.Chain(links, slot);
+  }
+
+  private ExpressionNode unary(Syntax.Unary u) {
+    ExpressionNode operand = build(u.operand());
+    Site site = site(u.line(), Operand.of(u.operand()), Operand.of(u.operand()));
+    return switch (u.operator()) {
+      case NOT -> new OperatorNodes.Not(operand);
+      case MINUS -> new OperatorNodes.Minus(operand, site);
+      case LENGTH -> new OperatorNodes.Length(operand, site);
+      default -> throw new AssertionError(u.operator());
+    };
+  }
+
+  private ExpressionNode index(Syntax.Index i, @Nullable ExpressionNode left) {
+    Site site = site(i.line(), Operand.of(i.object()));
+    if (i.key() instanceof Syntax.Constant c && c.value() instanceof LuaString name) {
+      return new AccessNodes.Field(left != null ? left : build(i.object()), name, site);
+    } else if (left != null) {
+      return new AccessNodes.Index(left, build(i.key()), site);
+    }
+    List<ExpressionNode> waiting = new ArrayList<>();
+    ExpressionNode[] parts = inOrder(waiting, i.object(), i.key());
+    return delayed(waiting, new AccessNodes.Index(parts[0], parts[1], site));
+  }
+
+  private ExpressionNode binary(Syntax.Binary b, @Nullable ExpressionNode left) {
+    if (b.operator() == Operator.CONCAT) {
+      return concat(b, left);
+    }
+    Site site = site(b.line(), Operand.of(b.left()), Operand.of(b.right()));
+    if (left != null) {
+      return operation(b, left, build(b.right()), site);
+    }
+    List<ExpressionNode> waiting = new ArrayList<>();
+    ExpressionNode[] parts = inOrder(waiting, b.left(), b.right());
+    return delayed(waiting, operation(b, parts[0], parts[1], site));
+  }
+
+  private static ExpressionNode operation(
+      Syntax.Binary b, ExpressionNode x, ExpressionNode y, Site site) {
+    double known =
+        b.right() instanceof Syntax.Constant c && c.value() instanceof Double d ? d : Double.NaN;
+    return switch (b.operator()) {
+      case ADD ->
+          Double.isNaN(known)
+              ? new OperatorNodes.Add(x, y, site)
+              : new OperatorNodes.AddConstant(x, known, site);
+      case SUB ->
+          Double.isNaN(known)
+              ? new OperatorNodes.Subtract(x, y, site)
+              : new OperatorNodes.SubtractConstant(x, known, site);
+      case MUL -> new OperatorNodes.Multiply(x, y, site);
+      case DIV -> new OperatorNodes.Divide(x, y, site);
+      case MOD -> new OperatorNodes.Modulo(x, y, site);
+      case POW -> new OperatorNodes.Power(x, y, site);
+      case EQ -> new OperatorNodes.Equal(x, y, site);
+      case NE -> new OperatorNodes.Not(new OperatorNodes.Equal(x, y, site));
+      case LT -> new OperatorNodes.LessThan(x, y, site);
+      case LE -> new OperatorNodes.LessOrEqual(x, y, site);
+      case GT -> new OperatorNodes.GreaterThan(x, y, site);
+      case GE -> new OperatorNodes.GreaterOrEqual(x, y, site);
+      case CONCAT, NOT, MINUS, LENGTH -> throw new AssertionError(b);
+    };
+  }
+
+  private ExpressionNode concat(Syntax.Binary b, @Nullable ExpressionNode left) {
+    List<Expression> operands = Syntax.operands(b);
+    ExpressionNode[] nodes = new ExpressionNode[operands.size()];
+    @Nullable Operand[] names = new Operand[nodes.length];
+    for (int i = 0; i < nodes.length; i++) {
+      nodes[i] = i == 0 && left != null ? left : build(operands.get(i));
+      names[i] = Operand.of(operands.get(i));
+    }
+    Site site = site(b.line(), names);
+    return new OperatorNodes.Concat(nodes, site);
+  }
+
+  private ExpressionNode call(Syntax.Call c, ExpressionNode callee, boolean isTail) {
+    CallSite site = new CallSite(function.chunk, c.line(), Operand.of(c.function()), isTail);
+    ExpressionNode[] a = buildAll(c.arguments());
+    if (a.length > 3 || (a.length > 0 && isOpen(c.arguments().getLast()))) {
+      return new CallNodes.CallAny(callee, a, site);
+    }
+    return switch (a.length) {
+      case 0 -> new CallNodes.Call0(callee, site);
+      case 1 -> new CallNodes.Call1(callee, a[0], site);
+      case 2 -> new CallNodes.Call2(callee, a[0], a[1], site);
+      default -> new CallNodes.Call3(callee, a[0], a[1], a[2], site);
+    };
+  }
+
+  private ExpressionNode call(Syntax.MethodCall c, ExpressionNode object, boolean isTail) {
+    Operand method = new Operand("method", c.name().toString());
+    boolean isOpen = !c.arguments().isEmpty() && isOpen(c.arguments().getLast());
+    return new CallNodes.Method(
+        object,
+        c.name(),
+        buildAll(c.arguments()),
+        isOpen,
+        site(c.line(), Operand.of(c.object())),
+        new CallSite(function.chunk, c.line(), method, isTail));
+  }
+
+  private ExpressionNode constructor(Syntax.Constructor c) {
+    int size = c.items().size();
+    @Nullable ExpressionNode[] keys = new ExpressionNode[size];
+    ExpressionNode[] values = new ExpressionNode[size];
+    for (int i = 0; i < size; i++) {
+      Syntax.Item item = c.items().get(i);
+      keys[i] = item.key() == null ? null : build(item.key());
+      values[i] = build(item.value());
+    }
+    Site site = site(c.line(), (Operand) null);
+    return new AccessNodes.Constructor(keys, values, c.elements(), c.fields(), site);
+  }
+
+  // ---- order of evaluation
+
+  /**
+   * Builds operands so that they are evaluated as in Lua 5.1: in order, but a local variable is
+   * read only when all others are known, which is observable if one of those is a call that assigns
+   * to it. The nodes in {@code waiting} must then be evaluated first, each into its slot.
+   */
+  private ExpressionNode[] inOrder(List<ExpressionNode> waiting, Expression... operands) {
+    boolean isLate = Syntax.readsLate(operands);
+    ExpressionNode[] nodes = new ExpressionNode[operands.length];
+    for (int i = 0; i < operands.length; i++) {
+      nodes[i] = build(operands[i]);
+      if (isLate && !Syntax.isCaptured(operands[i]) && !(operands[i] instanceof Syntax.Constant)) {
+        int slot = slots++;
+        waiting.add(new AccessNodes.Store(nodes[i], slot));
+        nodes[i] = new AccessNodes.Local(slot);
+      }
+    }
+    return nodes;
+  }
+
+  private static ExpressionNode delayed(List<ExpressionNode> waiting, ExpressionNode node) {
+    return waiting.isEmpty()
+        ? node
+        : new AccessNodes.Delayed(waiting.toArray(ExpressionNode[]::new), node);
+  }
+}

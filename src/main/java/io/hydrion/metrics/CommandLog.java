@@ -1,0 +1,127 @@
+package io.hydrion.metrics;
+
+import io.hydrion.commandspec.Arguments;
+import io.hydrion.config.Settings;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+
+/** The latest commands of which one figure reached a threshold, newest first. Thread-safe. */
+public final class CommandLog {
+  /** What is measured, and the directives with the threshold and the length of the log. */
+  public enum Kind {
+    /** The duration in microseconds: the slow log. */
+    SLOW("slow", "slowlog-log-slower-than", "slowlog-max-len"),
+
+    /** The length of the request in bytes. */
+    LARGE_REQUEST(
+        "large-request", "commandlog-request-larger-than", "commandlog-large-request-max-len"),
+
+    /** The length of the reply in bytes. */
+    LARGE_REPLY("large-reply", "commandlog-reply-larger-than", "commandlog-large-reply-max-len");
+
+    private final String label;
+    private final String threshold;
+    private final String most;
+
+    Kind(String label, String threshold, String most) {
+      this.label = label;
+      this.threshold = threshold;
+      this.most = most;
+    }
+
+    /** The name that COMMANDLOG has for it. */
+    public String label() {
+      return label;
+    }
+  }
+
+  private static final int ARGUMENTS_MAX = 32;
+  private static final int ARGUMENT_BYTES_MAX = 128;
+
+  /** A logged command; {@code seconds} is when it ran, since the epoch. */
+  public record Item(
+      long id, long seconds, long value, List<byte[]> arguments, String address, String name) {}
+
+  private final Deque<Item> items = new ArrayDeque<>();
+  private volatile long threshold;
+  private long most;
+  private long nextId;
+
+  CommandLog(Settings settings, Kind kind) {
+    settings.addListener(
+        () -> configure(settings.number(kind.threshold), settings.number(kind.most)),
+        kind.threshold,
+        kind.most);
+  }
+
+  private synchronized void configure(long newThreshold, long newMost) {
+    threshold = newThreshold;
+    most = newMost;
+    trim();
+  }
+
+  /** Adds a command if its figure reaches the threshold, and drops the oldest one if need be. */
+  void add(Arguments command, Session by, long nowMillis, long value) {
+    long least = threshold;
+    if (least >= 0 && value >= least) {
+      add(arguments(command), by, nowMillis, value);
+    }
+  }
+
+  private synchronized void add(List<byte[]> command, Session by, long nowMillis, long value) {
+    items.addFirst(new Item(nextId++, nowMillis / 1000, value, command, by.address(), by.name()));
+    trim();
+  }
+
+  private void trim() {
+    while (items.size() > most) {
+      items.removeLast();
+    }
+  }
+
+  private static List<byte[]> arguments(Arguments q) {
+    List<byte[]> arguments = new ArrayList<>();
+    int argc = q.argc();
+    int shown = Math.min(argc, ARGUMENTS_MAX);
+    for (int i = 0; i < shown; i++) {
+      if (argc > shown && i == shown - 1) {
+        arguments.add(Bytes.of("... (" + (argc - shown + 1) + " more arguments)"));
+      } else {
+        arguments.add(argument(q, i));
+      }
+    }
+    return arguments;
+  }
+
+  private static byte[] argument(Arguments q, int i) {
+    if (q.isRedacted(i)) {
+      return Bytes.of("(redacted)");
+    }
+    int length = q.length(i);
+    if (length <= ARGUMENT_BYTES_MAX) {
+      return Bytes.copy(q.bytes(), q.offset(i), length);
+    }
+    byte[] more = Bytes.of("... (" + (length - ARGUMENT_BYTES_MAX) + " more bytes)");
+    byte[] cut = new byte[ARGUMENT_BYTES_MAX + more.length];
+    System.arraycopy(q.bytes(), q.offset(i), cut, 0, ARGUMENT_BYTES_MAX);
+    System.arraycopy(more, 0, cut, ARGUMENT_BYTES_MAX, more.length);
+    return cut;
+  }
+
+  /** The newest items; all of them when {@code most} is negative. */
+  public synchronized List<Item> newest(long most) {
+    return items.stream().limit(most < 0 ? Long.MAX_VALUE : most).toList();
+  }
+
+  public synchronized int size() {
+    return items.size();
+  }
+
+  public synchronized void clear() {
+    items.clear();
+  }
+}

@@ -1,8 +1,0 @@
-package io.hydrion.model;
-
-/** Determines the flags of a call when they depend on its arguments, as for scripts. */
-@FunctionalInterface
-public interface FlagFinder {
-  /** The {@link Flags} of the call. */
-  int flags(Arguments q);
-}

@@ -1,0 +1,404 @@
+package io.hydrion.persistence.aof;
+
+import io.hydrion.persistence.aof.AofManifest.Part;
+import io.hydrion.persistence.log.LogDirectory;
+import io.hydrion.persistence.log.LogSink;
+import io.hydrion.persistence.log.SnapshotWriter;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * An append log in the format of Redis 7's multi-part AOF: a manifest, a base, increments. Redis
+ * can open the directory, and this class can open Redis's.
+ */
+public final class AofDirectory extends LogDirectory {
+  private static final int TIMESTAMP_MAX = 32;
+
+  private final AofFiles files;
+  private final boolean hasSums;
+  private volatile boolean keepsHistory;
+
+  private Path current;
+  private volatile long currentSize;
+  private volatile long otherSize;
+  private volatile long baseSize;
+
+  /** The replication offset at which the last increment began; once resumed, the log's end. */
+  private volatile long offset;
+
+  /** Where the last file ended when it was loaded; padding may follow. */
+  private long loadedEnd = Long.MAX_VALUE;
+
+  /**
+   * @param dir where a single file of older versions would be
+   * @param directoryName {@code appenddirname}
+   * @param name {@code appendfilename}
+   * @param hasSums whether checksums are written, in commands without effect
+   */
+  public AofDirectory(Disk disk, Path dir, String directoryName, String name, boolean hasSums) {
+    super(disk);
+    files = new AofFiles(disk, dir, directoryName, name);
+    this.hasSums = hasSums;
+    current = files.path(files.named());
+  }
+
+  /** Keeps the files that a rewrite replaces ({@code aof-disable-auto-gc}). */
+  public void keepHistory(boolean isKept) {
+    keepsHistory = isKept;
+    if (!isKept) {
+      clean();
+    }
+  }
+
+  @Override
+  public boolean exists() throws IOException {
+    return files.exist();
+  }
+
+  @Override
+  public long size() {
+    return otherSize + currentSize;
+  }
+
+  @Override
+  public long baseSize() {
+    return baseSize;
+  }
+
+  @Override
+  public Path temporarySnapshot() {
+    return files.temporarySnapshot();
+  }
+
+  // ---- replication offsets, which the manifest tells
+
+  /** Where a log that has been resumed ends; too high if nobody has noted it. */
+  public long offset() {
+    return offset;
+  }
+
+  /** Sets where the next file begins. */
+  public void setOffset(long value) {
+    offset = value;
+  }
+
+  /** Notes where the log ends, once it is closed; failures do no harm. */
+  public void endAt(long end) {
+    lock.lock();
+    try {
+      AofManifest whole = files.manifest();
+      if (!whole.increments().isEmpty()
+          && files.path(whole.increments().getLast()).equals(current)) {
+        files.replaceManifest(whole.endedAt(end));
+      }
+    } catch (IOException e) {
+      // The next start estimates it.
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  // ---- loading
+
+  @Override
+  public LoadSummary load(LogSink sink, LoadOptions options) throws IOException {
+    lock.lock();
+    try {
+      files.find(sink::note);
+      AofLoader loader = new AofLoader(disk, files, sink, options);
+      LoadSummary summary = loader.load(files.manifest().parts());
+      otherSize = summary.bytes() - summary.cutBytes();
+      baseSize = otherSize;
+      loadedEnd = loader.end();
+      clean();
+      return summary;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Reads only the file with the log's own name: a single AOF of older versions, or one file of a
+   * multi-part AOF.
+   */
+  public LoadSummary loadFile(LogSink sink, LoadOptions options) throws IOException {
+    lock.lock();
+    try {
+      return new AofLoader(disk, files, sink, options).load(List.of(files.named()));
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  // ---- the format of records
+
+  @Override
+  public int recordHead() {
+    return 0;
+  }
+
+  @Override
+  public int recordSum(byte[] a, int off, int len) {
+    return 0;
+  }
+
+  @Override
+  public void putRecordHead(byte[] to, int at, int len, int sum) {
+    throw new AssertionError("there is none");
+  }
+
+  @Override
+  public int batchHead() {
+    return TIMESTAMP_MAX + (hasSums ? AofReader.MARK_LENGTH : 0);
+  }
+
+  @Override
+  public int putBatchHead(byte[] a, int from, int to, long syncedSize, long second) {
+    byte[] line = second == 0 ? Bytes.EMPTY : Bytes.of("#TS:" + second + "\r\n");
+    long markAt = currentSize + line.length;
+    int start = hasSums ? AofReader.putMark(a, from, to, syncedSize, markAt) : from;
+    System.arraycopy(line, 0, a, start - line.length, line.length);
+    return start - line.length;
+  }
+
+  @Override
+  public boolean keepsRecordsWhole() {
+    return false;
+  }
+
+  /** Without checksums, padding could not be told from a torn write. */
+  @Override
+  public byte[] padding(int bytes) {
+    return hasSums ? AofReader.padding(bytes) : Bytes.EMPTY;
+  }
+
+  @Override
+  public int paddingHead() {
+    return AofReader.PADDING_HEAD;
+  }
+
+  @Override
+  public int putPaddingHead(byte[] a, int at, long bytes) {
+    return AofReader.putPaddingHead(a, at, bytes);
+  }
+
+  @Override
+  public boolean hasTimestamps() {
+    return true;
+  }
+
+  @Override
+  public byte[] syncMark(long synced, long at) {
+    return Bytes.EMPTY;
+  }
+
+  // ---- files
+
+  @Override
+  public void open() throws IOException {
+    lock.lock();
+    try {
+      files.createDirectory();
+      files.find(text -> {});
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public long position() {
+    return 0;
+  }
+
+  @Override
+  public Path current() {
+    return current;
+  }
+
+  @Override
+  public void currentSize(long bytes) {
+    currentSize = bytes;
+  }
+
+  @Override
+  public boolean isFull(long fileSize) {
+    return false;
+  }
+
+  @Override
+  public Disk.Output resume(SnapshotWriter empty) throws IOException {
+    lock.lock();
+    try {
+      files.createDirectory();
+      AofManifest next = files.manifest();
+      if (next.isEmpty()) {
+        next = next.withBase(writeBase(empty));
+      }
+      Part last = next.increments().isEmpty() ? null : next.increments().getLast();
+      boolean isNew = last == null;
+      Disk.Output out;
+      if (last == null) {
+        last = files.nextIncrement(offset);
+        disk.delete(files.path(last));
+        out = disk.append(files.path(last));
+        next = next.withIncrement(last);
+      } else {
+        out = disk.append(files.path(last));
+        if (out.size() > loadedEnd) {
+          out.truncate(loadedEnd);
+        }
+        otherSize -= out.size();
+      }
+      putHeader(out);
+      if (!isNew) {
+        offset = last.end() >= 0 ? last.end() : Math.max(0, last.start()) + out.size();
+        next = next.endedAt(-1);
+      }
+      if (next.equals(files.manifest())) {
+        // Makes renames by a killed process durable.
+        files.syncDirectory();
+      } else {
+        files.replaceManifest(next);
+      }
+      current = files.path(last);
+      return out;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private Part writeBase(SnapshotWriter empty) throws IOException {
+    Part base = files.nextBase(empty.isRdb());
+    Path path = files.path(base);
+    disk.delete(path);
+    try (Disk.Output out = disk.create(path)) {
+      empty.write(out);
+      out.sync();
+      otherSize = out.size();
+      baseSize = out.size();
+    }
+    return base;
+  }
+
+  /** A mark that covers nothing: from here on, bytes without a valid checksum were torn. */
+  private void putHeader(Disk.Output out) throws IOException {
+    if (hasSums) {
+      byte[] line = new byte[AofReader.MARK_LENGTH];
+      int from = AofReader.putMark(line, line.length, line.length, out.size(), out.size());
+      out.write(line, from, line.length - from);
+    }
+    out.sync();
+  }
+
+  @Override
+  public Disk.Output begin(long position, boolean isApart) throws IOException {
+    lock.lock();
+    try {
+      Part part = isApart ? null : files.nextIncrement(offset);
+      Path path = part == null ? files.temporaryIncrement() : files.path(part);
+      Disk.Output out;
+      try {
+        if (isApart) {
+          files.createDirectory();
+        }
+        disk.delete(path);
+        out = disk.append(path);
+        try {
+          putHeader(out);
+        } catch (IOException e) {
+          out.close();
+          throw e;
+        }
+      } catch (IOException e) {
+        throw new CannotBeginException(e);
+      }
+      if (part != null) {
+        try {
+          files.replaceManifest(files.manifest().withIncrement(part));
+        } catch (IOException e) {
+          closeAfterFailure(out);
+          throw e;
+        }
+      }
+      otherSize += currentSize;
+      current = path;
+      currentSize = out.size();
+      return out;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private static void closeAfterFailure(Disk.Output out) {
+    try {
+      out.close();
+    } catch (IOException e) {
+      // Nothing was written to it.
+    }
+  }
+
+  @Override
+  public void install(Path temporary, boolean isRdb, long position, boolean isApart)
+      throws IOException {
+    lock.lock();
+    try {
+      Part base = files.nextBase(isRdb);
+      Part increment =
+          isApart ? files.nextIncrement(offset) : files.manifest().increments().getLast();
+      long size;
+      try {
+        size = disk.size(temporary);
+        disk.rename(temporary, files.path(base));
+        if (isApart) {
+          Path listed = files.path(increment);
+          disk.rename(current, listed);
+          current = listed;
+        }
+      } catch (IOException e) {
+        throw new CannotBeginException(e);
+      }
+      files.replaceManifest(files.manifest().replacedBy(base, increment));
+      otherSize = size;
+      baseSize = size + currentSize;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Keeps only the snapshot, as Redis does when the log is turned off; failures do no harm. */
+  public void endWithBase() {
+    lock.lock();
+    try {
+      if (files.manifest().base() != null) {
+        files.replaceManifest(files.manifest().endedByBase());
+        clean();
+      }
+    } catch (IOException e) {
+      // The log has one more file, with a few commands.
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  @Override
+  public void clean() {
+    lock.lock();
+    try {
+      List<Part> history = files.manifest().history();
+      if (keepsHistory || history.isEmpty()) {
+        return;
+      }
+      for (Part part : history) {
+        disk.delete(files.path(part));
+      }
+      files.replaceManifest(files.manifest().withoutHistory());
+    } catch (IOException e) {
+      // The manifest still names them as history: the next rewrite or start tries again.
+    } finally {
+      lock.unlock();
+    }
+  }
+}

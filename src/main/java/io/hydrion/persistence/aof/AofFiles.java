@@ -1,0 +1,213 @@
+package io.hydrion.persistence.aof;
+
+import io.hydrion.persistence.aof.AofManifest.Part;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.persistence.log.LogDirectory;
+import io.hydrion.util.io.Disk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+
+/**
+ * The files of a multi-part AOF: their names, and which of them the manifest makes part of the log.
+ * For one thread at a time, except for the names.
+ */
+final class AofFiles {
+  private static final int MANIFEST_MAX = 16 << 20;
+
+  private final Disk disk;
+  private final Path dir;
+  private final Path directory;
+  private final String name;
+
+  private AofManifest manifest = AofManifest.EMPTY;
+  private long lastBase;
+  private long lastIncrement;
+
+  /**
+   * @param dir where a single file of older versions would be
+   * @param directoryName {@code appenddirname}
+   * @param name {@code appendfilename}
+   */
+  AofFiles(Disk disk, Path dir, String directoryName, String name) {
+    this.disk = disk;
+    this.dir = dir;
+    this.directory = dir.resolve(directoryName);
+    this.name = name;
+  }
+
+  /** Whether there is a log; a single file of older versions counts. */
+  boolean exist() throws IOException {
+    return disk.exists(manifestPath()) || disk.exists(oldPath());
+  }
+
+  AofManifest manifest() {
+    return manifest;
+  }
+
+  // ---- names
+
+  Path path(Part part) {
+    return directory.resolve(part.name());
+  }
+
+  Path manifestPath() {
+    return directory.resolve(name + ".manifest");
+  }
+
+  Path temporarySnapshot() {
+    return directory.resolve("temp-" + name + ".base");
+  }
+
+  /** The name of an increment that joins the log only with its snapshot. */
+  Path temporaryIncrement() {
+    return directory.resolve("temp-" + name + ".incr");
+  }
+
+  private Path oldPath() {
+    return dir.resolve(name);
+  }
+
+  /**
+   * The file with the log's own name: a single AOF of older versions, or one file of a multi-part
+   * AOF.
+   */
+  Part named() {
+    return new Part(name, 1);
+  }
+
+  /**
+   * Names another increment.
+   *
+   * @param offset the replication offset at which it begins
+   */
+  Part nextIncrement(long offset) {
+    lastIncrement++;
+    return new Part(name + "." + lastIncrement + ".incr.aof", lastIncrement, offset, -1);
+  }
+
+  Part nextBase(boolean isRdb) {
+    lastBase++;
+    return new Part(name + "." + lastBase + ".base." + (isRdb ? "rdb" : "aof"), lastBase);
+  }
+
+  // ---- on disk
+
+  /** Finds the existing files; a single file of older versions becomes the base of a directory. */
+  void find(Consumer<String> notes) throws IOException {
+    boolean hasOld = disk.exists(oldPath());
+    AofManifest read = AofManifest.EMPTY;
+    if (disk.exists(manifestPath())) {
+      read = AofManifest.parse(readManifest(), name + ".manifest");
+      if (!hasOld || !isHalfUpgraded(read)) {
+        hasOld = false;
+      }
+    }
+    if (hasOld) {
+      read = upgrade(notes);
+    }
+    manifest = read;
+    Part base = read.base();
+    lastBase = base == null ? 0 : base.seq();
+    lastIncrement = read.increments().isEmpty() ? 0 : read.increments().getLast().seq();
+    for (Part part : read.history()) {
+      // Their names must not be reused while they may still exist.
+      if (part.name().contains(".base.")) {
+        lastBase = Math.max(lastBase, part.seq());
+      } else {
+        lastIncrement = Math.max(lastIncrement, part.seq());
+      }
+    }
+  }
+
+  /** Whether the manifest names a single file of older versions that has not been moved yet. */
+  private boolean isHalfUpgraded(AofManifest read) throws IOException {
+    Part base = read.base();
+    return base != null
+        && read.increments().isEmpty()
+        && read.history().isEmpty()
+        && base.name().equals(name)
+        && !disk.exists(directory.resolve(name));
+  }
+
+  /** Makes a single file of older versions the base of a new directory. */
+  private AofManifest upgrade(Consumer<String> notes) throws IOException {
+    createDirectory();
+    AofManifest upgraded = AofManifest.EMPTY.withBase(named());
+    persist(upgraded);
+    disk.rename(oldPath(), path(named()));
+    disk.syncDirectory(directory);
+    disk.syncDirectory(dir);
+    notes.accept(
+        "Successfully migrated an old-style AOF configuration ("
+            + name
+            + ") into the AOF directory ("
+            + directory.getFileName()
+            + ").");
+    return upgraded;
+  }
+
+  private byte[] readManifest() throws IOException {
+    try (Disk.Input in = disk.open(manifestPath())) {
+      ByteArrayOutputStream all = new ByteArrayOutputStream();
+      byte[] piece = new byte[8192];
+      for (int n = in.read(piece, 0, piece.length); n >= 0; n = in.read(piece, 0, piece.length)) {
+        all.write(piece, 0, n);
+        if (all.size() > MANIFEST_MAX) {
+          throw new LogDamageException(name + ".manifest", -1, "The AOF manifest is too long");
+        }
+      }
+      return all.toByteArray();
+    }
+  }
+
+  /**
+   * Replaces the manifest atomically.
+   *
+   * @throws LogDirectory.CannotBeginException where the old one is still in force
+   */
+  void replaceManifest(AofManifest next) throws IOException {
+    persist(next);
+    manifest = next;
+  }
+
+  private void persist(AofManifest next) throws IOException {
+    Path temporary = directory.resolve("temp-" + name + ".manifest");
+    try {
+      disk.delete(temporary);
+      try (Disk.Output out = disk.create(temporary)) {
+        byte[] text = next.format();
+        out.write(text, 0, text.length);
+        out.sync();
+      }
+    } catch (IOException e) {
+      throw new LogDirectory.CannotBeginException(e);
+    }
+    disk.rename(temporary, manifestPath());
+    syncDirectory();
+  }
+
+  /** The size of a file that the log needs. */
+  long size(Part part) throws IOException {
+    try {
+      return disk.size(path(part));
+    } catch (NoSuchFileException e) {
+      String text =
+          "Unable to obtain the AOF file "
+              + part.name()
+              + " length. stat: No such file or directory";
+      throw new LogDamageException(part.name(), -1, text);
+    }
+  }
+
+  void createDirectory() throws IOException {
+    disk.createDirectory(directory);
+    disk.syncDirectory(dir);
+  }
+
+  void syncDirectory() throws IOException {
+    disk.syncDirectory(directory);
+  }
+}

@@ -1,0 +1,619 @@
+package io.hydrion.persistence.lifecycle;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.persistence.aof.AofDirectory;
+import io.hydrion.persistence.log.AppendLog;
+import io.hydrion.persistence.log.FsyncPolicy;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.log.LogDirectory;
+import io.hydrion.persistence.log.LogDirectory.LoadOptions;
+import io.hydrion.persistence.log.LogDirectory.LoadSummary;
+import io.hydrion.persistence.log.LogFailure;
+import io.hydrion.persistence.log.LogRewrite;
+import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.persistence.wal.WalDirectory;
+import io.hydrion.store.Keyspace;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Scheduler;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The append log: loads it at startup, opens and closes it as the settings demand, and makes
+ * replies wait for it. {@link AofRewriter} rewrites it. Thread-safe.
+ */
+public final class AppendLogService implements AutoCloseable {
+  /*
+   * A log starts in one of two ways. At startup the server continues the existing log or creates an
+   * empty one. While the server runs, or if keys came from an RDB file, the log starts with a
+   * rewrite: effects are appended from the moment of the snapshot, but replies wait for them only
+   * once the snapshot is installed (`acknowledges`). A log that has failed permanently is rewritten
+   * too, because it can only continue in a new file.
+   *
+   * `lock` guards the switch from one log to another. A thread may hold shard locks when it takes
+   * `lock`, but never waits for one while it has it; so a log is started under all shard locks, and
+   * closed without.
+   */
+  private static final Logger LOG = LogManager.getLogger(AppendLogService.class);
+
+  private final ServerContext environment;
+  private final CommandExecutor execution;
+  private final Journal journal;
+  private final RdbSaver saving;
+  private final DatasetLoader loading;
+  private final AofRewriter rewriting;
+  private final Settings settings;
+  private final SnapshotService snapshots;
+  private final Disk disk;
+  private final DirectoryLock directoryLock;
+  private final LogFailureReporter report;
+
+  private final ReentrantLock lock = new ReentrantLock();
+
+  /** A log that the next rewrite will start. */
+  private volatile @Nullable AppendLog pending;
+
+  /** Whether replies wait for the log. */
+  private volatile boolean acknowledges;
+
+  private volatile boolean wanted;
+
+  /** No more logs are started: the server is shutting down. */
+  private volatile boolean closed;
+
+  private volatile Runnable onEnd = () -> {};
+  private volatile long endPosition;
+  private volatile long writeDelayMicros;
+
+  public AppendLogService(
+      ServerContext environment,
+      CommandExecutor execution,
+      SnapshotService snapshots,
+      RdbSaver saving,
+      DatasetLoader loading,
+      Scheduler timers,
+      Disk disk) {
+    this.environment = environment;
+    this.execution = execution;
+    this.saving = saving;
+    this.loading = loading;
+    this.snapshots = snapshots;
+    journal = environment.journal();
+    this.disk = disk;
+    settings = environment.settings();
+    directoryLock = new DirectoryLock(settings, disk);
+    report = new LogFailureReporter(environment.clock());
+    rewriting =
+        new AofRewriter(settings, environment.clock(), timers, this, snapshots, saving, loading);
+    environment.conditions().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
+  }
+
+  private @Nullable String writeError() {
+    LogFailure why = failure();
+    return why == null ? null : "MISCONF Errors writing to the AOF file: " + why.text();
+  }
+
+  /** The rewriting of the log. */
+  public AofRewriter rewriting() {
+    return rewriting;
+  }
+
+  // ---- state
+
+  /** The log that effects go to; null while there is none. */
+  public @Nullable AppendLog log() {
+    return journal.log();
+  }
+
+  /** Whether the settings demand a log. */
+  public boolean isWanted() {
+    return wanted;
+  }
+
+  /** Whether a log is wanted but does not have its snapshot yet. */
+  public boolean isIncomplete() {
+    return wanted && (log() == null || !acknowledges);
+  }
+
+  /** Why nothing is acknowledged; null when all is well or no reply waits for the log. */
+  public @Nullable LogFailure failure() {
+    AppendLog current = log();
+    return current == null || !acknowledges ? null : current.failure();
+  }
+
+  // ---- acknowledging
+
+  /** Whether a reply that waits for a log position may be sent. */
+  public boolean isAcknowledged(long position) {
+    AppendLog current = log();
+    return current == null || !acknowledges || current.isAcknowledged(position);
+  }
+
+  /**
+   * Asks whether a reply may be sent, and writes the log if necessary.
+   *
+   * @return true when it may; false when the waiter will be notified
+   */
+  public boolean whenAcknowledged(long position, LogWaiter waiter) {
+    AppendLog current = log();
+    return current == null || !acknowledges || current.whenAcknowledged(position, waiter);
+  }
+
+  /** See {@link AppendLog#trySync}; only for threads that nobody interrupts. */
+  public boolean trySync(long position) {
+    AppendLog current = log();
+    return current == null || !acknowledges || current.trySync(position);
+  }
+
+  /** See {@link AppendLog#gatherNanos}. */
+  public long gatherNanos() {
+    AppendLog current = log();
+    return current == null || !acknowledges ? 0 : current.gatherNanos();
+  }
+
+  private static UncheckedIOException failed(LogFailure why) {
+    return new UncheckedIOException(new IOException("the append log has failed: " + why.text()));
+  }
+
+  /**
+   * Waits until everything up to a log position may be acknowledged.
+   *
+   * @throws UncheckedIOException when the log has failed, so that it may be lost
+   */
+  public void await(long position) {
+    if (position == 0 || isAcknowledged(position)) {
+      return;
+    }
+    CompletableFuture<@Nullable LogFailure> told = new CompletableFuture<>();
+    LogWaiter waiter =
+        new LogWaiter() {
+          @Override
+          public void reached(long reached) {
+            told.complete(null);
+          }
+
+          @Override
+          public void failed(long failed, LogFailure why) {
+            told.complete(why);
+          }
+        };
+    if (!whenAcknowledged(position, waiter)) {
+      LogFailure why = told.join();
+      if (why != null) {
+        throw failed(why);
+      }
+    }
+  }
+
+  // ---- start and end
+
+  /**
+   * Loads the data directory, and continues its log if the settings demand one.
+   *
+   * @param saves whether the RDB file is saved as the settings demand
+   * @throws IOException when that fails; the message is for the administrator
+   */
+  public void start(boolean saves) throws IOException {
+    if (settings.flag("appendonly") || (saves && !settings.save().isEmpty())) {
+      directoryLock.acquire();
+    }
+    if (!settings.flag("appendonly")) {
+      saving.load();
+      return;
+    }
+    LogDirectory directory = directory(isWal());
+    createDirectory();
+    if (directory.exists()) {
+      wanted = true;
+      load(directory);
+      if (wanted && !isPending()) { // nobody has turned it off while it was loaded
+        resume(directory);
+      }
+    } else if (directory(!isWal()).exists()) {
+      throw new IOException(
+          "There is an append log, but not in the format that log-format demands ("
+              + settings.text("log-format")
+              + ")");
+    } else {
+      saving.load();
+      if (environment.keyspace().isEmpty()) {
+        resume(directory);
+      } else {
+        startWithSnapshot();
+      }
+    }
+  }
+
+  private void createDirectory() throws IOException {
+    String name = settings.text(isWal() ? "wal-dirname" : "appenddirname");
+    try {
+      disk.createDirectory(settings.resolve(name));
+    } catch (IOException e) {
+      String text = "Can't open or create append-only dir " + name + ": " + OsErrors.text(e);
+      throw new IOException(text, e);
+    }
+  }
+
+  /** Continues the log of a directory, or creates an empty one. */
+  private void resume(LogDirectory directory) throws IOException {
+    AppendLog begun = new AppendLog(directory, environment.clock(), policy());
+    try {
+      begun.resume(snapshots.emptyLogBase());
+    } catch (IOException e) {
+      String text = "Write error writing append only file on disk: " + OsErrors.text(e);
+      throw new IOException(text, e);
+    }
+    if (directory instanceof AofDirectory aof) {
+      journal.begin(aof.offset());
+    }
+    wanted = true;
+    use(begun, true);
+  }
+
+  private void startWithSnapshot() throws IOException {
+    wanted = true;
+    if (!rewriting.rewrite()) {
+      throw new IOException("The append log cannot be started, see the server's log");
+    }
+  }
+
+  /** Creates a log that the next rewrite starts. */
+  private void prepare() throws IOException {
+    AppendLog next = new AppendLog(directory(isWal()), environment.clock(), policy());
+    next.prepare(endPosition);
+    pending = next;
+  }
+
+  private void use(AppendLog begun, boolean isWhole) {
+    begun.timestamps(settings.flag("aof-timestamp-enabled"));
+    begun.delayWrites(writeDelayMicros);
+    begun.onFailure(
+        why -> {
+          restrict(why);
+          report.report(why);
+        });
+    begun.start();
+    acknowledges = isWhole;
+    long unused = journal.setLog(begun);
+    restrict(begun.failure());
+  }
+
+  private void restrict(@Nullable LogFailure why) {
+    environment.conditions().restrict(ServerFlags.CANNOT_LOG, why != null && acknowledges);
+  }
+
+  /** Delays each write to the log by this many microseconds, for tests. */
+  public void delayWrites(long micros) {
+    writeDelayMicros = micros;
+    AppendLog current = log();
+    if (current != null) {
+      current.delayWrites(micros);
+    }
+  }
+
+  private void stop() {
+    stop(() -> Bytes.EMPTY);
+  }
+
+  /**
+   * Closes the log.
+   *
+   * @param last see {@link Journal#endLog}
+   */
+  private void stop(Supplier<byte[]> last) {
+    lock.lock();
+    try {
+      wanted = false;
+      rewriting.drop();
+      closeLog(last);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void closeLog(Supplier<byte[]> last) {
+    assert lock.isHeldByCurrentThread();
+    pending = null;
+    AppendLog current = log();
+    if (current == null) {
+      return;
+    }
+    long offset = journal.endLog(last);
+    current.onFailure(why -> {});
+    try {
+      current.close();
+      if (current.directory() instanceof AofDirectory aof) {
+        aof.endAt(offset);
+      }
+    } catch (IOException e) {
+      LOG.error("Closing the append log failed: {}", e.toString());
+    }
+    endPosition = current.appendedPosition();
+    restrict(null);
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    if (log() != null) {
+      LOG.info("Calling fsync() on the AOF file.");
+    }
+    stop(this::placeNote);
+    if (directoryLock.isHeld()) {
+      onEnd.run();
+    }
+    directoryLock.close();
+  }
+
+  /**
+   * Writes the log with a note of where it ends in the replication stream, so that a replica can
+   * resume there after a crash. Only for the thread that applies the primary's changes.
+   */
+  public void notePlace() {
+    AppendLog current = log();
+    if (current != null) {
+      journal.note(placeNote());
+      boolean unused = current.write();
+    }
+  }
+
+  /**
+   * Says where the log ends in the replication stream. A replica's changes reach the log and the
+   * stream one after the other, so it must be between two commands.
+   */
+  private byte[] placeNote() {
+    Replication place = snapshots.place();
+    return place.id().isEmpty() ? Bytes.EMPTY : ReplicationOffsetMarker.of(place);
+  }
+
+  /**
+   * Adds a task to run when everything has been saved, and the data directory is still this
+   * server's; not called by servers that save nothing.
+   */
+  public void onEnd(Runnable task) {
+    onEnd = task;
+  }
+
+  // ---- loading
+
+  private void load(LogDirectory directory) throws IOException {
+    long began = environment.clock().nanos();
+    loading.begin(0);
+    LogReplay replay = new LogReplay(environment, execution, loading);
+    LoadOptions options =
+        new LoadOptions(settings.flag("aof-load-truncated"), settings.flag("wal-load-damaged"));
+    LoadSummary summary = directory.load(replay, options);
+    replay.flush();
+    loading.setPlace(replay.place());
+    double took = (environment.clock().nanos() - began) / 1e9;
+    LOG.info("DB loaded from append only file: {} bytes in {} seconds", summary.bytes(), took);
+  }
+
+  /**
+   * Replaces the running server's keys by those of the log (DEBUG LOADAOF), while all clients wait.
+   *
+   * @return false when that failed; then some keys may be missing
+   */
+  public boolean reload() {
+    Keyspace keyspace = environment.keyspace();
+    boolean isAlone = keyspace.locks().beginReaching(Long.MAX_VALUE); // no function runs either
+    assert isAlone;
+    keyspace.locks().lock(keyspace.allShards());
+    try {
+      AppendLog current = log();
+      if (rewriting.isRunning() || (current != null && !current.sync())) {
+        return false;
+      }
+      LogDirectory directory = directory(isWal());
+      loading.clear();
+      if (directory.exists()) {
+        load(directory);
+      }
+      return true;
+    } catch (IOException e) {
+      LOG.error("Error trying to load the AOF files: {}", e.getMessage());
+      return false;
+    } finally {
+      keyspace.locks().unlock(keyspace.allShards());
+      keyspace.locks().endReaching();
+    }
+  }
+
+  // ---- settings
+
+  /** Follows the settings. */
+  public void follow() {
+    settings.onChange("appendonly", s -> switchLog(s.flag("appendonly")));
+    settings.addListener(this::updatePolicy, "appendfsync", "no-appendfsync-on-rewrite");
+    settings.addListener(
+        this::updateDirectory, "aof-timestamp-enabled", "aof-disable-auto-gc", "wal-checkpoints");
+    settings.onChange("dir", s -> move());
+    settings.onChange("save", s -> saving.isSavingWanted() ? directoryLock.take() : null);
+  }
+
+  /** Moves to another directory; returns the reason for a failure. */
+  private @Nullable String move() {
+    return wanted || log() != null
+        ? "Changing directory: the append log is open in this one, turn appendonly off before"
+        : directoryLock.move();
+  }
+
+  /** Applies the fsync policy, which may be relaxed during a rewrite. */
+  void updatePolicy() {
+    AppendLog current = log();
+    if (current != null) {
+      current.policy(policy());
+    }
+  }
+
+  private void updateDirectory() {
+    AppendLog current = log();
+    if (current != null) {
+      current.timestamps(settings.flag("aof-timestamp-enabled"));
+      switch (current.directory()) {
+        case AofDirectory aof -> aof.keepHistory(settings.flag("aof-disable-auto-gc"));
+        case WalDirectory wal -> wal.keep((int) settings.number("wal-checkpoints"));
+        default -> throw new IllegalStateException("unknown format");
+      }
+    }
+  }
+
+  /** Replaces all keys. */
+  @FunctionalInterface
+  public interface Replacement {
+    void run() throws IOException;
+  }
+
+  /**
+   * Replaces all keys, and starts the log anew if there is one: until it has been rewritten, the
+   * files have the old keys.
+   */
+  public void replaceKeys(Replacement replacing) throws IOException {
+    boolean isLogged = wanted;
+    stop();
+    try {
+      replacing.run();
+    } finally {
+      if (isLogged && switchLog(true) != null) {
+        LOG.error("The keys of the primary are not logged");
+      }
+    }
+  }
+
+  /** Turns the log on or off; returns the reason for a failure. */
+  private @Nullable String switchLog(boolean on) {
+    if (!on) {
+      stop();
+    } else if (!wanted) {
+      try {
+        directoryLock.acquire();
+        lock.lock();
+        try {
+          if (log()
+              == null) { // otherwise it is already being rewritten (BGREWRITEAOF) and just stays
+            prepare();
+          }
+        } finally {
+          lock.unlock();
+        }
+      } catch (IOException e) {
+        LOG.error("Unable to turn on AOF: {}", e.toString());
+        return "Unable to turn on AOF. Check server logs.";
+      }
+      wanted = true;
+      rewriting.checkSoon(); // takes locks that the caller may not wait for
+    }
+    return null;
+  }
+
+  private boolean isWal() {
+    return settings.text("log-format").equals("wal");
+  }
+
+  private LogDirectory directory(boolean isWal) {
+    if (isWal) {
+      Path path = settings.resolve(settings.text("wal-dirname"));
+      return new WalDirectory(disk, path, (int) settings.number("wal-checkpoints"));
+    }
+    AofDirectory aof =
+        new AofDirectory(
+            disk,
+            settings.dir(),
+            settings.text("appenddirname"),
+            settings.text("appendfilename"),
+            settings.flag("aof-checksums"));
+    aof.keepHistory(settings.flag("aof-disable-auto-gc"));
+    return aof;
+  }
+
+  private FsyncPolicy policy() {
+    boolean spared = rewriting.isUnderWay() && settings.flag("no-appendfsync-on-rewrite");
+    return spared ? FsyncPolicy.NO : FsyncPolicy.of(settings.text("appendfsync"));
+  }
+
+  // ---- around a rewrite
+
+  /** Whether the next rewrite starts a log. */
+  boolean isPending() {
+    return pending != null;
+  }
+
+  /** Whether nothing may be rewritten any more because the server is shutting down. */
+  boolean isClosed() {
+    return closed;
+  }
+
+  /** Called when a rewrite begins; creates a log if there is none, even if none is wanted. */
+  void beforeRewrite() throws IOException {
+    if (log() == null && pending == null) {
+      prepare();
+    }
+    updatePolicy();
+  }
+
+  /**
+   * Begins rewriting the log at the moment of its snapshot, while nothing can change.
+   *
+   * @return null when the log has been turned off meanwhile
+   */
+  @Nullable LogRewrite cut() {
+    lock.lock();
+    try {
+      AppendLog next = pending;
+      pending = null;
+      if (next == null || closed) {
+        AppendLog current = log();
+        return current == null ? null : cut(current);
+      }
+      LogRewrite rewrite = cut(next);
+      use(next, false);
+      return rewrite;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private LogRewrite cut(AppendLog at) {
+    if (at.directory() instanceof AofDirectory aof) {
+      aof.setOffset(journal.offset());
+    }
+    return at.cut();
+  }
+
+  /**
+   * Called when the rewrite of a log has ended.
+   *
+   * @param worked whether it has been installed: the log is whole
+   */
+  void afterRewrite(AppendLog rewritten, boolean worked) {
+    lock.lock();
+    try {
+      if (log() != rewritten) {
+        return; // it has been turned off meanwhile
+      }
+      acknowledges |= worked;
+      restrict(rewritten.failure());
+      if (!wanted) { // BGREWRITEAOF of a server without a log
+        closeLog(() -> Bytes.EMPTY);
+        if (worked && rewritten.directory() instanceof AofDirectory aof) {
+          aof.endWithBase();
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+}

@@ -1,0 +1,302 @@
+package io.hydrion.persistence.lifecycle;
+
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.persistence.rdb.KeyspaceLoader;
+import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.script.Functions;
+import io.hydrion.script.Functions.Policy;
+import io.hydrion.script.InvalidScriptException;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.io.UncheckedIOException;
+import java.util.function.BiConsumer;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The progress of loading. At startup most commands are refused meanwhile; later the loading thread
+ * holds the locks of all shards, and clients wait. Thread-safe.
+ */
+public final class DatasetLoader {
+  private static final Logger LOG = LogManager.getLogger(DatasetLoader.class);
+  private static final long REPORTED_BYTES_MIN = 1L << 30;
+
+  private final ServerContext environment;
+  private final Functions functions;
+  private volatile boolean running;
+  private volatile long beganSeconds;
+  private volatile long total;
+  private volatile long done;
+  private long reported;
+  private volatile long keysLoaded;
+  private volatile long keysExpired;
+  private volatile Runnable onBegin = () -> {};
+  private volatile boolean isStopped;
+  private volatile boolean isCopying;
+  private volatile Replication place = Replication.NONE;
+  private volatile @Nullable KeyspaceLoader loader;
+
+  /**
+   * @param functions get those of each file that is loaded
+   */
+  public DatasetLoader(ServerContext environment, Functions functions) {
+    this.functions = functions;
+    this.environment = environment;
+  }
+
+  private long seconds() {
+    return environment.clock().millis() / 1000;
+  }
+
+  /** Refuses commands until {@link #end}. */
+  public void begin() {
+    running = true;
+    environment.conditions().restrict(ServerFlags.LOADING, true);
+    environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, true);
+  }
+
+  /** Begins loading this many bytes. */
+  void begin(long totalBytes) {
+    beganSeconds = seconds();
+    total = totalBytes;
+    done = 0;
+    reported = 0;
+    keysLoaded = 0;
+    keysExpired = 0;
+    onBegin.run();
+  }
+
+  /** Adds a task to run whenever loading begins. */
+  public void onBegin(Runnable task) {
+    onBegin = task;
+  }
+
+  /** Reports how many bytes have been read. */
+  void progress(long read, long of) {
+    total = of;
+    progress(read);
+  }
+
+  private void progress(long read) {
+    if (isStopped) {
+      throw new UncheckedIOException(new InterruptedIOException("the server is shutting down"));
+    }
+    done = read;
+    if (read - reported >= Math.max(REPORTED_BYTES_MIN, total / 10)) {
+      reported = read;
+      LOG.info("Loaded {} of {} bytes", read, total);
+    }
+  }
+
+  /** Makes the current loading fail soon, for shutdown. */
+  public void stop() {
+    isStopped = true;
+  }
+
+  /**
+   * Lets commands run again.
+   *
+   * @param before runs before the first of them, when keys expire again
+   */
+  public void end(Runnable before) {
+    running = false;
+    environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, false);
+    before.run();
+    environment.conditions().restrict(ServerFlags.LOADING, false);
+  }
+
+  /**
+   * Creates a loader for an RDB file.
+   *
+   * @param keepsExpired whether expired keys are loaded too, because commands may follow
+   * @param replaces whether a key may replace an existing one; otherwise that is an error
+   */
+  KeyspaceLoader newLoader(boolean keepsExpired, boolean replaces) {
+    long now = environment.clock().millis();
+    KeyspaceLoader made =
+        new KeyspaceLoader(
+            environment.keyspace(),
+            environment.settings(),
+            keepsExpired ? Long.MIN_VALUE : now,
+            (idle, frequency) -> environment.usage().bits(idle, frequency, now),
+            this::progress,
+            environment.keyspace().shard(0).isHeld(),
+            replaces);
+    loader = made;
+    return made;
+  }
+
+  /**
+   * Creates a reader for an RDB file, which reports its progress as often as the settings demand.
+   */
+  RdbFileReader newReader(Disk.Input file) {
+    long step = environment.settings().number("loading-process-events-interval-bytes");
+    return new RdbFileReader(
+        file,
+        environment.settings().flag("rdbchecksum"),
+        (int) Math.min(step, RdbFileReader.WINDOW_MAX));
+  }
+
+  /** Removes all keys and functions, in whose place others will be loaded. */
+  void clear() {
+    environment.keyspace().clear();
+    functions.flush();
+  }
+
+  /**
+   * Takes over what a file had besides its keys, and counts these.
+   *
+   * @param replaces whether its functions take the place of others, which is an error else
+   * @throws RdbFormatException when there is something wrong with its functions
+   */
+  void loaded(KeyspaceLoader by, boolean replaces) {
+    finish(by);
+    restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
+    place = by.place();
+  }
+
+  private void restore(KeyspaceLoader by, Policy policy) {
+    try {
+      functions.restore(by.functions(), policy);
+    } catch (InvalidScriptException e) {
+      throw new RdbFormatException("Failed loading functions: " + e.getMessage());
+    }
+  }
+
+  private void finish(KeyspaceLoader by) {
+    by.finish();
+    loader = null;
+    keysLoaded = by.loaded();
+    keysExpired = by.expired();
+    LOG.info(
+        "Done loading RDB, keys loaded: {}, keys expired: {}, empty keys skipped: {}.",
+        keysLoaded,
+        keysExpired,
+        by.skipped());
+  }
+
+  /**
+   * Loads the keys of another server beside this one's, which are served meanwhile. What has been
+   * loaded must then replace them or be dropped.
+   *
+   * @param total how many bytes there are; 0: not known
+   * @param notes gets what the copy has besides keys and functions, as names and values
+   * @throws IOException when it cannot be read, or is damaged
+   */
+  public Copy loadBeside(Disk.Input in, long total, BiConsumer<RdbString, RdbString> notes)
+      throws IOException {
+    begin(total);
+    isCopying = true;
+    try (KeyspaceLoader by = newLoader(true, false)) {
+      by.loadBeside(notes);
+      RdbFileReader reader = newReader(in);
+      reader.read(by);
+      finish(by);
+      return new Copy(by, reader.rest());
+    } catch (RdbFormatException | StoreFullException e) {
+      throw new IOException(e.getMessage(), e);
+    } finally {
+      isCopying = false;
+      loader = null;
+    }
+  }
+
+  /** Another server's keys, which have been loaded beside this one's. */
+  public final class Copy {
+    private final KeyspaceLoader by;
+    private final Disk.Input rest;
+
+    private Copy(KeyspaceLoader by, Disk.Input rest) {
+      this.by = by;
+      this.rest = rest;
+    }
+
+    /** The database that the other server's last command has used. */
+    public int database() {
+      return Math.max(0, by.place().database());
+    }
+
+    /** What follows the copy. */
+    public Disk.Input rest() {
+      return rest;
+    }
+
+    /**
+     * Replaces all functions by those of the copy, while no command runs.
+     *
+     * @throws RdbFormatException when there is something wrong with them; the old ones stay
+     */
+    public void replaceFunctions() {
+      restore(by, Policy.FLUSH);
+    }
+  }
+
+  /** The place in the replication stream at which the loaded files end. */
+  public Replication place() {
+    return place;
+  }
+
+  /** Sets it after changes that are not in the file. */
+  void setPlace(Replication value) {
+    place = value;
+  }
+
+  /** Whether another server's keys are being loaded while this one's are served. */
+  public boolean isCopying() {
+    return isCopying;
+  }
+
+  /** Whether most commands are refused because the dataset is being loaded. */
+  public boolean isRunning() {
+    return running;
+  }
+
+  /** How many bytes have been loaded. */
+  public long loadedBytes() {
+    return done;
+  }
+
+  /** How many bytes there are to load. */
+  public long totalBytes() {
+    return total;
+  }
+
+  /** See {@link KeyspaceLoader#writerMemory}, of the file being loaded. */
+  public long writerMemory() {
+    KeyspaceLoader current = loader;
+    return current == null ? 0 : current.writerMemory();
+  }
+
+  /** When loading began, in s since the epoch. */
+  public long beganSeconds() {
+    return beganSeconds;
+  }
+
+  /** The estimated remaining time in seconds; 1 until it is known. */
+  public long secondsLeft() {
+    long took = seconds() - beganSeconds;
+    return took <= 0 || done == 0 ? 1 : took * (total - done) / done;
+  }
+
+  /** How many keys the last loaded RDB file had. */
+  public long keysLoaded() {
+    return keysLoaded;
+  }
+
+  /** How many expired keys the last loaded RDB file had. */
+  public long keysExpired() {
+    return keysExpired;
+  }
+
+  /** The libraries of functions, which every file contains. */
+  Functions functions() {
+    return functions;
+  }
+}

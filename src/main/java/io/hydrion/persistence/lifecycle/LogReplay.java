@@ -1,0 +1,133 @@
+package io.hydrion.persistence.lifecycle;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.replay.RecordedCommands;
+import io.hydrion.persistence.log.LogDamageException;
+import io.hydrion.persistence.log.LogSink;
+import io.hydrion.persistence.rdb.KeyspaceLoader;
+import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.session.NoOutput;
+import io.hydrion.session.Session;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Restores keys from an append log: loads its snapshot and replays its commands. They run as they
+ * first did, whatever the time is now: expired keys stay until everything is loaded, and nothing is
+ * refused, counted, published or logged again. Belongs to one thread.
+ */
+final class LogReplay implements LogSink, RecordedCommands.Target {
+  private static final Logger LOG = LogManager.getLogger(LogReplay.class);
+
+  /**
+   * Records are batched up to this many bytes, so that their lookups can be prefetched together.
+   */
+  private static final int GATHERED_MAX = 64 * 1024;
+
+  private final Settings settings;
+  private final CommandExecutor execution;
+  private final DatasetLoader loading;
+  private final Worker worker;
+  private final RecordedCommands commands;
+  private byte[] gathered = new byte[GATHERED_MAX];
+  private int length;
+  private String file = "";
+  private long delayNanos;
+  private Replication place = Replication.NONE;
+
+  LogReplay(ServerContext environment, CommandExecutor execution, DatasetLoader loading) {
+    settings = environment.settings();
+    this.execution = execution;
+    this.loading = loading;
+    worker = Worker.replaying(environment);
+    Session session =
+        new Session(0, new NoOutput(), "?:0", "?:0", true, false, environment.clock().millis());
+    session.decoder().setAuthenticated(true);
+    session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
+    worker.out().setMuted(true);
+    commands = new RecordedCommands(environment, worker, session);
+  }
+
+  @Override
+  public long snapshot(Disk.Input in, String name) throws IOException {
+    RdbFileReader reader = loading.newReader(in);
+    try (KeyspaceLoader loader = loading.newLoader(true, false)) {
+      reader.read(loader);
+      loading.loaded(loader, false);
+      place = loading.place();
+      return reader.offset();
+    } catch (RdbFormatException e) {
+      throw new LogDamageException(
+          name, e.offset(), "Error reading the RDB preamble of " + name + ": " + e.getMessage());
+    }
+  }
+
+  @Override
+  public void file(String name) throws IOException {
+    flush();
+    file = name;
+  }
+
+  @Override
+  public void record(byte[] a, int off, int len) throws IOException {
+    place = ReplicationOffsetMarker.read(a, off, len);
+    if (len > GATHERED_MAX - length) {
+      flush();
+    }
+    if (len > GATHERED_MAX) {
+      run(a, off, off + len);
+    } else {
+      System.arraycopy(a, off, gathered, length, len);
+      length += len;
+    }
+  }
+
+  @Override
+  public void progress(long read, long total) {
+    loading.progress(read, total);
+  }
+
+  @Override
+  public void note(String text) {
+    LOG.warn(text);
+  }
+
+  /** Where the log ends in the replication stream, as far as it says so. */
+  Replication place() {
+    return place;
+  }
+
+  /** Runs the batched commands; to be called at the end. */
+  void flush() throws IOException {
+    int n = length;
+    length = 0;
+    run(gathered, 0, n);
+  }
+
+  private void run(byte[] a, int from, int end) throws IOException {
+    worker.readClock();
+    delayNanos = settings.number("key-load-delay") * 1000;
+    if (commands.read(a, from, end, this) != end) {
+      refuse("Bad file format");
+    }
+  }
+
+  @Override
+  public void run(Request request, int end) throws IOException {
+    execution.replay(worker, request);
+    KeyspaceLoader.delay(delayNanos);
+  }
+
+  @Override
+  public void refuse(String why) throws IOException {
+    throw new IOException(why + " reading the append only file " + file);
+  }
+}

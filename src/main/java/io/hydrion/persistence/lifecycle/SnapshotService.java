@@ -1,0 +1,599 @@
+package io.hydrion.persistence.lifecycle;
+
+import io.hydrion.config.MaxmemoryPolicy;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.persistence.log.SnapshotWriter;
+import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
+import io.hydrion.persistence.rdb.RdbToCommands;
+import io.hydrion.persistence.rdb.RdbWriter;
+import io.hydrion.persistence.snapshot.Snapshot;
+import io.hydrion.persistence.snapshot.SnapshotWarmUp;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.script.Functions;
+import io.hydrion.session.Session;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Version;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes snapshots of all keys. Only one at a time, by the holder of the right that {@link #acquire}
+ * gives, goes into the RDB file or the append log; copies for other servers are made in parallel.
+ * Thread-safe; there is no lock, since some callers hold those of all shards.
+ */
+public final class SnapshotService {
+  private static final Logger LOG = LogManager.getLogger(SnapshotService.class);
+
+  private static final long CLOSE_MILLIS_MAX = 10_000;
+  private static final long WAIT_NANOS = 1_000_000;
+
+  /** How many characters follow a copy of unknown length. */
+  private static final int MARK_LENGTH = 40;
+
+  private final ServerContext environment;
+  private final Functions functions;
+  private final LongSupplier usedMemory;
+  private final String runId;
+  private final Settings settings;
+  private final Disk disk;
+  private final AtomicBoolean busy = new AtomicBoolean();
+  private final AtomicLong begunInBackground = new AtomicLong();
+
+  /**
+   * Limits concurrent copies for other servers; the snapshot for the server's own files comes on
+   * top. Its monitor guards the choice of a copy.
+   */
+  private final Semaphore copies = new Semaphore(Keyspace.SNAPSHOTS_MAX - 1);
+
+  /** The latest copy for other servers, which may be gone. */
+  private volatile @Nullable FullSyncSnapshot shared;
+
+  private volatile Supplier<Replication> place = () -> Replication.NONE;
+  private volatile @Nullable Snapshot running;
+  private volatile @Nullable Thread background;
+  private volatile boolean ending;
+
+  /**
+   * @param loading knows the function libraries, which every file contains
+   * @param usedMemory the memory use to be noted in the files, in bytes
+   * @param runId identifies this run of the server in the names of temporary files
+   */
+  public SnapshotService(
+      ServerContext environment,
+      Disk disk,
+      DatasetLoader loading,
+      LongSupplier usedMemory,
+      String runId) {
+    this.environment = environment;
+    this.disk = disk;
+    this.usedMemory = usedMemory;
+    this.runId = runId;
+    functions = loading.functions();
+    settings = environment.settings();
+  }
+
+  /**
+   * Sets what tells the current place in the replication stream, which every file contains. It is
+   * called while nothing can change.
+   */
+  public void setPlace(Supplier<Replication> value) {
+    place = value;
+  }
+
+  /** The current place in the replication stream; {@link Replication#NONE} if nobody follows it. */
+  Replication place() {
+    return place.get();
+  }
+
+  /** Whether a snapshot is being made for the server's own files. */
+  public boolean isBusy() {
+    return busy.get() && !ending;
+  }
+
+  /** How many keys the current snapshot has processed; 0 without one. */
+  public long keysTaken() {
+    Snapshot snapshot = running;
+    return snapshot == null ? 0 : snapshot.taken();
+  }
+
+  /** How many keys the current snapshot will have; 0 without one. */
+  public long keysToTake() {
+    Snapshot snapshot = running;
+    return snapshot == null ? 0 : snapshot.size();
+  }
+
+  /** See {@link Snapshot#bytesBeforeChanges}, of the current snapshot. */
+  public long bytesBeforeChanges() {
+    Snapshot snapshot = running;
+    return snapshot == null ? 0 : snapshot.bytesBeforeChanges();
+  }
+
+  /** Whether a snapshot for other servers is being written. */
+  public boolean isCopying() {
+    return copies.availablePermits() < Keyspace.SNAPSHOTS_MAX - 1;
+  }
+
+  /** Acquires the right to make a snapshot; false when another thread has it. */
+  boolean acquire() {
+    while (!busy.compareAndSet(false, true)) {
+      if (!ending) {
+        return false;
+      }
+      LockSupport.parkNanos(WAIT_NANOS / 100);
+    }
+    return true;
+  }
+
+  /**
+   * Acquires the right to make a snapshot, waiting while another thread has it.
+   *
+   * @return false when the caller holds locks that the other thread may need
+   */
+  boolean await() {
+    while (!acquire()) {
+      if (environment.keyspace().shard(0).isHeld()) {
+        return false;
+      }
+      LockSupport.parkNanos(WAIT_NANOS);
+    }
+    return true;
+  }
+
+  /**
+   * Releases the right before the end of the snapshot is reported, so that a caller who reacts to
+   * the report can acquire it.
+   */
+  void ending() {
+    ending = true;
+  }
+
+  /** Releases the right. */
+  void release() {
+    running = null;
+    busy.set(false);
+    ending = false;
+  }
+
+  /** How many background snapshots have been made, for each of which Redis would have forked. */
+  public long begunInBackground() {
+    return begunInBackground.get();
+  }
+
+  /** Runs the rest of a snapshot in a thread of its own, which then releases the right. */
+  void finishInBackground(String name, Runnable task) {
+    begunInBackground.incrementAndGet();
+    Thread thread =
+        new Thread(
+            () -> {
+              try {
+                task.run();
+              } finally {
+                background = null;
+                release();
+              }
+            },
+            name);
+    thread.setDaemon(true);
+    background = thread;
+    thread.start();
+  }
+
+  /** Makes the JVM compile the code for snapshots, in a thread of its own. */
+  public void warmUp() {
+    Thread thread = new Thread(this::makeForNobody, "hydrion-warm-up");
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  private void makeForNobody() {
+    try {
+      SnapshotWarmUp.run(usage(), settings);
+    } catch (IOException | RuntimeException | AssertionError e) {
+      LOG.error("Warming up failed", e);
+    }
+  }
+
+  private Usage usage() {
+    return new Usage(settings.maxmemoryPolicy(), environment.clock().millis());
+  }
+
+  /** Begins a snapshot for the server's own files; {@link #write} must follow. */
+  Snapshot begin(Runnable atMoment) {
+    Snapshot snapshot = newSnapshot(atMoment);
+    running = snapshot;
+    return snapshot;
+  }
+
+  private Snapshot newSnapshot(Runnable atMoment) {
+    return newSnapshot(null, atMoment);
+  }
+
+  private Snapshot newSnapshot(@Nullable BitSet slots, Runnable atMoment) {
+    Replication[] at = {Replication.NONE};
+    Snapshot snapshot =
+        Snapshot.begin(
+            environment.keyspace(),
+            settings.rdbcompression(),
+            usage(),
+            slots,
+            () -> {
+              atMoment.run();
+              at[0] = place.get();
+            });
+    assert snapshot != null : "more snapshots than there are rights to";
+    snapshot.setPlace(at[0]);
+    snapshot.delayKeys(() -> settings.number("rdb-key-save-delay"));
+    return snapshot;
+  }
+
+  /** Idle times or frequencies of keys, whichever the eviction policy uses. */
+  private final class Usage implements Snapshot.Usage {
+    private final MaxmemoryPolicy policy;
+    private final long now;
+
+    Usage(MaxmemoryPolicy policy, long now) {
+      this.policy = policy;
+      this.now = now;
+    }
+
+    @Override
+    public long idleSeconds(Entry entry) {
+      return policy.lru() ? environment.usage().idleSeconds(entry, now) : -1;
+    }
+
+    @Override
+    public int frequency(Entry entry) {
+      return policy.lfu() ? environment.usage().frequency(entry, now) : -1;
+    }
+  }
+
+  /** Writes a snapshot to a file, replacing it, and syncs it; on failure the file is deleted. */
+  void write(Snapshot snapshot, Path to, boolean isLogBase) throws IOException {
+    boolean begun = false;
+    boolean worked = false;
+    try {
+      disk.delete(to);
+      try (Disk.Output output = disk.create(to)) {
+        begun = true;
+        write(snapshot, output, isLogBase, nothing -> {});
+      }
+      worked = true;
+    } finally {
+      if (!begun) {
+        snapshot.drop();
+      }
+      if (!worked) {
+        deleteQuietly(to);
+      }
+    }
+  }
+
+  /** A server that wants a copy of all keys. */
+  public interface Taker {
+    Session session();
+
+    /** Whether there are not only functions in it. */
+    boolean wantsKeys();
+
+    /** Whether its copy also has what {@link #writeRest} writes behind the keys. */
+    boolean wantsRest();
+
+    void writeRest(RdbFileWriter to) throws IOException;
+
+    /** Whether it takes a copy whose length is not known yet. */
+    boolean findsEnd();
+
+    /** Runs at the moment of a snapshot for this server, while nothing can change. */
+    void atMoment();
+
+    /**
+     * Whether the server can do with a snapshot that another one has asked for.
+     *
+     * @param isWhole whether all of it has been written: it may be old
+     */
+    boolean accepts(Replication earlier, boolean isWhole);
+
+    /** Called with the place of its copy in the replication stream. */
+    void begun(Replication at);
+
+    /** Called before the copy is sent. */
+    void sending();
+  }
+
+  /**
+   * Sends a database file to another server while it is written. Several that ask at nearly the
+   * same time share one. Waits while too many copies are being made, and while the client does not
+   * read.
+   *
+   * @return the size of the file in bytes
+   * @throws IOException when the file could not be written or the client has disconnected; the
+   *     caller must close the connection, since part of the file may have been sent
+   */
+  public long send(Taker to) throws IOException {
+    FullSyncSnapshot copy = copyFor(to);
+    try {
+      to.begun(copy.place());
+      long patienceNanos = TimeUnit.SECONDS.toNanos(settings.number("repl-timeout"));
+      return copy.sendTo(
+          to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
+    } finally {
+      copy.leave();
+    }
+  }
+
+  /**
+   * Writes commands that create the keys of some slots as they are at this moment. They wait in a
+   * file, so that clients need not wait for whoever takes them.
+   *
+   * @param atMoment runs at the moment of the snapshot, while nothing can change
+   * @param isAborted checked repeatedly; if true, this fails
+   */
+  public void writeSlots(BitSet slots, Runnable atMoment, Disk.Output to, BooleanSupplier isAborted)
+      throws IOException {
+    while (!copies.tryAcquire()) {
+      LockSupport.parkNanos(WAIT_NANOS);
+      if (isAborted.getAsBoolean()) {
+        throw new IOException("aborted");
+      }
+    }
+    Path file = settings.resolve("temp-slots-" + runId + "-" + slots.nextSetBit(0) + ".rdb");
+    try {
+      writeKeys(newSnapshot(slots, atMoment), file);
+      try (Disk.Input input = disk.open(file)) {
+        RdbToCommands.convert(input, to, -1, isAborted);
+      }
+    } finally {
+      deleteQuietly(file);
+      copies.release();
+    }
+  }
+
+  /** Writes commands that load the function libraries, in place of those with the same names. */
+  public void writeFunctions(Disk.Output to) throws IOException {
+    for (byte[] code : functions.codes()) {
+      RespWriter command = new RespWriter();
+      command.array(4);
+      command.bulk("FUNCTION");
+      command.bulk("LOAD");
+      command.bulk("REPLACE");
+      command.bulk(code);
+      to.write(command.bytes(), 0, command.length());
+    }
+  }
+
+  /** Writes a snapshot to a file that is needed for a moment: without notes, functions, syncs. */
+  private void writeKeys(Snapshot snapshot, Path to) throws IOException {
+    boolean begun = false;
+    try {
+      disk.delete(to);
+      try (Disk.Output output = disk.create(to)) {
+        RdbFileWriter writer = new RdbFileWriter(output, false);
+        writer.head(snapshot.version());
+        begun = true;
+        snapshot.write(writer);
+        writer.finish();
+      }
+    } finally {
+      if (!begun) { // records must still be marked as taken
+        snapshot.drop();
+      }
+    }
+  }
+
+  private FullSyncSnapshot copyFor(Taker to) throws IOException {
+    while (true) {
+      synchronized (copies) {
+        FullSyncSnapshot current = shared;
+        if (current != null
+            && to.wantsKeys()
+            && to.wantsRest() == current.hasRest()
+            && current.join()) {
+          if (to.accepts(current.place(), current.isWhole())) {
+            return current;
+          }
+          current.leave();
+        }
+        if (copies.tryAcquire()) {
+          return beginCopy(to);
+        }
+      }
+      FullSyncSnapshot.awaitMore(to.session());
+    }
+  }
+
+  /** Begins to write a copy in a thread of its own, which gives the right to do so back. */
+  private FullSyncSnapshot beginCopy(Taker to) throws IOException {
+    long id = to.session().id();
+    boolean isBegun = false;
+    try {
+      Path path = settings.resolve("temp-sync-" + runId + "-" + id + ".rdb");
+      FullSyncSnapshot copy = new FullSyncSnapshot(disk, path, newMark(), to.wantsRest());
+      Snapshot snapshot = to.wantsKeys() ? newSnapshot(to::atMoment) : null;
+      if (snapshot != null) {
+        copy.begin(snapshot.place(), snapshot::abort);
+        shared = copy;
+      }
+      Thread thread = new Thread(() -> write(snapshot, copy, to::writeRest), "hydrion-copy-" + id);
+      thread.setDaemon(true);
+      thread.start();
+      isBegun = true;
+      return copy;
+    } catch (IOException e) {
+      to.session().outlet().send(Bytes.of("-ERR BGSAVE failed, replication can't continue\r\n"));
+      throw e;
+    } finally {
+      if (!isBegun) {
+        copies.release();
+      }
+    }
+  }
+
+  private String newMark() {
+    StringBuilder mark = new StringBuilder(MARK_LENGTH);
+    while (mark.length() < MARK_LENGTH) {
+      mark.append(Character.forDigit(environment.random().nextInt(16), 16));
+    }
+    return mark.toString();
+  }
+
+  /**
+   * @param snapshot null: only functions are wanted
+   */
+  private void write(@Nullable Snapshot snapshot, FullSyncSnapshot copy, RdbFileWriter.Part rest) {
+    IOException failure = null;
+    try (Disk.Output output = copy.output()) {
+      write(snapshot, output, false, copy.hasRest() ? rest : nothing -> {});
+    } catch (IOException e) {
+      failure = e;
+    } catch (RuntimeException | Error e) {
+      LOG.error("A copy for other servers has failed", e);
+      failure = new IOException(e);
+    }
+    copy.end(failure);
+    copies.release();
+  }
+
+  /** Writes a snapshot as an RDB file, or only the functions when there is none. */
+  private void write(
+      @Nullable Snapshot snapshot, Disk.Output output, boolean isLogBase, RdbFileWriter.Part rest)
+      throws IOException {
+    boolean begun = false;
+    try {
+      int version = snapshot == null ? RdbWriter.VERSION : snapshot.version();
+      Replication at = snapshot == null ? Replication.NONE : snapshot.place();
+      RdbFileWriter writer = begin(output, version, isLogBase, at);
+      begun = true;
+      if (snapshot != null) {
+        snapshot.write(writer);
+      }
+      rest.write(writer);
+      writer.finish();
+      writer.sync();
+    } finally {
+      if (!begun && snapshot != null) { // records must still be marked as taken
+        snapshot.drop();
+      }
+    }
+  }
+
+  /**
+   * Writes a snapshot as the base of an append log: as commands if aof-use-rdb-preamble is off,
+   * else as {@link #write} does.
+   *
+   * @return whether it is an RDB file
+   */
+  boolean writeLogBase(Snapshot snapshot, Path to, boolean mayBeCommands) throws IOException {
+    if (!mayBeCommands || settings.flag("aof-use-rdb-preamble")) {
+      write(snapshot, to, true);
+      return true;
+    }
+    Path rdb = to.resolveSibling(to.getFileName() + ".rdb");
+    write(snapshot, rdb, true);
+    boolean worked = false;
+    try {
+      disk.delete(to);
+      try (Disk.Input input = disk.open(rdb);
+          Disk.Output output = disk.create(to)) {
+        RdbToCommands.convert(input, output, logTimestamp(), snapshot::isAborted);
+        output.sync();
+      }
+      worked = true;
+    } finally {
+      deleteQuietly(rdb);
+      if (!worked) {
+        deleteQuietly(to);
+      }
+    }
+    return false;
+  }
+
+  /** The timestamp to write before commands; -1: none. */
+  private long logTimestamp() {
+    return settings.flag("aof-timestamp-enabled") ? environment.clock().millis() / 1000 : -1;
+  }
+
+  /** Writes the base of the append log of a server without keys. */
+  SnapshotWriter emptyLogBase() {
+    boolean isRdb = settings.flag("aof-use-rdb-preamble");
+    return new SnapshotWriter() {
+      @Override
+      public void write(Disk.Output output) throws IOException {
+        if (isRdb) {
+          begin(output, RdbWriter.VERSION, true, Replication.NONE).finish();
+        } else {
+          RdbToCommands.writeEmpty(output, logTimestamp(), functions.codes());
+        }
+      }
+
+      @Override
+      public boolean isRdb() {
+        return isRdb;
+      }
+    };
+  }
+
+  private RdbFileWriter begin(Disk.Output output, int version, boolean isLogBase, Replication place)
+      throws IOException {
+    RdbFileWriter writer = new RdbFileWriter(output, settings.flag("rdbchecksum"));
+    if (settings.flag(isLogBase ? "aof-rewrite-incremental-fsync" : "rdb-save-incremental-fsync")) {
+      writer.syncOften();
+    }
+    writer.head(version);
+    writer.notes(
+        Version.REDIS,
+        environment.clock().millis() / 1000,
+        usedMemory.getAsLong(),
+        place,
+        isLogBase);
+    for (byte[] function : functions.codes()) {
+      writer.function(function);
+    }
+    return writer;
+  }
+
+  void deleteQuietly(Path file) {
+    try {
+      disk.delete(file);
+    } catch (IOException e) {
+      LOG.warn("Cannot delete {}: {}", file, e.toString());
+    }
+  }
+
+  /** Makes the current snapshot fail, if there is one. */
+  public void abort() {
+    Snapshot snapshot = running;
+    if (snapshot != null) {
+      snapshot.abort();
+    }
+  }
+
+  /** Makes the current background snapshot fail, if there is one, and waits for its end. */
+  void stopBackground() {
+    Thread thread = background;
+    if (thread != null) {
+      abort();
+      try {
+        thread.join(CLOSE_MILLIS_MAX);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
+  }
+}

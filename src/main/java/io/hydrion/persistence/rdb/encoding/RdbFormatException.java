@@ -1,0 +1,35 @@
+package io.hydrion.persistence.rdb.encoding;
+
+/** The data does not have a valid RDB format. */
+public final class RdbFormatException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final String reason;
+  private final long offset;
+
+  public RdbFormatException(String reason) {
+    super(reason, null, false, false);
+    this.reason = reason;
+    offset = -1;
+  }
+
+  /**
+   * @param offset how many bytes of the file had been read
+   * @param doing what was being read
+   */
+  public RdbFormatException(String reason, long offset, String doing) {
+    super(reason + " (at offset " + offset + ", " + doing + ")", null, false, false);
+    this.reason = reason;
+    this.offset = offset;
+  }
+
+  /** The message without the position. */
+  public String reason() {
+    return reason;
+  }
+
+  /** The file offset of the error; -1 when it is unknown. */
+  public long offset() {
+    return offset;
+  }
+}

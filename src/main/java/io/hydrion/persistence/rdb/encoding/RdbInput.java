@@ -1,0 +1,332 @@
+package io.hydrion.persistence.rdb.encoding;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the primitives of the RDB format from a range of an array, or from a file through a window;
+ * every read checks that there are enough bytes.
+ */
+public final class RdbInput {
+  /*
+   * The window is an array whose range [at, end) has been fetched but not read. When a read needs
+   * more, read bytes are dropped: the rest, and any held strings before it, moves to the front, and
+   * the space behind it is filled from the file. For a read longer than the window, the window
+   * doubles repeatedly as bytes arrive, so a false length costs no memory. It shrinks to its
+   * original size as soon as the rest fits.
+   */
+  public static final int WINDOW = 256 * 1024;
+
+  private static final int HELD_MAX = 2;
+
+  private static final int INT8 = 0;
+  private static final int INT16 = 1;
+  private static final int INT32 = 2;
+  private static final int LZF = 3;
+
+  private final Disk.@Nullable Input file;
+  private final boolean sums;
+  private final int window;
+  private byte[] a;
+  private int end;
+  private int at;
+
+  /** Whether the last length was a special one that identifies a string's encoding. */
+  private boolean isEncoded;
+
+  /** How many bytes of the file have not been fetched. */
+  private long unfetched;
+
+  /** How many bytes preceded those in the window. */
+  private long dropped;
+
+  /** The checksum of everything up to {@code summed}. */
+  private long sum;
+
+  private int summed;
+  private final RdbString[] held = new RdbString[HELD_MAX];
+  private int holds;
+
+  /** Receives the number of fetched bytes. */
+  private @Nullable Progress progress;
+
+  @FunctionalInterface
+  public interface Progress {
+    void fetched(long bytes);
+  }
+
+  public RdbInput(byte[] a, int from, int to) {
+    this.a = a;
+    at = from;
+    end = to;
+    file = null;
+    sums = false;
+    window = 0;
+  }
+
+  /**
+   * @param sums whether to compute a checksum
+   */
+  RdbInput(Disk.Input file, boolean sums) {
+    this(file, sums, WINDOW);
+  }
+
+  public RdbInput(Disk.Input file, boolean sums, int window) {
+    this.file = file;
+    this.sums = sums;
+    this.window = window;
+    a = new byte[window];
+    unfetched = file.size();
+  }
+
+  public void onProgress(Progress listener) {
+    progress = listener;
+  }
+
+  public byte[] array() {
+    return a;
+  }
+
+  public boolean isAtEnd() {
+    return at == end && unfetched == 0;
+  }
+
+  /** How many bytes have been read. */
+  public long offset() {
+    return dropped + at;
+  }
+
+  /** The checksum of everything read. */
+  public long sum() {
+    if (sums) {
+      sum = Crc64.update(sum, a, summed, at - summed);
+      summed = at;
+    }
+    return sum;
+  }
+
+  /** Keeps a string valid during further reads, until {@link #release}; at most two at a time. */
+  public void hold(RdbString s) {
+    held[holds++] = s;
+  }
+
+  public void release() {
+    holds = 0;
+  }
+
+  /** Skips this many bytes, and returns where they begin. */
+  public int skip(long n) {
+    if (n < 0 || n > end - at) {
+      fetch(n);
+    }
+    int from = at;
+    at += (int) n;
+    return from;
+  }
+
+  private static RdbFormatException tooShort() {
+    return new RdbFormatException("the data ends too early");
+  }
+
+  /** Makes sure that this many bytes are in the window. */
+  private void fetch(long n) {
+    if (n < 0 || n - (end - at) > unfetched) {
+      throw tooShort();
+    }
+    if (n > Integer.MAX_VALUE - WINDOW) {
+      throw new RdbFormatException("a string of " + n + " bytes is too long");
+    }
+    sum();
+    drop();
+    while (end - at < n) {
+      if (end == a.length) {
+        grow((int) n);
+      }
+      fill();
+    }
+  }
+
+  /** Where the bytes begin that are still needed: those of held strings, and the unread ones. */
+  private int keptFrom() {
+    int from = at;
+    for (int i = 0; i < holds; i++) {
+      if (held[i].bytes() == a) {
+        from = Math.min(from, held[i].offset());
+      }
+    }
+    return from;
+  }
+
+  /** Drops bytes that have been read, except for held strings. */
+  private void drop() {
+    int from = keptFrom();
+    int kept = end - from;
+    if (from == 0 && a.length == window) {
+      return;
+    }
+    byte[] source = a;
+    if (a.length > window && kept <= window / 2) {
+      a = new byte[window];
+    }
+    System.arraycopy(source, from, a, 0, kept);
+    moved(source, from);
+  }
+
+  /** Doubles the window, or makes it as long as a read of this many bytes needs. */
+  private void grow(int n) {
+    int from = keptFrom();
+    long wanted = Math.min(2L * a.length, (long) at - from + n);
+    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
+    if (larger == null) {
+      throw new StoreFullException("no room on the heap for a string of over " + a.length);
+    }
+    byte[] source = a;
+    a = larger;
+    System.arraycopy(source, from, a, 0, end - from);
+    moved(source, from);
+  }
+
+  /** Adjusts offsets after data has moved to the start of the array. */
+  private void moved(byte[] source, int from) {
+    for (int i = 0; i < holds; i++) {
+      RdbString s = held[i];
+      if (s.bytes() == source) {
+        s.set(a, s.offset() - from, s.length());
+      }
+    }
+    dropped += from;
+    at -= from;
+    end -= from;
+    summed -= from;
+  }
+
+  private void fill() {
+    int n;
+    try {
+      n = requireNonNull(file).read(a, end, a.length - end);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    if (n <= 0) {
+      unfetched = 0;
+      throw tooShort();
+    }
+    end += n;
+    unfetched = Math.max(0, unfetched - n);
+    if (progress != null) {
+      progress.fetched(dropped + end);
+    }
+  }
+
+  /** Reads raw bytes: first from the window, then from the file. */
+  public int read(byte[] into, int off, int len) throws IOException {
+    if (at < end) {
+      int n = Math.min(len, end - at);
+      System.arraycopy(a, at, into, off, n);
+      at += n;
+      return n;
+    }
+    return file == null ? -1 : file.read(into, off, len);
+  }
+
+  public int u8() {
+    int from = skip(1); // before the array is accessed, which may be replaced
+    return a[from] & 0xff;
+  }
+
+  public int int32() {
+    int from = skip(4);
+    return Bytes.getInt(a, from);
+  }
+
+  public long int64() {
+    int from = skip(8);
+    return Bytes.getLong(a, from);
+  }
+
+  /** Eight bytes in big-endian order, as in stream IDs. */
+  public long int64HighFirst() {
+    return Long.reverseBytes(int64());
+  }
+
+  public double binaryDouble() {
+    return Double.longBitsToDouble(int64());
+  }
+
+  /** An unsigned length. */
+  public long length() {
+    long n = lengthOrEncoding();
+    if (isEncoded) {
+      throw new RdbFormatException("a length is missing");
+    }
+    return n;
+  }
+
+  /** The number of elements that follow, each of at least the given length. */
+  public long count(int bytesEach) {
+    long n = length();
+    if (n < 0 || n > (end - at + unfetched) / bytesEach) {
+      throw tooShort();
+    }
+    return n;
+  }
+
+  private long lengthOrEncoding() {
+    int first = u8();
+    isEncoded = first >= 0xc0;
+    return switch (first >> 6) {
+      case 0, 3 -> first & 0x3f;
+      case 1 -> (first & 0x3f) << 8 | u8();
+      default ->
+          switch (first) {
+            case 0x80 -> Integer.reverseBytes(int32()) & 0xffffffffL;
+            case 0x81 -> Long.reverseBytes(int64());
+            default -> throw new RdbFormatException("unknown kind of length " + first);
+          };
+    };
+  }
+
+  public void string(RdbString s) {
+    long n = lengthOrEncoding();
+    if (!isEncoded) {
+      int from = skip(n);
+      s.set(a, from, (int) n);
+      return;
+    }
+    switch ((int) n) {
+      case INT8 -> s.set((byte) u8());
+      case INT16 -> {
+        int from = skip(2);
+        s.set((short) Bytes.getShort(a, from));
+      }
+      case INT32 -> s.set(int32());
+      case LZF -> expand(s);
+      default -> throw new RdbFormatException("unknown string encoding " + n);
+    }
+  }
+
+  private void expand(RdbString s) {
+    long n = length();
+    long expanded = length();
+    int from = skip(n);
+    if (expanded < 0 || expanded > n * Lzf.RATIO_MAX || expanded > Integer.MAX_VALUE - 64) {
+      throw new RdbFormatException("invalid LZF compressed string");
+    }
+    byte[] out = s.room((int) expanded);
+    if (out == null) {
+      out = Heap.tryBytes((int) expanded);
+    }
+    if (out == null) {
+      throw new StoreFullException(expanded);
+    }
+    Lzf.expand(a, from, (int) n, out, (int) expanded);
+    s.set(out, 0, (int) expanded);
+  }
+}

@@ -1,0 +1,205 @@
+package io.hydrion.persistence.rdb.encoding;
+
+import io.hydrion.memory.Heap;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes the primitives of the RDB format into an array that grows, or that is drained whenever it
+ * is full.
+ */
+public final class RdbOutput {
+  private static final int COMPRESSED_FROM = 20;
+
+  /** Longer strings are not compressed, since that would take too much time and memory. */
+  private static final int COMPRESSED_MAX = 16 << 20;
+
+  private static final int INTEGER_TEXT_MAX = 11;
+  private static final int FIRST = 256;
+
+  /** {@link #clear} releases a larger array. */
+  private static final int KEPT_MAX = 1 << 20;
+
+  /** Takes the output as soon as the array is full. */
+  @FunctionalInterface
+  public interface Drain {
+    /** Takes the first bytes of an array, which is overwritten afterwards. */
+    void take(byte[] a, int length);
+  }
+
+  private final boolean compresses;
+  private final @Nullable Drain drain;
+  private final LzfCompressor compressor = new LzfCompressor();
+  private byte[] a;
+  private int length;
+
+  /** Creates an output whose array grows. */
+  public RdbOutput(boolean compresses) {
+    this(compresses, FIRST, null);
+  }
+
+  /**
+   * @param compresses whether to compress strings that become shorter
+   * @param capacity the length of the array
+   * @param drain takes the array when it is full, possibly in the middle of a value; null: the
+   *     array grows
+   */
+  public RdbOutput(boolean compresses, int capacity, @Nullable Drain drain) {
+    this.compresses = compresses;
+    this.drain = drain;
+    a = new byte[Math.max(capacity, FIRST)];
+  }
+
+  public byte[] array() {
+    return a;
+  }
+
+  /** How many bytes have been written to the array. */
+  public int size() {
+    return length;
+  }
+
+  public boolean compresses() {
+    return compresses;
+  }
+
+  public boolean isDrained() {
+    return drain != null;
+  }
+
+  /** Makes room for this many bytes, and returns where they begin. */
+  private int extend(int n) {
+    int from = length;
+    if (n > a.length - from) {
+      if (drain != null) {
+        from = 0;
+        drain.take(a, length);
+      } else {
+        grow(n);
+      }
+    }
+    length = from + n;
+    return from;
+  }
+
+  private void grow(int n) {
+    int from = length;
+    long wanted = Math.max((long) from + n, Math.min(2L * a.length, (long) a.length + (64 << 20)));
+    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
+    if (larger == null) {
+      throw new StoreFullException(wanted);
+    }
+    System.arraycopy(a, 0, larger, 0, from);
+    a = larger;
+  }
+
+  public void u8(int b) {
+    int at = extend(1);
+    a[at] = (byte) b;
+  }
+
+  public void int16(int n) {
+    int at = extend(2);
+    Bytes.putShort(a, at, n);
+  }
+
+  public void int32(int n) {
+    int at = extend(4);
+    Bytes.putInt(a, at, n);
+  }
+
+  public void int64(long n) {
+    int at = extend(8);
+    Bytes.putLong(a, at, n);
+  }
+
+  public void binaryDouble(double d) {
+    int64(Double.doubleToRawLongBits(d));
+  }
+
+  public void bytes(byte[] from, int off, int len) {
+    int done = 0;
+    if (drain != null) {
+      for (int room; (room = a.length - length) < len - done; done += room) {
+        System.arraycopy(from, off + done, a, length, room);
+        length = a.length;
+        drain();
+      }
+    }
+    int at = extend(len - done);
+    System.arraycopy(from, off + done, a, at, len - done);
+  }
+
+  /** An unsigned length. */
+  public void length(long n) {
+    if (n >= 0 && n < 1 << 6) {
+      u8((int) n);
+    } else if (n >= 0 && n < 1 << 14) {
+      u8(0x40 | (int) (n >> 8));
+      u8((int) n);
+    } else if (n >= 0 && n <= 0xffffffffL) {
+      u8(0x80);
+      int32(Integer.reverseBytes((int) n));
+    } else {
+      u8(0x81);
+      int64(Long.reverseBytes(n));
+    }
+  }
+
+  /** A string: as a number if it is one, otherwise compressed if that helps. */
+  public void string(byte[] from, int off, int len) {
+    if (len <= INTEGER_TEXT_MAX && Bytes.isLong(from, off, len)) {
+      long n = Bytes.parseLong(from, off, len);
+      if (n == (int) n) {
+        integer((int) n);
+        return;
+      }
+    }
+    boolean tries = compresses && len > COMPRESSED_FROM && len <= COMPRESSED_MAX;
+    if (!tries || !compressed(from, off, len)) {
+      length(len);
+      bytes(from, off, len);
+    }
+  }
+
+  private void integer(int n) {
+    if (n == (byte) n) {
+      u8(0xc0);
+      u8(n);
+    } else if (n == (short) n) {
+      u8(0xc1);
+      int16(n);
+    } else {
+      u8(0xc2);
+      int32(n);
+    }
+  }
+
+  private boolean compressed(byte[] from, int off, int len) {
+    int n = compressor.compress(from, off, len);
+    if (n == 0) {
+      return false;
+    }
+    u8(0xc3);
+    length(n);
+    length(len);
+    bytes(compressor.output(), 0, n);
+    return true;
+  }
+
+  /** Drains the output as if the array were full; only with a drain. */
+  public void drain() {
+    assert drain != null;
+    drain.take(a, length);
+    length = 0;
+  }
+
+  /** Discards the output, and releases the memory that a large value needed. */
+  public void clear() {
+    length = 0;
+    if (drain == null && a.length > KEPT_MAX) {
+      a = new byte[KEPT_MAX];
+    }
+  }
+}

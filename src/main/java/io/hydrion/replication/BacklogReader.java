@@ -1,0 +1,46 @@
+package io.hydrion.replication;
+
+import io.hydrion.replication.Backlog.Position;
+import java.io.Closeable;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the replication stream within this process, from a given moment. Unread data stays in the
+ * replicas' backlog, so a slow reader costs no more than a slow replica. Confined to one thread.
+ */
+public final class BacklogReader implements Closeable {
+  private final Backlog backlog;
+  private final Position position;
+  private final Runnable onClose;
+
+  BacklogReader(Backlog backlog, Position position, Runnable onClose) {
+    this.backlog = backlog;
+    this.position = position;
+    this.onClose = onClose;
+  }
+
+  /**
+   * Returns the next bytes; null when there are none yet.
+   *
+   * @throws IOException when they are not kept any more
+   */
+  public byte @Nullable [] read() throws IOException {
+    byte[] piece = backlog.read(position);
+    if (position.isLost()) {
+      throw new IOException("too many changes to keep them");
+    }
+    return piece;
+  }
+
+  /** How many bytes have not been read. */
+  public long behind() {
+    return backlog.behind(position);
+  }
+
+  @Override
+  public void close() {
+    backlog.close(position);
+    onClose.run();
+  }
+}

@@ -1,0 +1,169 @@
+package io.hydrion.replication;
+
+import io.hydrion.config.Settings;
+import io.hydrion.session.PendingReplies;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Scheduler;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+
+/**
+ * Holds replies until replicas have the changes they report: min-replicas-sync replicas, all
+ * in-sync replicas, or both. Thread-safe.
+ */
+public final class ReplicaAckTracker {
+  private static final long CHECK_MILLIS_MAX = 100;
+
+  private final Settings settings;
+  private final Clock clock;
+  private final Scheduler timers;
+  private final Replicas replicas;
+  private final Set<Wait> waits = ConcurrentHashMap.newKeySet();
+  private final AtomicBoolean isCheckPlanned = new AtomicBoolean();
+  private volatile LongSupplier inSync = () -> Long.MAX_VALUE;
+
+  /** Learns whether replies have been confirmed. Any thread may call it; it must not block. */
+  @FunctionalInterface
+  public interface Listener {
+    /**
+     * @param isConfirmed false if the wait timed out or confirmation is no longer possible
+     */
+    void ended(boolean isConfirmed);
+  }
+
+  /** Not a record: waits are compared by identity. */
+  private static final class Wait {
+    final BooleanSupplier isConfirmed;
+    final long untilNanos;
+    final Listener listener;
+
+    Wait(BooleanSupplier isConfirmed, long untilNanos, Listener listener) {
+      this.isConfirmed = isConfirmed;
+      this.untilNanos = untilNanos;
+      this.listener = listener;
+    }
+  }
+
+  ReplicaAckTracker(Settings settings, Clock clock, Scheduler timers, Replicas replicas) {
+    this.settings = settings;
+    this.clock = clock;
+    this.timers = timers;
+    this.replicas = replicas;
+    settings.addListener(this::check, "min-replicas-sync");
+  }
+
+  /** Sets the supplier of the offset that all in-sync replicas have reached; -1 means unknown. */
+  public void setInSync(LongSupplier value) {
+    inSync = value;
+  }
+
+  /** Whether replies need not wait. */
+  public boolean isConfirmed(PendingReplies replies) {
+    long offset = replies.offset();
+    return (!replies.isInSync() || inSync.getAsLong() >= offset)
+        && (!replies.hasChanges()
+            || replicas.count(offset, Replica::acknowledged)
+                >= settings.number("min-replicas-sync"));
+  }
+
+  /** Notifies a listener once, perhaps before this method returns. */
+  public void await(PendingReplies replies, Listener listener) {
+    await(replies.offset(), () -> isConfirmed(replies), listener);
+  }
+
+  private void await(long offset, BooleanSupplier isConfirmed, Listener listener) {
+    if (isConfirmed.getAsBoolean()) {
+      listener.ended(true);
+      return;
+    }
+    long nanosMax = TimeUnit.MILLISECONDS.toNanos(settings.number("min-replicas-sync-timeout"));
+    Wait wait = new Wait(isConfirmed, clock.nanos() + nanosMax, listener);
+    waits.add(wait);
+    replicas.askFor(offset);
+    if (isConfirmed.getAsBoolean()) { // in between
+      end(wait, true);
+    }
+    planCheck();
+  }
+
+  /**
+   * Waits until replies are confirmed.
+   *
+   * @throws UncheckedIOException when they are not
+   */
+  public void await(PendingReplies replies) {
+    CompletableFuture<Boolean> told = new CompletableFuture<>();
+    await(replies, told::complete);
+    if (!told.join()) {
+      throw new UncheckedIOException(new IOException(PendingReplies.ERROR));
+    }
+  }
+
+  /** Whether the settings make writes wait for replicas. */
+  public boolean isWanted() {
+    return settings.number("min-replicas-sync") > 0 || needsAll();
+  }
+
+  private boolean needsAll() {
+    return settings.clusterEnabled() && settings.text("cluster-acks").equals("in-sync");
+  }
+
+  /** Waits for a stream offset, counting only replicas that have an event store. */
+  public void awaitEvents(long offset, Listener listener) {
+    await(
+        offset,
+        () ->
+            (!needsAll() || inSync.getAsLong() >= offset)
+                && replicas.count(offset, r -> r.knowsEvents() ? r.acknowledged() : -1)
+                    >= settings.number("min-replicas-sync"),
+        listener);
+  }
+
+  private void end(Wait wait, boolean isConfirmed) {
+    if (waits.remove(wait)) {
+      wait.listener.ended(isConfirmed);
+    }
+  }
+
+  /** Called when a replica acknowledges an offset, or the set of replicas that count changes. */
+  public void check() {
+    for (Wait wait : waits) {
+      if (wait.isConfirmed.getAsBoolean()) {
+        end(wait, true);
+      }
+    }
+  }
+
+  /** Ends all waits: the stream that they are about is no longer this server's. */
+  void refuseAll() {
+    for (Wait wait : waits) {
+      end(wait, false);
+    }
+  }
+
+  private void planCheck() {
+    if (!waits.isEmpty() && !isCheckPlanned.getAndSet(true)) {
+      long millis = Math.min(CHECK_MILLIS_MAX, settings.number("min-replicas-sync-timeout"));
+      var unused = timers.after(millis, this::endLate);
+    }
+  }
+
+  private void endLate() {
+    isCheckPlanned.set(false);
+    check(); // a replica that was awaited may have been given up
+    long now = clock.nanos();
+    for (Wait wait : waits) {
+      if (now - wait.untilNanos >= 0) {
+        end(wait, false);
+      }
+    }
+    planCheck();
+  }
+}

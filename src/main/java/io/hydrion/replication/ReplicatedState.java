@@ -1,0 +1,58 @@
+package io.hydrion.replication;
+
+import java.io.IOException;
+
+/**
+ * Replicated state other than keys, namely the events. Its changes travel in the same replication
+ * stream. Thread-safe; a full copy is received by one thread.
+ */
+public interface ReplicatedState {
+  /** Accepts named notes to include in a full copy alongside the keys. */
+  @FunctionalInterface
+  interface Notes {
+    void add(String name, byte[] value) throws IOException;
+  }
+
+  /** There is nothing besides the keys. */
+  ReplicatedState NONE =
+      new ReplicatedState() {
+        @Override
+        public void write(Notes copy) {}
+
+        @Override
+        public void tellEnd() {}
+
+        @Override
+        public void receive(String name, byte[] a, int off, int len) {}
+
+        @Override
+        public void replace() {}
+
+        @Override
+        public void drop() {}
+      };
+
+  /**
+   * Writes notes into a replica's full copy, covering at least the state at the time of the call.
+   */
+  void write(Notes copy) throws IOException;
+
+  /**
+   * Announces the end position, so that a replica with missing data requests a full copy. Does not
+   * block.
+   */
+  void tellEnd();
+
+  /**
+   * Accepts a note from an incoming full copy, if {@link #write} produced it.
+   *
+   * @throws java.io.UncheckedIOException when it can't be stored
+   */
+  void receive(String name, byte[] a, int off, int len);
+
+  /** Replaces the current state with the received one; does nothing if the copy has no notes. */
+  void replace() throws IOException;
+
+  /** Discards the received state. */
+  void drop();
+}

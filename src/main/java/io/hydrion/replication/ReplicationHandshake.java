@@ -1,0 +1,275 @@
+package io.hydrion.replication;
+
+import io.hydrion.acl.Users;
+import io.hydrion.config.ConfigText;
+import io.hydrion.config.Settings;
+import io.hydrion.protocol.RespClient;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.EOFException;
+import java.io.IOException;
+import java.util.Arrays;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** The exchange between a replica and its primary before streaming starts. */
+final class ReplicationHandshake {
+  private static final Logger LOG = LogManager.getLogger(ReplicationHandshake.class);
+  private static final int ID_LENGTH = 40;
+  private static final int MARK_LENGTH = 40;
+
+  /**
+   * The most empty lines that a primary sends while it prepares its copy: one a second for days.
+   */
+  private static final int PAUSES_MAX = 1_000_000;
+
+  /** Valkey sends only files that this version of it can read. */
+  private static final String VALKEY_VERSION = "9.1.2";
+
+  private final RespClient client;
+  private final Replication replication;
+  private final Settings settings;
+
+  /**
+   * The primary's response to a sync request.
+   *
+   * @param isFull true for a full sync, false if only the missing changes follow
+   * @param id its replication id
+   * @param offset the stream offset of the full copy
+   */
+  record Answer(boolean isFull, String id, long offset) {}
+
+  ReplicationHandshake(RespClient client, Replication replication) {
+    this.client = client;
+    this.replication = replication;
+    settings = replication.environment().settings();
+  }
+
+  /**
+   * Introduces this server, and asks for the changes that it lacks.
+   *
+   * @param handsOver whether the other server, a replica of this one, is to become the primary
+   */
+  Answer begin(boolean handsOver) throws IOException {
+    String pong = ask("PING");
+    if (isError(pong)
+        && !pong.startsWith("-NOAUTH")
+        && !pong.startsWith("-NOPERM")
+        && !pong.startsWith("-ERR operation not permitted")) {
+      throw new IOException("Error reply to PING from master: '" + pong + "'");
+    }
+    authenticate();
+    checkNode();
+    long announced = settings.number("replica-announce-port");
+    long port = announced == 0 ? settings.port() : announced;
+    configure("listening-port", Long.toString(port));
+    String address = settings.textOrNull("replica-announce-ip");
+    if (address != null) {
+      configure("ip-address", address);
+    }
+    configure("capa", "eof", "capa", "psync2", "capa", "events");
+    configure("version", VALKEY_VERSION);
+    return synchronize(handsOver);
+  }
+
+  private void authenticate() throws IOException {
+    String nodePassword = Users.nodePassword(settings);
+    String password = nodePassword == null ? settings.textOrNull("masterauth") : nodePassword;
+    if (password == null) {
+      return;
+    }
+    String user = nodePassword == null ? settings.textOrNull("masteruser") : Users.NODE;
+    String secret = ConfigText.toByteString(password);
+    String reply =
+        user == null ? ask("AUTH", secret) : ask("AUTH", ConfigText.toByteString(user), secret);
+    if (isError(reply)) {
+      throw new IOException("Unable to AUTH to MASTER: " + reply);
+    }
+  }
+
+  /** In a cluster, another node may have the primary's address by now, and none of its data. */
+  private void checkNode() throws IOException {
+    String expected = replication.primaryNode();
+    if (expected != null) {
+      String reply = ask("REPLCONF", "cluster-primary", expected);
+      if (isError(reply)) {
+        throw new IOException("The server is not node " + expected + ": " + reply);
+      }
+    }
+  }
+
+  /** Tells the primary something that it may ignore. */
+  private void configure(String... what) throws IOException {
+    String[] words = new String[what.length + 1];
+    words[0] = "REPLCONF";
+    System.arraycopy(what, 0, words, 1, what.length);
+    String reply = ask(words);
+    if (isError(reply)) {
+      LOG.info("Master does not understand REPLCONF {}: {}", what[0], reply);
+    }
+  }
+
+  private Answer synchronize(boolean handsOver) throws IOException {
+    ReplicationHistory history = replication.history();
+    boolean mayResume = history.isKept(); // otherwise nobody has counted the bytes
+    String id = mayResume ? history.ids().id() : "?";
+    String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
+    LOG.info("Trying a partial resynchronization (request {}:{}).", id, next);
+    String reply = handsOver ? ask("PSYNC", id, next, "FAILOVER") : ask("PSYNC", id, next);
+    String[] words = reply.split(" ");
+    if (words[0].equals("+CONTINUE")) {
+      return new Answer(false, words.length > 1 ? id(words[1]) : history.ids().id(), 0);
+    }
+    if (words[0].equals("+FULLRESYNC")
+        && words.length == 3
+        && Bytes.isLong(Bytes.of(words[2]), 0, words[2].length())
+        && Long.parseLong(words[2]) >= 0) {
+      LOG.info("Full resync from master: {}:{}", words[1], words[2]);
+      return new Answer(true, id(words[1]), Long.parseLong(words[2]));
+    }
+    throw new IOException("Unexpected reply to PSYNC from master: " + reply);
+  }
+
+  private static String id(String text) throws IOException {
+    if (text.length() != ID_LENGTH) {
+      throw new IOException("Master replied with wrong replication id: " + text);
+    }
+    return text;
+  }
+
+  private String ask(String... words) throws IOException {
+    client.command(words.length);
+    for (String word : words) {
+      client.word(word);
+    }
+    client.flush();
+    return line();
+  }
+
+  /** Reads the next line. A busy primary sends empty lines as keepalives. */
+  private String line() throws IOException {
+    for (int i = 0; i < PAUSES_MAX; i++) {
+      String line = client.line();
+      if (!line.isEmpty()) {
+        return line;
+      }
+    }
+    throw new IOException("nothing but empty lines");
+  }
+
+  private static boolean isError(String reply) {
+    return reply.startsWith("-");
+  }
+
+  /**
+   * Tells the primary how much of its stream has been applied.
+   *
+   * @param synced how much of that the append log has on disk; -1: there is none
+   */
+  void acknowledge(long offset, long synced) throws IOException {
+    client.command(synced < 0 ? 3 : 5);
+    client.word("REPLCONF");
+    client.word("ACK");
+    client.word(Long.toString(offset));
+    if (synced >= 0) {
+      client.word("FACK");
+      client.word(Long.toString(synced));
+    }
+    client.flush();
+  }
+
+  /** Everything that the primary sends from here on. */
+  Disk.Input stream() {
+    return new Received(Long.MAX_VALUE);
+  }
+
+  /** Waits for the copy of all keys to begin. */
+  Transfer transfer() throws IOException {
+    String head = line();
+    if (head.startsWith("$EOF:") && head.length() == "$EOF:".length() + MARK_LENGTH) {
+      return new Transfer(0, Bytes.of(head.substring("$EOF:".length())));
+    }
+    byte[] size = Bytes.of(head.substring(1));
+    if (!head.startsWith("$") || !Bytes.isLong(size, 0, size.length) || head.startsWith("$-")) {
+      throw new IOException("Bad protocol from MASTER, a copy was expected: " + head);
+    }
+    return new Transfer(Long.parseLong(head.substring(1)), Bytes.EMPTY);
+  }
+
+  /** The copy of all keys: of a known size, or followed by a mark. */
+  final class Transfer {
+    private final long size;
+    private final byte[] mark;
+
+    private Transfer(long size, byte[] mark) {
+      this.size = size;
+      this.mark = mark;
+    }
+
+    /** The size in bytes; 0: not known. */
+    long size() {
+      return size;
+    }
+
+    Disk.Input input() {
+      return mark.length > 0 ? stream() : new Received(size);
+    }
+
+    /**
+     * Checks that the copy has ended.
+     *
+     * @param rest what follows the keys
+     * @return what follows the copy
+     */
+    Disk.Input end(Disk.Input rest) throws IOException {
+      if (mark.length == 0) {
+        if (rest.read(new byte[1], 0, 1) >= 0) {
+          throw new IOException("The copy is longer than its keys");
+        }
+        return stream();
+      }
+      byte[] found = new byte[MARK_LENGTH];
+      for (int at = 0; at < found.length; ) {
+        int n = rest.read(found, at, found.length - at);
+        if (n < 0) {
+          throw new EOFException("closed by the primary");
+        }
+        at += n;
+      }
+      if (!Arrays.equals(found, mark)) {
+        throw new IOException("The copy does not end with its mark");
+      }
+      return rest;
+    }
+  }
+
+  /** The next bytes from the primary. */
+  private final class Received implements Disk.Input {
+    private final long size;
+    private long left;
+
+    Received(long size) {
+      this.size = size;
+      left = size;
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      if (left == 0) {
+        return -1;
+      }
+      int n = client.read(into, off, (int) Math.min(len, left));
+      left -= Math.max(0, n);
+      replication.countReceived(Math.max(0, n));
+      return n;
+    }
+
+    @Override
+    public long size() {
+      return size;
+    }
+
+    @Override
+    public void close() {}
+  }
+}

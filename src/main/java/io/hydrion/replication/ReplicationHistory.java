@@ -1,0 +1,278 @@
+package io.hydrion.replication;
+
+import io.hydrion.config.Settings;
+import io.hydrion.persistence.log.Journal;
+import io.hydrion.persistence.rdb.RdbFileWriter;
+import java.io.IOException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replication stream that produced this server's dataset. A server that has the same stream up
+ * to some offset only needs the rest. Thread-safe.
+ */
+public final class ReplicationHistory {
+  private static final Logger LOG = LogManager.getLogger(ReplicationHistory.class);
+  static final String NO_ID = "0".repeat(40);
+
+  /**
+   * The replication ids.
+   *
+   * @param id 40 hexadecimal digits
+   * @param previousId the id before this server took over from its primary
+   * @param previousEnd the offset at the takeover; -1 if there was none
+   */
+  public record Ids(String id, String previousId, long previousEnd) {
+    static Ids of(String id) {
+      return new Ids(id, NO_ID, -1);
+    }
+  }
+
+  private final Journal journal;
+  private final Settings settings;
+  private final Supplier<String> newId;
+  private final Runnable onBytes;
+  private final Supplier<BacklogSpill> newOverflow;
+  private final AtomicInteger tails = new AtomicInteger();
+  private volatile Ids ids;
+  private volatile @Nullable Backlog backlog;
+
+  /**
+   * @param newId makes a random id
+   * @param onBytes runs when the stream has grown; it must be quick
+   * @param newOverflow see {@link Backlog}
+   */
+  ReplicationHistory(
+      Journal journal,
+      Settings settings,
+      Supplier<String> newId,
+      Runnable onBytes,
+      Supplier<BacklogSpill> newOverflow) {
+    this.newOverflow = newOverflow;
+    this.journal = journal;
+    this.settings = settings;
+    this.newId = newId;
+    this.onBytes = onBytes;
+    ids = Ids.of(newId.get());
+    settings.addListener(
+        this::resize, "repl-backlog-size", "repl-log-retention", "client-output-buffer-limit");
+  }
+
+  private void resize() {
+    Backlog current = backlog;
+    if (current != null) {
+      resize(current);
+    }
+  }
+
+  private void resize(Backlog current) {
+    current.resize(settings.number("repl-backlog-size"));
+    current.limit(settings.clientOutputBufferLimits().replica().hardBytes());
+    current.diskLimit(settings.number("repl-log-retention"));
+  }
+
+  public Ids ids() {
+    return ids;
+  }
+
+  /** Whether the stream consists of this server's own changes, not those of a primary. */
+  boolean isOwn() {
+    return journal.isLeading();
+  }
+
+  /** The length of the stream so far, in bytes. */
+  public long offset() {
+    return journal.offset();
+  }
+
+  /** The length of the stream up to the last record that may have changed a key, in bytes. */
+  public long changedOffset() {
+    return journal.changedOffset();
+  }
+
+  /** Whether the latest part of the stream is kept, for replicas that reconnect. */
+  public boolean isKept() {
+    return backlog != null;
+  }
+
+  /** How many bytes of the stream precede those that are kept. */
+  public long keptFrom() {
+    Backlog current = backlog;
+    return current == null ? 0 : current.first();
+  }
+
+  /** How many bytes are kept. */
+  public long keptBytes() {
+    Backlog current = backlog;
+    return current == null ? 0 : current.length();
+  }
+
+  /** The memory used by the backlog, including data that replicas still need, in bytes. */
+  public long memory() {
+    Backlog current = backlog;
+    return current == null ? 0 : current.memory();
+  }
+
+  /** The latest part of the stream; null before there was a replica or a primary. */
+  @Nullable Backlog backlog() {
+    return backlog;
+  }
+
+  /**
+   * Starts keeping a backlog. The offset was not tracked until now, so the stream gets a new id
+   * unless it is another server's.
+   */
+  synchronized Backlog open(boolean isOwn) {
+    Backlog current = backlog;
+    if (current == null) {
+      if (isOwn) {
+        ids = Ids.of(newId.get());
+      }
+      current = newBacklog();
+      keep(current);
+    }
+    return current;
+  }
+
+  private Backlog newBacklog() {
+    Backlog made = new Backlog(onBytes, newOverflow);
+    resize(made);
+    return made;
+  }
+
+  private void keep(Backlog next) {
+    backlog = next;
+    journal.add(next);
+  }
+
+  /**
+   * Drops the backlog after a long time without replicas. The offset is no longer tracked, so the
+   * stream loses its id.
+   */
+  synchronized void expire() {
+    close();
+    rename();
+  }
+
+  private void close() {
+    Backlog current = backlog;
+    if (current != null) {
+      journal.remove(current);
+      current.close();
+      backlog = null;
+    }
+  }
+
+  /** Takes over the stream of a primary, whose keys have just replaced all others. */
+  synchronized void adopt(String id, long offset, int database) {
+    adopt(id, offset, database, newBacklog());
+  }
+
+  /** Starts over at offset 0 of a stream that nobody has, as an empty replica. */
+  synchronized void forget() {
+    rename();
+    adopt(ids.id(), 0, 0);
+  }
+
+  private void adopt(String id, long offset, int database, Backlog next) {
+    close();
+    journal.follow(offset, database);
+    ids = Ids.of(id);
+    keep(next);
+  }
+
+  /**
+   * Resumes where the loaded files end. Replicas at that offset need no full sync, nor do those
+   * that lack only data in the file written by {@link #save}.
+   *
+   * @param isPrimary whether this server's own changes follow
+   */
+  synchronized void restore(RdbFileWriter.Replication place, boolean isPrimary, BacklogFile file) {
+    Backlog saved = null;
+    try {
+      saved = file.read(place, this::newBacklog);
+    } catch (IOException e) {
+      LOG.warn("Cannot read {}: {}", file.path(), e.toString());
+    }
+    int database = Math.max(0, place.database());
+    adopt(place.id(), place.offset(), database, saved == null ? newBacklog() : saved);
+    if (isPrimary) {
+      lead();
+    }
+  }
+
+  /** Keeps no more than fits into memory: no replica will be served any more. */
+  void leaveDisk() {
+    Backlog current = backlog;
+    if (current != null) {
+      current.close();
+    }
+  }
+
+  /** Saves the backlog once the stream has stopped growing. */
+  synchronized void save(BacklogFile file) {
+    Backlog current = backlog;
+    if (current != null) {
+      try {
+        file.write(ids.id, current);
+      } catch (IOException e) {
+        LOG.warn("Cannot write {}: {}", file.path(), e.toString());
+      }
+    }
+  }
+
+  /** Continues the stream of a primary, which may have a new id. */
+  synchronized void resume(String id) {
+    Ids old = ids;
+    if (!id.equals(old.id)) {
+      ids = new Ids(id, old.id, journal.offset());
+    }
+    Backlog unused = open(false);
+  }
+
+  /** Stops adding this server's own changes to the stream. No command may be running. */
+  void follow() {
+    journal.follow();
+  }
+
+  /** Continues the stream with this server's own changes, under a new id. */
+  synchronized void lead() {
+    ids = new Ids(newId.get(), ids.id, journal.offset());
+    journal.lead();
+  }
+
+  /** Starts reading this server's own changes from now. No change may be in progress. */
+  public BacklogReader tail() {
+    Backlog current = open(true);
+    Backlog.Position position = current.open(journal.offset());
+    assert position != null;
+    tails.incrementAndGet();
+    return new BacklogReader(current, position, tails::decrementAndGet);
+  }
+
+  /** Whether any {@link #tail} is open. */
+  boolean hasTails() {
+    return tails.get() > 0;
+  }
+
+  /** Gives the stream a new id, so that no replica can resume. */
+  public synchronized void rename() {
+    ids = Ids.of(newId.get());
+  }
+
+  /**
+   * Starts reading the stream at a replica's offset.
+   *
+   * @param id the replica's replication id
+   * @return null when the replica has another stream, or lacks too much of it
+   */
+  Backlog.@Nullable Position openFor(String id, long offset) {
+    Backlog current = backlog;
+    Ids now = ids;
+    boolean isSame = id.equals(now.id) || (id.equals(now.previousId) && offset <= now.previousEnd);
+    return current == null || !isSame ? null : current.open(offset);
+  }
+}

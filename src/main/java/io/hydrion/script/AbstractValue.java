@@ -1,0 +1,42 @@
+package io.hydrion.script;
+
+import org.jspecify.annotations.Nullable;
+
+/** What {@link ScriptAnalysis} knows about the value of an expression. */
+sealed interface AbstractValue {
+  /** Values without a name or content of their own. */
+  enum Kind implements AbstractValue {
+    ANY,
+
+    /** A number, a boolean or an argument of the script: never a string that it has extended. */
+    PLAIN,
+    /** A table that nothing else refers to yet. */
+    NEW_TABLE,
+    /** The length of a string or table. */
+    LENGTH,
+    /** What {@code string.gmatch} returns. */
+    MATCHES,
+    /** The global KEYS. */
+    KEYS,
+    /** The global ARGV. */
+    ARGV,
+    /** An element of KEYS, or nil. */
+    KEY,
+    /** Several elements of KEYS. */
+    SEVERAL_KEYS,
+    /** {@code redis.call} or {@code redis.pcall}. */
+    COMMAND_CALL
+  }
+
+  /** A nil, boolean, number or string literal. */
+  record Literal(@Nullable Object value) implements AbstractValue {}
+
+  /** A global table of functions. */
+  record Library(String name) implements AbstractValue {}
+
+  /** A library function such as {@code string.sub}, or a global one such as {@code type}. */
+  record LibraryFunction(String name) implements AbstractValue {}
+
+  /** A function that the script defines. */
+  record Defined(FunctionCost cost) implements AbstractValue {}
+}

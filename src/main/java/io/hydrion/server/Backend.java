@@ -1,0 +1,40 @@
+package io.hydrion.server;
+
+import io.hydrion.config.Settings;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.dispatch.ClientLifecycle;
+import io.hydrion.execution.dispatch.Dispatcher;
+import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.replication.Replication;
+import io.hydrion.session.AdmissionControl;
+import io.hydrion.util.Scheduler;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The parts of a server that a transport needs to admit clients and run their commands.
+ *
+ * @param unavailable the error reply that says why clients cannot be served now; null if they can
+ */
+public record Backend(
+    ServerContext environment,
+    AdmissionControl admission,
+    Dispatcher dispatcher,
+    ClientLifecycle clients,
+    Reclaimer reclaimer,
+    AppendLogService durability,
+    Replication replication,
+    Scheduler timers,
+    Supplier<@Nullable String> unavailable,
+    long startMillis) {
+  public Settings settings() {
+    return environment.settings();
+  }
+
+  /** A worker for a thread that runs commands. */
+  public Worker newWorker() {
+    return new Worker(environment);
+  }
+}

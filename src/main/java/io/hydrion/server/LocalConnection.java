@@ -1,0 +1,356 @@
+package io.hydrion.server;
+
+import io.hydrion.execution.Worker;
+import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.persistence.log.LogFailure;
+import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientOutput;
+import io.hydrion.session.PendingReplies;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client without a socket: any thread may pass it commands, and gets the replies once they may be
+ * sent, without blocking a thread. Like a connection it has its own database, transaction and
+ * subscriptions. Thread-safe.
+ */
+public final class LocalConnection implements ClientOutput, AutoCloseable {
+  /** The user of the connection. Any thread may call it. */
+  public interface User {
+    /** Takes push messages, such as published ones, as RESP. */
+    void send(byte[] messages);
+
+    /** How many bytes the user holds for the client. */
+    default long pendingBytes() {
+      return 0;
+    }
+
+    /** See {@link ClientOutput#isBusy}. */
+    default boolean isBusy() {
+      return false;
+    }
+
+    /** The server has closed the client. */
+    default void closed() {}
+  }
+
+  /*
+   * Everything but the queue of calls belongs to the executor, which runs one task at a time: the
+   * session, the worker, the current call. A blocked or postponed call leaves the thread; its
+   * outlet is told when to resume.
+   */
+  /** Up to this size, replies are not counted as the client's memory. */
+  private static final int UNCOUNTED_MAX = 64 * 1024;
+
+  private final Backend backend;
+  private final AppendLogService durability;
+  private final Worker worker;
+  private final Executor executor;
+  private final Session session;
+  private final User user;
+  private final Deque<Call> calls = new ArrayDeque<>();
+  private byte @Nullable [] served;
+  private long servedPosition;
+  private @Nullable PendingReplies servedUnconfirmed;
+  private boolean isHalted;
+  private int repliesMax;
+
+  /** How many bytes of replies the current call has so far, if they are limited. */
+  private volatile int repliesBytes;
+
+  private volatile long heldBytes;
+
+  /** Commands passed in one call, and their replies so far. */
+  private static final class Call {
+    final byte[] request;
+    final int length;
+    final CompletableFuture<byte[]> result = new CompletableFuture<>();
+    final ByteArrayOutputStream replies = new ByteArrayOutputStream();
+    int at;
+    long position;
+
+    /** Which of the replies wait for replicas; null: none. */
+    @Nullable PendingReplies unconfirmed;
+
+    Call(byte[] request, int length) {
+      this.length = length;
+      this.request = request;
+    }
+  }
+
+  /**
+   * @param worker runs the commands; may be shared by all connections of the same executor
+   * @param executor runs one task at a time, in order
+   * @param address the client's address, as CLIENT LIST shows it
+   * @param localAddress the address it has connected to
+   * @param isLocal whether the client is on this machine
+   */
+  public LocalConnection(
+      Backend backend,
+      Worker worker,
+      Executor executor,
+      String address,
+      String localAddress,
+      boolean isLocal,
+      User user) {
+    this.backend = backend;
+    this.worker = worker;
+    this.executor = executor;
+    this.user = user;
+    durability = backend.durability();
+    session =
+        new Session(
+            backend.environment().sessions().nextId(),
+            this,
+            address,
+            localAddress,
+            isLocal,
+            false,
+            backend.environment().clock().millis());
+    session.setAuthenticated(true);
+    backend.environment().sessions().add(session);
+  }
+
+  /** Closes the client when the replies to one call are longer than this; unlimited by default. */
+  public void limitReplies(int bytes) {
+    repliesMax = bytes;
+  }
+
+  /** Sets how many bytes wait elsewhere to be sent to the client; they count as its memory. */
+  public void setHeldBytes(long bytes) {
+    heldBytes = bytes;
+  }
+
+  public Session session() {
+    return session;
+  }
+
+  /**
+   * Runs commands, after those of earlier calls.
+   *
+   * @param request whole commands in RESP
+   * @return the replies in RESP, once the append log and the configured number of replicas have the
+   *     commands' changes; fails with an {@link UncheckedIOException} when the log does, and with
+   *     an {@link IllegalStateException} when the connection is closed before the commands have run
+   */
+  public CompletableFuture<byte[]> call(byte[] request) {
+    return call(request, request.length);
+  }
+
+  /** As above, for the first bytes of an array. */
+  public CompletableFuture<byte[]> call(byte[] request, int length) {
+    Call call = new Call(request, length);
+    executor.execute(
+        () -> {
+          calls.add(call);
+          if (calls.size() == 1) {
+            run();
+          }
+        });
+    return call.result;
+  }
+
+  /** Runs calls until one has to wait or none are left. */
+  private void run() {
+    for (Call call; !isHalted && (call = calls.peek()) != null; ) {
+      if (session.isClosing()) {
+        calls.remove();
+        fail(call);
+      } else if (run(call)) {
+        calls.remove();
+        completeWhenSafe(call);
+      } else if (!isHalted) {
+        executor.execute(this::run); // other clients of the executor have their turn first
+        return;
+      }
+    }
+  }
+
+  /** Runs the commands of a call; false when they have to wait, or their turn is over. */
+  private boolean run(Call call) {
+    RespWriter out = worker.out();
+    out.clear();
+    out.setSink(
+        repliesMax == 0
+            ? null
+            : (bytes, length) -> take(call, bytes, length, worker.takeUnconfirmed()));
+    byte[] request = call.request;
+    call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
+    call.position = Math.max(call.position, worker.effects().takePosition());
+    take(call, out.bytes(), out.length(), worker.takeUnconfirmed());
+    out.clear();
+    isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
+    boolean isTurnOver = worker.isTurnOver() && call.at < call.length && !session.isClosing();
+    return !isHalted && !isTurnOver;
+  }
+
+  /** Takes replies to a call. */
+  private void take(Call call, byte[] bytes, int length, @Nullable PendingReplies unconfirmed) {
+    ByteArrayOutputStream replies = call.replies;
+    if (unconfirmed != null) {
+      if (call.unconfirmed == null) {
+        call.unconfirmed = new PendingReplies();
+      }
+      call.unconfirmed.add(unconfirmed, replies.size());
+    }
+    if (repliesMax != 0) {
+      if (replies.size() + (long) length > repliesMax) {
+        session.cutOff();
+      }
+      if (session.isCutOff()) {
+        return;
+      }
+      if (length > UNCOUNTED_MAX) {
+        repliesBytes = replies.size() + length;
+        backend.environment().clientMemory().update(session);
+      }
+    }
+    replies.write(bytes, 0, length);
+  }
+
+  /** Completes a call once its changes are safe in the log. */
+  private void completeWhenSafe(Call call) {
+    repliesBytes = 0;
+    byte[] replies = call.replies.toByteArray();
+    PendingReplies unconfirmed = call.unconfirmed;
+    if (session.isCutOff() || (session.isClosing() && replies.length == 0)) {
+      fail(call);
+    } else if (unconfirmed == null) {
+      completeWhenLogged(call, replies);
+    } else {
+      backend
+          .replication()
+          .confirmations()
+          .await(
+              unconfirmed,
+              isConfirmed ->
+                  completeWhenLogged(call, isConfirmed ? replies : unconfirmed.refuse(replies)));
+    }
+  }
+
+  private void completeWhenLogged(Call call, byte[] replies) {
+    if (call.position == 0
+        || durability.whenAcknowledged(call.position, new Acknowledgement(call, replies))) {
+      call.result.complete(replies);
+    }
+  }
+
+  private static void fail(Call call) {
+    call.result.completeExceptionally(new IllegalStateException("the client has been closed"));
+  }
+
+  private record Acknowledgement(Call call, byte[] replies) implements LogWaiter {
+    @Override
+    public void reached(long position) {
+      call.result.complete(replies);
+    }
+
+    @Override
+    public void failed(long position, LogFailure why) {
+      IOException cause = new IOException("the append log has failed: " + why.text());
+      call.result.completeExceptionally(new UncheckedIOException(cause));
+    }
+  }
+
+  // ---- called by others for this client
+
+  @Override
+  public void reply(byte[] bytes, long position, @Nullable PendingReplies unconfirmed) {
+    synchronized (this) {
+      int before = served == null ? 0 : served.length;
+      servedUnconfirmed = PendingReplies.join(servedUnconfirmed, unconfirmed, before);
+      served = served == null ? bytes : Bytes.concat(served, bytes);
+      servedPosition = Math.max(servedPosition, position);
+    }
+  }
+
+  @Override
+  public void resume() {
+    executor.execute(
+        () -> {
+          Call call = calls.peek();
+          if (isHalted && call != null) {
+            takeServed(call);
+            isHalted = false;
+            if (session.resume() && call.at < call.length) {
+              run();
+              return;
+            }
+            calls.remove();
+            completeWhenSafe(call);
+          }
+          run();
+        });
+  }
+
+  private synchronized void takeServed(Call call) {
+    if (served != null) {
+      take(call, served, served.length, servedUnconfirmed);
+      call.position = Math.max(call.position, servedPosition);
+      served = null;
+      servedPosition = 0;
+      servedUnconfirmed = null;
+    }
+  }
+
+  /**
+   * Cancels the call that is blocked or postponed; it completes without a reply.
+   *
+   * @return false when there is no such call, or its wait has just ended
+   */
+  public boolean giveUp() {
+    boolean hasWaited = backend.clients().cancelWait(session);
+    if (hasWaited) {
+      resume();
+    }
+    return hasWaited;
+  }
+
+  @Override
+  public void send(byte[] bytes) {
+    user.send(bytes);
+  }
+
+  @Override
+  public long pendingBytes() {
+    return repliesBytes + heldBytes + user.pendingBytes();
+  }
+
+  @Override
+  public boolean isBusy() {
+    return user.isBusy();
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    executor.execute(task);
+  }
+
+  @Override
+  public void close(boolean gently) {
+    session.closeAfterReply();
+    resume();
+    user.closed();
+  }
+
+  /** Closes the client; calls that have not run fail. */
+  @Override
+  public void close() {
+    session.closeAfterReply();
+    executor.execute(
+        () -> {
+          backend.clients().disconnected(session);
+          isHalted = false;
+          run();
+        });
+  }
+}

@@ -1,0 +1,93 @@
+package io.hydrion.server.http;
+
+import io.hydrion.server.Backend;
+import io.hydrion.util.io.ListenAddress;
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.http.Http2Settings;
+import io.vertx.core.http.HttpServer;
+import io.vertx.core.http.HttpServerOptions;
+import io.vertx.ext.web.Router;
+import java.util.List;
+
+/** The HTTP server of one event loop. All loops share the port, and take turns in accepting. */
+final class EventLoopServer extends VerticleBase {
+  /** A command may be a path. */
+  private static final int FIRST_LINE_MAX = 64 * 1024;
+
+  private static final int HEADERS_MAX = 16 * 1024;
+
+  /** How many requests an HTTP/2 connection may have under way. */
+  private static final int STREAMS_MAX = 100;
+
+  /** How much an HTTP/2 client may send before it is read. */
+  private static final int WINDOW = 1 << 20;
+
+  private final HttpGateway gateway;
+  private final List<ListenAddress> addresses;
+  private int port;
+
+  /**
+   * @param port -1 for any free one, the same for all loops
+   */
+  EventLoopServer(HttpGateway gateway, List<ListenAddress> addresses, int port) {
+    this.gateway = gateway;
+    this.addresses = addresses;
+    this.port = port;
+  }
+
+  @Override
+  public Future<?> start() {
+    Router router = router();
+    Future<Void> all = Future.succeededFuture();
+    for (ListenAddress address : addresses) {
+      all = all.compose(any -> listen(router, address));
+    }
+    return all;
+  }
+
+  private Router router() {
+    Router router = Router.router(vertx);
+    HttpErrors.handle(router);
+    Backend backend = gateway.backend();
+    HttpAuthenticator access =
+        new HttpAuthenticator(
+            backend.settings(), backend.environment().users(), backend.admission());
+    router.route().handler(access::check);
+    gateway.routes().mount(router);
+    return router;
+  }
+
+  private Future<Void> listen(Router router, ListenAddress address) {
+    HttpServerOptions options =
+        new HttpServerOptions()
+            .setMaxInitialLineLength(FIRST_LINE_MAX)
+            .setMaxHeaderSize(HEADERS_MAX)
+            .setHandle100ContinueAutomatically(true)
+            .setInitialSettings(
+                new Http2Settings()
+                    .setMaxConcurrentStreams(STREAMS_MAX)
+                    .setInitialWindowSize(WINDOW))
+            .setHttp2ConnectionWindowSize(WINDOW)
+            .setPerFrameWebSocketCompressionSupported(false)
+            .setPerMessageWebSocketCompressionSupported(false)
+            .setTcpKeepAlive(true)
+            .setAcceptBacklog(gateway.backend().settings().tcpBacklog());
+    HttpServer server =
+        vertx
+            .createHttpServer(options)
+            .requestHandler(request -> HttpClientConnection.of(request).serve(request, router))
+            .invalidRequestHandler(HttpErrors::refuseInvalid);
+    return server
+        .listen(port, address.host())
+        .<Void>map(
+            listening -> {
+              port = listening.actualPort();
+              gateway.listensOn(port);
+              return null;
+            })
+        .recover(
+            failure ->
+                address.isOptional() ? Future.succeededFuture() : Future.failedFuture(failure));
+  }
+}

@@ -1,0 +1,380 @@
+package io.hydrion.server.http;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.execution.Worker;
+import io.hydrion.server.Backend;
+import io.hydrion.server.LocalConnection;
+import io.hydrion.server.resp.SessionAddresses;
+import io.hydrion.session.Session;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.EventLoop;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.socket.ChannelOutputShutdownEvent;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.util.ReferenceCountUtil;
+import io.vertx.core.Handler;
+import io.vertx.core.http.HttpConnection;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpVersion;
+import io.vertx.core.http.impl.HttpServerConnection;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The TCP connection of an HTTP client, from the moment it is accepted: the sessions that run its
+ * commands, and the time it may take to send a request. Belongs to its event loop.
+ */
+public final class HttpClientConnection extends ChannelDuplexHandler
+    implements LocalConnection.User {
+  /*
+   * A connection counts as a client, so it has a session from the start. HTTP/2 requests run
+   * concurrently; each that finds no idle session gets another one. Requests must not affect each
+   * other, so a session that a command has changed, by SELECT for example, is not used again.
+   */
+  /** How long a refused client may keep sending before its connection is closed. */
+  private static final long LINGER_MS = 2000;
+
+  /** How often to check whether a half-closed client has been sent its responses. */
+  private static final long ANSWER_CHECK_MS = 10;
+
+  private final Backend backend;
+  private final LoopWorkers workers;
+  private final Deque<LocalConnection> idle = new ArrayDeque<>();
+  private final Set<LocalConnection> busy = new HashSet<>();
+  private @Nullable ChannelHandlerContext context;
+  private @Nullable Channel channel;
+  private @Nullable Worker worker;
+  private @Nullable SessionAddresses addresses;
+  private @Nullable String refusal;
+  private boolean isRefused;
+  private int requests;
+  private volatile boolean hasRequests;
+
+  /** How many requests there have been. */
+  private long begun;
+
+  private @Nullable Future<?> timeoutCheck;
+
+  /** Serves the request that waits until the client reads earlier responses. */
+  private @Nullable Runnable deferred;
+
+  /** The session of the latest request that runs commands. */
+  private @Nullable LocalConnection current;
+
+  /** Whether responses may keep streaming until the client disconnects. */
+  private boolean isEndless;
+
+  /** When the server began waiting for input from the client; 0 if it is not waiting. */
+  private long waitingSinceNanos;
+
+  HttpClientConnection(Backend backend, LoopWorkers workers) {
+    this.backend = backend;
+    this.workers = workers;
+  }
+
+  /** The connection that a request arrived on. */
+  public static HttpClientConnection of(HttpServerRequest request) {
+    return of(request.connection());
+  }
+
+  static HttpClientConnection of(HttpConnection connection) {
+    return requireNonNull(
+        ((HttpServerConnection) connection)
+            .channelHandlerContext()
+            .pipeline()
+            .get(HttpClientConnection.class));
+  }
+
+  // ---- the TCP connection
+
+  @Override
+  public void channelActive(ChannelHandlerContext ctx) {
+    context = ctx;
+    channel = ctx.channel();
+    channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+    worker = workers.of(ctx.channel().eventLoop());
+    addresses = SessionAddresses.of(ctx.channel());
+    refusal = admit();
+    waitingSinceNanos = System.nanoTime();
+    checkLater(ctx, timeoutNanos());
+    ctx.fireChannelActive();
+  }
+
+  @Override
+  public void channelRead(ChannelHandlerContext ctx, Object message) {
+    if (refusal == null && !isRefused) {
+      ctx.fireChannelRead(message);
+      return;
+    }
+    ReferenceCountUtil.release(message);
+    if (!isRefused) {
+      isRefused = true;
+      byte[] response = HttpErrors.closing("503 Service Unavailable", String.valueOf(refusal));
+      ctx.writeAndFlush(Unpooled.wrappedBuffer(response)).addListener(any -> ctx.channel().close());
+    }
+  }
+
+  /** Ignores what the client still sends: it gets an error, and then the connection closes. */
+  void refuse() {
+    isRefused = true;
+  }
+
+  /** A connection closed with input unread is reset, and the client may never see the error. */
+  @Override
+  public void close(ChannelHandlerContext ctx, ChannelPromise promise) {
+    if (isRefused && ctx.channel() instanceof SocketChannel socket && !socket.isOutputShutdown()) {
+      socket.shutdownOutput();
+      var unused =
+          ctx.executor().schedule(() -> ctx.close(promise), LINGER_MS, TimeUnit.MILLISECONDS);
+    } else {
+      ctx.close(promise);
+    }
+  }
+
+  /** A half-closed client still gets its responses. */
+  @Override
+  public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+    if (event == ChannelInputShutdownEvent.INSTANCE) {
+      closeWhenAnswered(ctx, -1);
+    } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
+      ctx.close(); // a write has failed
+    } else {
+      ctx.fireUserEventTriggered(event);
+    }
+  }
+
+  /**
+   * Closes the connection once all received requests are answered. There is no way to tell whether
+   * a half-closed client is still reading, so neither commands nor incomplete requests wait for it.
+   *
+   * @param begunBefore {@link #begun} at the last check if the connection was idle then, else -1;
+   *     it also looks idle for a moment between two pipelined requests
+   */
+  private void closeWhenAnswered(ChannelHandlerContext ctx, long begunBefore) {
+    boolean isIdle =
+        deferred == null && ctx.channel().isWritable() && (requests == 0 || waitingSinceNanos != 0);
+    Session.Halt halt = current == null ? Session.Halt.NONE : current.session().halt();
+    if (isEndless || halt == Session.Halt.BLOCKED || halt == Session.Halt.POSTPONED) {
+      ctx.close();
+    } else if (isIdle && begun == begunBefore) {
+      ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(sent -> ctx.channel().close());
+    } else if (ctx.channel().isActive()) {
+      long seen = isIdle ? begun : -1;
+      var unused =
+          ctx.executor()
+              .schedule(() -> closeWhenAnswered(ctx, seen), ANSWER_CHECK_MS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext ctx) {
+    idle.forEach(LocalConnection::close);
+    idle.clear();
+    busy.forEach(LocalConnection::close);
+    busy.clear();
+    deferred = null;
+    if (timeoutCheck != null) {
+      timeoutCheck.cancel(false);
+    }
+    ctx.fireChannelInactive();
+  }
+
+  /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
+  @Override
+  public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+    if (cause instanceof IOException) {
+      ctx.close();
+    } else {
+      ctx.fireExceptionCaught(cause);
+    }
+  }
+
+  @Override
+  public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+    ctx.fireChannelWritabilityChanged();
+    if (deferred != null && ctx.channel().isWritable()) {
+      ctx.executor().execute(this::serveDeferred);
+    }
+  }
+
+  private void serveDeferred() {
+    if (deferred != null) {
+      deferred.run();
+    }
+  }
+
+  /** Closes the connection when the client keeps the server waiting for too long. */
+  private void check(ChannelHandlerContext ctx) {
+    if (!ctx.channel().isActive()) {
+      return;
+    }
+    long timeout = timeoutNanos();
+    long waited = waitingSinceNanos == 0 ? 0 : System.nanoTime() - waitingSinceNanos;
+    if (waited >= timeout) {
+      ctx.close();
+    } else {
+      checkLater(ctx, timeout - waited);
+    }
+  }
+
+  private void checkLater(ChannelHandlerContext ctx, long nanos) {
+    timeoutCheck = ctx.executor().schedule(() -> check(ctx), nanos, TimeUnit.NANOSECONDS);
+  }
+
+  private long timeoutNanos() {
+    int seconds = backend.settings().httpTimeout();
+    return TimeUnit.SECONDS.toNanos(seconds == 0 ? Integer.MAX_VALUE : seconds);
+  }
+
+  // ---- its requests
+
+  /**
+   * Serves a request once the client reads the earlier responses, so that those of a pipeline
+   * cannot pile up. HTTP/2 limits the number of requests itself.
+   */
+  void serve(HttpServerRequest request, Handler<HttpServerRequest> router) {
+    Channel socket = requireNonNull(channel);
+    if (socket.isWritable() || request.version() == HttpVersion.HTTP_2) {
+      router.handle(request);
+      return;
+    }
+    request.pause();
+    deferred =
+        () -> {
+          deferred = null;
+          serve(request, router);
+          if (deferred == null) {
+            request.resume();
+          }
+        };
+  }
+
+  /** A request has begun; {@link #end} follows. */
+  void begin(HttpVersion version) {
+    requests++;
+    begun++;
+    hasRequests = true;
+    waitingSinceNanos = 0;
+    isEndless |= version == HttpVersion.HTTP_2; // where a stream ends, not the connection
+  }
+
+  /** Notes that the response keeps streaming until the client disconnects. */
+  public void expectNoEnd() {
+    isEndless = true;
+  }
+
+  /** The server waits for more of a request's body. */
+  void awaitBody() {
+    waitingSinceNanos = System.nanoTime();
+  }
+
+  /** The body of a request is complete. */
+  void bodyReceived() {
+    waitingSinceNanos = 0;
+  }
+
+  /** A request has been answered, or given up. */
+  void end() {
+    if (--requests == 0) {
+      hasRequests = false;
+      waitingSinceNanos = System.nanoTime();
+    }
+  }
+
+  /** Runs a step on the connection's event loop: at once when called by it. */
+  public void execute(Runnable step) {
+    EventLoop loop = requireNonNull(channel).eventLoop();
+    if (loop.inEventLoop()) {
+      step.run();
+    } else {
+      loop.execute(step);
+    }
+  }
+
+  // ---- its sessions
+
+  /** A session for one request; null when there are too many clients. */
+  @Nullable LocalConnection acquire() {
+    if (idle.isEmpty()) {
+      admit();
+    }
+    current = idle.poll();
+    if (current != null) {
+      busy.add(current);
+    }
+    return current;
+  }
+
+  /** Takes back what {@link #acquire} has returned. */
+  void release(LocalConnection session, boolean isReusable) {
+    if (current == session) {
+      current = null;
+    }
+    if (!busy.remove(session)) {
+      return; // closed with the connection
+    }
+    if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
+      session.session().queryCapacity = 0;
+      idle.push(session);
+    } else {
+      session.close();
+    }
+  }
+
+  private @Nullable String admit() {
+    return backend
+        .admission()
+        .admit(requireNonNull(addresses).isLoopback(), () -> idle.add(newSession(this)));
+  }
+
+  /** A session for a stream of messages, which its user closes; null as above. */
+  public @Nullable LocalConnection open(LocalConnection.User user) {
+    LocalConnection[] session = new LocalConnection[1];
+    backend
+        .admission()
+        .admit(requireNonNull(addresses).isLoopback(), () -> session[0] = newSession(user));
+    return session[0];
+  }
+
+  private LocalConnection newSession(LocalConnection.User user) {
+    SessionAddresses from = requireNonNull(addresses);
+    LocalConnection session =
+        new LocalConnection(
+            backend,
+            requireNonNull(worker),
+            requireNonNull(channel).eventLoop(),
+            from.remote(),
+            from.local(),
+            from.isLoopback(),
+            user);
+    session.limitReplies(backend.settings().httpMaxBodySize());
+    return session;
+  }
+
+  @Override
+  public boolean isBusy() {
+    return hasRequests;
+  }
+
+  /** Messages have no place in a response; a command that subscribes is refused afterwards. */
+  @Override
+  public void send(byte[] messages) {}
+
+  /** Closes the connection at once: Vert.x would first send what the client may never read. */
+  @Override
+  public void closed() {
+    requireNonNull(context).close();
+  }
+}

@@ -1,0 +1,123 @@
+package io.hydrion.server.http;
+
+import io.hydrion.config.Transport;
+import io.hydrion.server.Backend;
+import io.hydrion.util.io.ListenAddress;
+import io.hydrion.util.io.OsErrors;
+import io.netty.channel.epoll.Epoll;
+import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.VertxOptions;
+import io.vertx.core.file.FileSystemOptions;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** The HTTP port of a server. Thread-safe. */
+public final class HttpGateway implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(HttpGateway.class);
+
+  private final Backend backend;
+  private final LoopWorkers workers;
+  private final Function<HttpGateway, Routes> routes;
+  private final Vertx vertx;
+  private volatile int port;
+  private Future<String> deployment = Future.failedFuture("not started");
+
+  private HttpGateway(Backend backend, Function<HttpGateway, Routes> routes) {
+    this.routes = routes;
+    this.backend = backend;
+    workers = new LoopWorkers(backend);
+    boolean usesEpoll = backend.settings().transport() != Transport.NIO && Epoll.isAvailable();
+    vertx =
+        Vertx.builder()
+            .with(options(backend))
+            .withTransport(
+                new AcceptTransport(usesEpoll, () -> new HttpClientConnection(backend, workers)))
+            .build();
+  }
+
+  private static VertxOptions options(Backend backend) {
+    return new VertxOptions()
+        .setEventLoopPoolSize(backend.settings().ioThreads())
+        .setBlockedThreadCheckInterval(1)
+        .setBlockedThreadCheckIntervalUnit(TimeUnit.HOURS)
+        .setFileSystemOptions(
+            new FileSystemOptions()
+                .setClassPathResolvingEnabled(false)
+                .setFileCachingEnabled(false));
+  }
+
+  /**
+   * Serves HTTP on the addresses of the RESP port.
+   *
+   * @param port 0 for any free one
+   * @throws IOException when it cannot listen there
+   */
+  public static HttpGateway start(Backend backend, int port, Function<HttpGateway, Routes> routes)
+      throws IOException {
+    HttpGateway gateway = new HttpGateway(backend, routes);
+    try {
+      gateway.listen(port == 0 ? -1 : port).toCompletionStage().toCompletableFuture().join();
+    } catch (CompletionException e) {
+      gateway.close();
+      Throwable cause = e.getCause() == null ? e : e.getCause();
+      throw new IOException(
+          "Failed listening on port " + port + " (HTTP): " + OsErrors.reason(cause), e);
+    }
+    LOG.info("HTTP port: {}", gateway.port());
+    backend.settings().onChange("bind", settings -> gateway.relisten());
+    return gateway;
+  }
+
+  private synchronized Future<String> listen(int wanted) {
+    List<ListenAddress> addresses =
+        backend.settings().bind().stream().map(ListenAddress::of).toList();
+    deployment =
+        vertx.deployVerticle(
+            () -> new EventLoopServer(this, addresses, wanted),
+            new DeploymentOptions().setInstances(backend.settings().ioThreads()));
+    return deployment;
+  }
+
+  /** Moves the port to other addresses without waiting: a request may have asked for it. */
+  private synchronized @Nullable String relisten() {
+    deployment
+        .compose(vertx::undeploy)
+        .onComplete(
+            any ->
+                listen(port)
+                    .onFailure(
+                        failure -> LOG.warn("HTTP port {}: {}", port, failure.getMessage())));
+    return null;
+  }
+
+  public Backend backend() {
+    return backend;
+  }
+
+  Routes routes() {
+    return routes.apply(this);
+  }
+
+  void listensOn(int actualPort) {
+    port = actualPort;
+  }
+
+  public int port() {
+    return port;
+  }
+
+  /** Closes all connections, and ends the event loops. */
+  @Override
+  public void close() {
+    vertx.close().toCompletionStage().toCompletableFuture().join();
+    workers.retire();
+  }
+}

@@ -1,0 +1,37 @@
+package io.hydrion.server.http;
+
+import io.hydrion.execution.Worker;
+import io.hydrion.server.Backend;
+import io.netty.channel.EventLoop;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** The worker of each event loop, created when the loop gets its first client. Thread-safe. */
+final class LoopWorkers {
+  /** How long one client's commands run before the others of the loop get their turn. */
+  private static final long TURN_NS_MAX = 2_000_000;
+
+  private final Backend backend;
+  private final Map<EventLoop, Worker> workers = new ConcurrentHashMap<>();
+
+  LoopWorkers(Backend backend) {
+    this.backend = backend;
+  }
+
+  /** The worker of a loop; only the loop itself may use it. */
+  Worker of(EventLoop loop) {
+    return workers.computeIfAbsent(
+        loop,
+        any -> {
+          Worker worker = backend.newWorker();
+          worker.setTurnNsMax(TURN_NS_MAX);
+          return worker;
+        });
+  }
+
+  /** Retires all workers, once their loops have ended. */
+  void retire() {
+    workers.values().forEach(Worker::retire);
+    workers.clear();
+  }
+}

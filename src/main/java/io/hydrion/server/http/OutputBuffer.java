@@ -1,0 +1,232 @@
+package io.hydrion.server.http;
+
+import io.hydrion.memory.BufferPool;
+import io.hydrion.util.Bytes;
+import io.netty.buffer.Unpooled;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.internal.buffer.BufferInternal;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.Base64;
+
+/** A growable byte buffer for writing JSON and RESP. */
+public final class OutputBuffer {
+  private static final byte[] HEX = Bytes.of("0123456789abcdef");
+
+  /** U+FFFD, which replaces what is not UTF-8. */
+  private static final byte[] REPLACEMENT = {(byte) 0xef, (byte) 0xbf, (byte) 0xbd};
+
+  private byte[] bytes;
+  private int length;
+
+  public OutputBuffer(int capacity) {
+    bytes = Bytes.EMPTY;
+    reserve(capacity);
+  }
+
+  public int length() {
+    return length;
+  }
+
+  /** The array whose first {@link #length} bytes have been written; valid until more are. */
+  public byte[] array() {
+    return bytes;
+  }
+
+  /** Ends the use, so that a large array can be reused. */
+  public void release() {
+    bytes = BufferPool.release(bytes);
+  }
+
+  public Buffer toBuffer() {
+    return BufferInternal.buffer(Unpooled.wrappedBuffer(bytes, 0, length));
+  }
+
+  public byte[] toBytes() {
+    return Bytes.copy(bytes, 0, length);
+  }
+
+  private void reserve(long more) {
+    if (bytes.length - length < more) {
+      long wanted = Math.max(length + more, Math.min(bytes.length * 2L, Integer.MAX_VALUE - 128));
+      byte[] grown = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) wanted);
+      if (grown == null) {
+        throw new HttpException(503, "OOM no memory for a message of this size");
+      }
+      System.arraycopy(bytes, 0, grown, 0, length);
+      BufferPool.release(bytes);
+      bytes = grown;
+    }
+  }
+
+  public OutputBuffer add(char ascii) {
+    reserve(1);
+    bytes[length++] = (byte) ascii;
+    return this;
+  }
+
+  public OutputBuffer add(String ascii) {
+    int count = ascii.length();
+    reserve(count);
+    for (int i = 0; i < count; i++) {
+      bytes[length + i] = (byte) ascii.charAt(i);
+    }
+    length += count;
+    return this;
+  }
+
+  public OutputBuffer add(byte[] a) {
+    return add(a, 0, a.length);
+  }
+
+  OutputBuffer add(Buffer buffer) {
+    reserve(buffer.length());
+    buffer.getBytes(bytes, length);
+    length += buffer.length();
+    return this;
+  }
+
+  public OutputBuffer add(byte[] a, int off, int len) {
+    reserve(len);
+    System.arraycopy(a, off, bytes, length, len);
+    length += len;
+    return this;
+  }
+
+  // ---- JSON
+
+  /** A string in quotes; bytes that are not UTF-8 are replaced. */
+  public OutputBuffer string(byte[] a, int off, int len) {
+    reserve(len + 2L);
+    bytes[length++] = '"';
+    int end = off + len;
+    int from = off; // what has not been copied yet
+    for (int i = off; i < end; ) {
+      byte b = a[i];
+      if (b >= ' ' && b != '"' && b != '\\') {
+        i++;
+        continue;
+      }
+      int n = b < 0 ? characterLength(a, i, end) : 0;
+      if (n == 0) {
+        add(a, from, i - from);
+        if (b < 0) {
+          add(REPLACEMENT);
+        } else {
+          escape(b);
+        }
+        from = i + 1;
+      }
+      i += Math.max(n, 1);
+    }
+    return add(a, from, end - from).add('"');
+  }
+
+  public OutputBuffer string(String text) {
+    byte[] utf8 = Bytes.utf8(text);
+    return string(utf8, 0, utf8.length);
+  }
+
+  /** A string in quotes, in Base64. */
+  public OutputBuffer base64(byte[] a, int off, int len) {
+    return add('"').add(Base64.getEncoder().encode(Bytes.copy(a, off, len))).add('"');
+  }
+
+  private void escape(int b) {
+    switch (b) {
+      case '"', '\\' -> add('\\').add((char) b);
+      case '\n' -> add("\\n");
+      case '\r' -> add("\\r");
+      case '\t' -> add("\\t");
+      default -> add("\\u00").add((char) HEX[b >> 4]).add((char) HEX[b & 15]);
+    }
+  }
+
+  /** How many bytes a character beyond ASCII has; 0 when it is not valid UTF-8. */
+  private static int characterLength(byte[] a, int at, int end) {
+    int first = a[at] & 0xff;
+    int n = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
+    if (first < 0xc2 || first > 0xf4 || end - at < n) {
+      return 0;
+    }
+    for (int i = 1; i < n; i++) {
+      if ((a[at + i] & 0xc0) != 0x80) {
+        return 0;
+      }
+    }
+    int second = a[at + 1] & 0xff;
+    boolean isValid =
+        switch (first) {
+          case 0xe0 -> second >= 0xa0;
+          case 0xed -> second < 0xa0; // no surrogates
+          case 0xf0 -> second >= 0x90;
+          case 0xf4 -> second < 0x90;
+          default -> true;
+        };
+    return isValid ? n : 0;
+  }
+
+  // ---- RESP
+
+  /** A bulk string. */
+  public OutputBuffer bulk(byte[] a, int off, int len) {
+    reserve(len + 16L);
+    bytes[length++] = '$';
+    length = Bytes.putDecimal(bytes, length, len);
+    newline();
+    System.arraycopy(a, off, bytes, length, len);
+    length += len;
+    newline();
+    return this;
+  }
+
+  public OutputBuffer bulk(byte[] a) {
+    return bulk(a, 0, a.length);
+  }
+
+  private void newline() {
+    bytes[length++] = '\r';
+    bytes[length++] = '\n';
+  }
+
+  /** A command with these arguments. */
+  public OutputBuffer command(String... arguments) {
+    int start = beginArray();
+    for (String argument : arguments) {
+      bulk(Bytes.utf8(argument));
+    }
+    endArray(start, arguments.length);
+    return this;
+  }
+
+  /** Whether the arguments of the command at an offset begin with any of these, ignoring case. */
+  public boolean beginsWithAny(int command, String[] lowerCaseResp) {
+    int at = Bytes.indexOf(bytes, command, length, '\n') + 1;
+    for (String resp : lowerCaseResp) {
+      int count = resp.length();
+      if (bytes[at + 1] == resp.charAt(1)
+          && length - at >= count
+          && Bytes.equalIgnoreCase(bytes, at, count, resp)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Begins an array whose size is not known yet; returns what {@link #endArray} needs. */
+  public int beginArray() {
+    return add("*0\r\n").length;
+  }
+
+  /** Ends what {@link #beginArray} has begun: its size goes in front of the elements. */
+  public void endArray(int start, int count) {
+    int more = Bytes.decimalLength(count) - 1;
+    if (more > 0) {
+      reserve(more);
+      System.arraycopy(bytes, start, bytes, start + more, length - start);
+      length += more;
+    }
+    int at = Bytes.putDecimal(bytes, start - 3, count);
+    bytes[at] = '\r';
+    bytes[at + 1] = '\n';
+  }
+}

@@ -1,0 +1,87 @@
+package io.hydrion.server.http;
+
+import io.hydrion.util.Bytes;
+import io.vertx.ext.web.handler.HttpException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A command as a path: {@code /set/key/value?EX=100}. The body, if any, follows the path's
+ * arguments, and the query's names and values follow the body.
+ */
+public final class PathCommand {
+  private final OutputBuffer command = new OutputBuffer(256);
+  private int count;
+
+  private PathCommand() {}
+
+  /**
+   * Returns the command in RESP.
+   *
+   * @param path starts with a slash; percent-encoded, as is the query
+   */
+  public static OutputBuffer parse(String path, @Nullable String query, byte[] body) {
+    PathCommand parsed = new PathCommand();
+    int start = parsed.command.beginArray();
+    parsed.addSplit(path.substring(1), '/');
+    if (body.length > 0) {
+      parsed.add(body);
+    }
+    if (query != null) {
+      parsed.addQuery(query);
+    }
+    parsed.command.endArray(start, parsed.count);
+    return parsed.command;
+  }
+
+  private void add(byte[] argument) {
+    command.bulk(argument);
+    count++;
+  }
+
+  private void addSplit(String text, char separator) {
+    int from = 0;
+    for (int to; (to = text.indexOf(separator, from)) >= 0; from = to + 1) {
+      add(decode(text.substring(from, to), false));
+    }
+    add(decode(text.substring(from), false));
+  }
+
+  /** An option without a value, such as {@code ?NX}, is one argument. */
+  private void addQuery(String query) {
+    for (String parameter : query.split("&")) {
+      int equals = parameter.indexOf('=');
+      String name = equals < 0 ? parameter : parameter.substring(0, equals);
+      if (!name.isEmpty() && !name.equals("_token")) {
+        add(decode(name, true));
+        if (equals >= 0 && equals < parameter.length() - 1) {
+          add(decode(parameter.substring(equals + 1), true));
+        }
+      }
+    }
+  }
+
+  /** Decodes percent escapes to bytes, which need not be UTF-8. */
+  public static byte[] decode(String text, boolean plusIsBlank) {
+    if (text.indexOf('%') < 0 && !(plusIsBlank && text.indexOf('+') >= 0)) {
+      return Bytes.utf8(text);
+    }
+    byte[] raw = Bytes.utf8(text);
+    int length = 0;
+    for (int i = 0; i < raw.length; i++) {
+      byte b = raw[i];
+      if (b == '%') {
+        int high = raw.length - i > 2 ? Character.digit(raw[i + 1], 16) : -1;
+        int low = raw.length - i > 2 ? Character.digit(raw[i + 2], 16) : -1;
+        if (high < 0 || low < 0) {
+          throw new HttpException(400, "ERR malformed percent escape in the path");
+        }
+        b = (byte) (high << 4 | low);
+        i += 2;
+      } else if (b == '+' && plusIsBlank) {
+        b = ' ';
+      }
+      raw[length++] = b;
+    }
+    return Bytes.copy(raw, 0, length);
+  }
+}

@@ -1,0 +1,41 @@
+package io.hydrion.server.http;
+
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.RoutingContext;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Starts responses of server-sent events. Their heartbeats are comments, which keep proxies from
+ * closing a quiet stream and reveal clients that have gone.
+ */
+public final class ServerSentEvents {
+  private ServerSentEvents() {}
+
+  /**
+   * Sends the headers, and then heartbeats until the response ends. A client that does not read
+   * gets none, so they cannot pile up.
+   *
+   * @param isAlive is asked before each heartbeat
+   */
+  public static void begin(RoutingContext context, HttpGateway gateway, BooleanSupplier isAlive) {
+    HttpServerResponse response = context.response();
+    HttpClientConnection.of(context.request()).expectNoEnd();
+    response
+        .setChunked(true)
+        .putHeader("content-type", "text/event-stream")
+        .putHeader("cache-control", "no-cache")
+        .writeHead();
+    long intervalMs = gateway.backend().settings().httpHeartbeatInterval();
+    Vertx vertx = context.vertx();
+    long timer =
+        vertx.setPeriodic(
+            intervalMs,
+            any -> {
+              if (isAlive.getAsBoolean() && !response.ended() && !response.writeQueueFull()) {
+                response.write(":\n\n");
+              }
+            });
+    context.addEndHandler(any -> vertx.cancelTimer(timer));
+  }
+}

@@ -1,0 +1,263 @@
+package io.hydrion.server.http.routes;
+
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.Bytes;
+import io.vertx.ext.web.handler.HttpException;
+
+/**
+ * Turns commands in JSON into RESP: each is an array of strings, numbers and booleans. Strings with
+ * raw bytes beyond ASCII are taken as they are.
+ */
+final class JsonCommandParser {
+  private static final char END = '\0';
+
+  /** The argument limit for all commands of a request; each takes more memory than its JSON. */
+  private static final int ARGUMENTS_MAX = 1_000_000;
+
+  private final byte[] json;
+  private final OutputBuffer commands;
+  private int at;
+  private int arguments;
+
+  private JsonCommandParser(byte[] json) {
+    this.json = json;
+    commands = new OutputBuffer(json.length + 64);
+  }
+
+  /** Parses one command, an array. */
+  static OutputBuffer command(byte[] json) {
+    JsonCommandParser parser = new JsonCommandParser(json);
+    parser.command();
+    parser.end();
+    return parser.commands;
+  }
+
+  /**
+   * Parses an array of commands.
+   *
+   * @param commands what precedes them
+   * @return how many there are
+   */
+  static int commands(byte[] json, OutputBuffer commands, boolean isTransaction) {
+    JsonCommandParser parser = new JsonCommandParser(json, commands);
+    int count = 0;
+    parser.expect('[');
+    if (parser.peek() != ']') {
+      do {
+        int start = commands.length();
+        parser.command();
+        RefusedCommands.check(commands, start, isTransaction);
+        count++;
+      } while (parser.skip(','));
+    }
+    parser.expect(']');
+    parser.end();
+    return count;
+  }
+
+  private JsonCommandParser(byte[] json, OutputBuffer commands) {
+    this.json = json;
+    this.commands = commands;
+  }
+
+  private void command() {
+    expect('[');
+    int start = commands.beginArray();
+    int count = 0;
+    do {
+      argument();
+      count++;
+    } while (skip(','));
+    expect(']');
+    commands.endArray(start, count);
+  }
+
+  private void argument() {
+    if (++arguments > ARGUMENTS_MAX) {
+      throw new HttpException(413, "ERR a request has more than " + ARGUMENTS_MAX + " arguments");
+    }
+    char next = peek();
+    if (next == '"') {
+      at++;
+      string();
+    } else if (next == '-' || isDigit(next)) {
+      number();
+    } else if (!word("true") && !word("false")) {
+      throw expected("a string, a number or a boolean");
+    }
+  }
+
+  // ---- strings
+
+  /** The rest of a string; copied at once unless it has escapes. */
+  private void string() {
+    int start = at;
+    skipPlain();
+    if (at < json.length && json[at] == '"') {
+      commands.bulk(json, start, at++ - start);
+      return;
+    }
+    OutputBuffer text = new OutputBuffer(2 * (at - start) + 64).add(json, start, at - start);
+    while (at < json.length && json[at] != '"') {
+      if (json[at] != '\\') {
+        throw expected("no control character in a string");
+      }
+      at++;
+      escape(text);
+      int from = at;
+      skipPlain();
+      text.add(json, from, at - from);
+    }
+    if (at == json.length) {
+      throw expected("the end of a string");
+    }
+    at++;
+    commands.bulk(text.toBytes());
+  }
+
+  /** Skips characters that stand for themselves. */
+  private void skipPlain() {
+    while (at < json.length && isPlain(json[at])) {
+      at++;
+    }
+  }
+
+  private static boolean isPlain(byte b) {
+    return b != '"' && b != '\\' && (b < 0 || b >= ' ');
+  }
+
+  private void escape(OutputBuffer text) {
+    char escape = at < json.length ? (char) json[at++] : END;
+    switch (escape) {
+      case '"', '\\', '/' -> text.add(escape);
+      case 'b' -> text.add('\b');
+      case 'f' -> text.add('\f');
+      case 'n' -> text.add('\n');
+      case 'r' -> text.add('\r');
+      case 't' -> text.add('\t');
+      case 'u' -> unicode(text);
+      default -> throw expected("an escape that JSON has");
+    }
+  }
+
+  /** Half a surrogate pair becomes U+FFFD. */
+  private void unicode(OutputBuffer text) {
+    char first = hex();
+    if (!Character.isSurrogate(first)) {
+      text.add(Bytes.utf8(String.valueOf(first)));
+      return;
+    }
+    boolean isPair =
+        Character.isHighSurrogate(first)
+            && at + 6 <= json.length
+            && json[at] == '\\'
+            && json[at + 1] == 'u';
+    if (isPair) {
+      int back = at;
+      at += 2;
+      char second = hex();
+      if (Character.isLowSurrogate(second)) {
+        text.add(Bytes.utf8(new String(new char[] {first, second})));
+        return;
+      }
+      at = back;
+    }
+    text.add(Bytes.utf8("\ufffd"));
+  }
+
+  private char hex() {
+    int value = 0;
+    for (int i = 0; i < 4; i++) {
+      int digit = at < json.length ? Character.digit(json[at], 16) : -1;
+      if (digit < 0) {
+        throw expected("four hexadecimal digits");
+      }
+      value = value << 4 | digit;
+      at++;
+    }
+    return (char) value;
+  }
+
+  // ---- numbers and words
+
+  /** A number, whose text becomes the argument. */
+  private void number() {
+    int start = at;
+    at += json[at] == '-' ? 1 : 0;
+    if (at < json.length && json[at] == '0') {
+      at++;
+    } else {
+      digits();
+    }
+    if (at < json.length && json[at] == '.') {
+      at++;
+      digits();
+    }
+    if (at < json.length && (json[at] | 0x20) == 'e') {
+      at++;
+      at += at < json.length && (json[at] == '+' || json[at] == '-') ? 1 : 0;
+      digits();
+    }
+    commands.bulk(json, start, at - start);
+  }
+
+  private void digits() {
+    int start = at;
+    while (at < json.length && isDigit((char) json[at])) {
+      at++;
+    }
+    if (at == start) {
+      throw expected("a digit");
+    }
+  }
+
+  private static boolean isDigit(char c) {
+    return c >= '0' && c <= '9';
+  }
+
+  private boolean word(String word) {
+    if (json.length - at < word.length()
+        || !Bytes.equal(json, at, Bytes.of(word), 0, word.length())) {
+      return false;
+    }
+    commands.bulk(json, at, word.length());
+    at += word.length();
+    return true;
+  }
+
+  // ---- structure
+
+  /** The next character after white space; NUL at the end. */
+  private char peek() {
+    while (at < json.length) {
+      byte b = json[at];
+      if (b != ' ' && b != '\n' && b != '\r' && b != '\t') {
+        return (char) b;
+      }
+      at++;
+    }
+    return END;
+  }
+
+  private boolean skip(char wanted) {
+    boolean found = peek() == wanted;
+    at += found ? 1 : 0;
+    return found;
+  }
+
+  private void expect(char wanted) {
+    if (!skip(wanted)) {
+      throw expected("'" + wanted + "'");
+    }
+  }
+
+  private void end() {
+    if (peek() != END || at < json.length) {
+      throw expected("nothing more");
+    }
+  }
+
+  private HttpException expected(String what) {
+    return new HttpException(400, "ERR invalid JSON: expected " + what + " at byte " + at);
+  }
+}

@@ -1,0 +1,194 @@
+package io.hydrion.server.http.routes;
+
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.Bytes;
+import java.util.Arrays;
+
+/**
+ * Turns replies in RESP into JSON, as Upstash's clients expect them: strings, numbers, null and
+ * arrays; a map becomes a flat array.
+ */
+final class JsonReplyWriter {
+  private final byte[] replies;
+  private final OutputBuffer out;
+  private final boolean isBase64;
+  private int at;
+
+  /** The number of elements remaining in each open array. */
+  private int[] open = new int[8];
+
+  private int depth;
+
+  /**
+   * @param replies whole replies
+   * @param isBase64 whether strings are encoded in Base64; a status OK never is
+   */
+  JsonReplyWriter(byte[] replies, OutputBuffer out, boolean isBase64) {
+    this.replies = replies;
+    this.out = out;
+    this.isBase64 = isBase64;
+  }
+
+  boolean hasNext() {
+    return at < replies.length;
+  }
+
+  /** Whether the next reply is an error. */
+  boolean isError() {
+    return replies[at] == '-' || replies[at] == '!';
+  }
+
+  /** Whether the next reply is this status. */
+  boolean isStatus(String text) {
+    int end = at + 1 + text.length();
+    return replies[at] == '+'
+        && end < replies.length
+        && replies[end] == '\r'
+        && Bytes.equal(replies, at + 1, Bytes.of(text), 0, text.length());
+  }
+
+  /** Skips a status. */
+  void skipLine() {
+    int unused = line();
+  }
+
+  /** Enters an array, whose elements are then the next replies. */
+  void enterArray() {
+    skipLine();
+  }
+
+  /** Writes the next reply as an object with the field {@code result} or {@code error}. */
+  void writeNext() {
+    if (isError()) {
+      out.add("{\"error\":");
+      errorText();
+    } else {
+      out.add("{\"result\":");
+      writeValue();
+    }
+    out.add('}');
+  }
+
+  /** The text of the next reply, which is a one-line error. */
+  String error() {
+    int start = at + 1;
+    return Bytes.string(replies, start, line() - start);
+  }
+
+  /** Writes the next reply without an object around it; nested arrays take no stack. */
+  void writeValue() {
+    do {
+      if (!beginsArray()) {
+        scalar();
+        endArrays();
+      }
+    } while (depth > 0);
+  }
+
+  /** Begins an array that has elements. */
+  private boolean beginsArray() {
+    int each =
+        switch (replies[at]) {
+          case '*', '~', '>' -> 1;
+          case '%' -> 2;
+          default -> 0;
+        };
+    if (each == 0) {
+      return false;
+    }
+    int start = at;
+    int count = count() * each;
+    if (count <= 0) {
+      at = start;
+      return false;
+    }
+    if (depth == open.length) {
+      open = Arrays.copyOf(open, depth * 2);
+    }
+    open[depth++] = count;
+    out.add('[');
+    return true;
+  }
+
+  /** After an element: a comma, or the ends of the arrays that are complete. */
+  private void endArrays() {
+    while (depth > 0 && --open[depth - 1] == 0) {
+      depth--;
+      out.add(']');
+    }
+    if (depth > 0) {
+      out.add(',');
+    }
+  }
+
+  private void scalar() {
+    switch (replies[at]) {
+      case ':' -> {
+        int start = at + 1;
+        out.add(replies, start, line() - start);
+      }
+      case '$', '=' -> bulk();
+      case '-', '!' -> errorText();
+      case '_' -> {
+        skipLine();
+        out.add("null");
+      }
+      case '#' -> {
+        out.add(replies[at + 1] == 't' ? "true" : "false");
+        skipLine();
+      }
+      case '*', '~', '>', '%' -> out.add(count() < 0 ? "null" : "[]");
+      default -> { // a status, a real or a big number
+        boolean isOk = depth == 0 && isStatus("OK");
+        int start = at + 1;
+        string(start, line() - start, isBase64 && !isOk);
+      }
+    }
+  }
+
+  private void bulk() {
+    int skipped = replies[at] == '=' ? 4 : 0; // the format of a verbatim string
+    int n = count();
+    if (n < 0) {
+      out.add("null");
+    } else {
+      string(at + skipped, n - skipped, isBase64);
+      at += n + 2;
+    }
+  }
+
+  private void errorText() {
+    if (replies[at] == '!') {
+      int n = count();
+      string(at, n, false);
+      at += n + 2;
+    } else {
+      int start = at + 1;
+      string(start, line() - start, false);
+    }
+  }
+
+  private void string(int off, int len, boolean encoded) {
+    if (encoded) {
+      out.base64(replies, off, len);
+    } else {
+      out.string(replies, off, len);
+    }
+  }
+
+  /** The number in the line of a header. */
+  private int count() {
+    int start = at + 1;
+    return (int) Bytes.parseLong(replies, start, line() - start);
+  }
+
+  /** Moves past a line; returns where its text ends. */
+  private int line() {
+    int end = at;
+    while (replies[end] != '\r') {
+      end++;
+    }
+    at = end + 2;
+    return end;
+  }
+}

@@ -1,0 +1,133 @@
+package io.hydrion.server.http.routes;
+
+import io.hydrion.protocol.RespReader;
+import io.hydrion.server.Backend;
+import io.hydrion.server.LocalConnection;
+import io.hydrion.server.http.HttpAuthenticator;
+import io.hydrion.server.http.HttpClientConnection;
+import io.hydrion.server.http.HttpErrors;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.ServerSentEvents;
+import io.hydrion.session.OutputBufferLimiter;
+import io.hydrion.util.Bytes;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A streaming response that carries what a subscriber or a monitoring client receives, as
+ * server-sent events. An event's data is the message, its parts separated by commas.
+ */
+final class MessageStream implements LocalConnection.User {
+  /** Every line terminator that browsers accept; a message could otherwise forge events. */
+  private static final Pattern LINE_END = Pattern.compile("\r\n|\r|\n");
+
+  private final RoutingContext context;
+  private final HttpGateway gateway;
+  private final HttpServerResponse response;
+  private final HttpClientConnection connection;
+  private final LocalConnection session;
+  private final OutputBufferLimiter outputGuard;
+  private final AtomicLong unsentBytes = new AtomicLong();
+
+  MessageStream(RoutingContext context, HttpGateway gateway) {
+    this.context = context;
+    this.gateway = gateway;
+    response = context.response();
+    connection = HttpClientConnection.of(context.request());
+    LocalConnection opened = connection.open(this);
+    if (opened == null) {
+      throw new HttpException(503, "ERR max number of clients reached");
+    }
+    session = opened;
+    session.session().login(HttpAuthenticator.userOf(context));
+    Backend backend = gateway.backend();
+    outputGuard =
+        new OutputBufferLimiter(
+            session.session(),
+            backend.environment().sessions(),
+            backend.settings(),
+            backend.environment().clock());
+    connection.expectNoEnd();
+    context.addEndHandler(any -> session.close());
+  }
+
+  /** Runs the command that starts the messages; an error is the response. */
+  void open(OutputBuffer command) {
+    session
+        .call(command.toBytes())
+        .whenComplete((replies, failure) -> connection.execute(() -> begin(replies)));
+  }
+
+  private void begin(byte @Nullable [] replies) {
+    if (replies == null || replies.length == 0) {
+      HttpErrors.send(response, 503, "ERR the client has been closed");
+    } else if (replies[0] == '-') {
+      HttpErrors.send(response, 400, Bytes.string(replies, 1, replies.length - 3));
+    } else if (!response.closed()) {
+      ServerSentEvents.begin(context, gateway, this::canWrite);
+      unsentBytes.addAndGet(replies.length);
+      write(replies);
+    }
+  }
+
+  // ---- messages, from any thread
+
+  @Override
+  public void send(byte[] messages) {
+    if (!session.session().isCutOff()) {
+      unsentBytes.addAndGet(messages.length);
+      connection.execute(() -> write(messages));
+    }
+  }
+
+  /** Drops the pending output of a client that is being disconnected. */
+  @Override
+  public long pendingBytes() {
+    return session.session().isCutOff() ? 0 : unsentBytes.get();
+  }
+
+  @Override
+  public void closed() {
+    connection.closed();
+  }
+
+  /** Whether the client still gets messages; closes it when it does not read them. */
+  private boolean canWrite() {
+    if (outputGuard.cutsOff(unsentBytes.get())) {
+      connection.closed();
+    }
+    return !session.session().isCutOff() && !response.closed();
+  }
+
+  private void write(byte[] messages) {
+    if (!canWrite()) {
+      return;
+    }
+    OutputBuffer events = new OutputBuffer(messages.length + 64);
+    RespReader reader = new RespReader(messages, messages.length);
+    while (reader.hasNext()) {
+      String text = text(reader.next());
+      events
+          .add("data: ")
+          .add(Bytes.utf8(LINE_END.matcher(text).replaceAll("\ndata: ")))
+          .add("\n\n");
+    }
+    response.write(events.toBuffer()).onComplete(any -> unsentBytes.addAndGet(-messages.length));
+    gateway.backend().environment().clientMemory().update(session.session());
+  }
+
+  private static String text(@Nullable Object message) {
+    return message instanceof List<?> parts
+        ? parts.stream().map(MessageStream::text).collect(Collectors.joining(","))
+        : message instanceof byte[] bytes
+            ? new String(bytes, java.nio.charset.StandardCharsets.UTF_8)
+            : "OK".equals(message) ? "\"OK\"" : String.valueOf(message);
+  }
+}

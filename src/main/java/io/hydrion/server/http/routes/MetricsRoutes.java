@@ -1,0 +1,88 @@
+package io.hydrion.server.http.routes;
+
+import io.hydrion.config.Settings;
+import io.hydrion.protocol.RespReader;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpErrors;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.Routes;
+import io.hydrion.util.Bytes;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * {@code /metrics}: the server's statistics for Prometheus. They come from the replies of INFO,
+ * SLOWLOG and LATENCY.
+ */
+public final class MetricsRoutes implements Routes {
+  private static final String TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
+  private final HttpGateway gateway;
+
+  public MetricsRoutes(HttpGateway gateway) {
+    this.gateway = gateway;
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.get("/metrics").method(HttpMethod.HEAD).handler(this::metrics);
+  }
+
+  private void metrics(RoutingContext context) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    exchange.run(
+        new OutputBuffer(256)
+            .command("INFO", "everything")
+            .command("SLOWLOG", "LEN")
+            .command("SLOWLOG", "GET", "1")
+            .command("LATENCY", "LATEST"),
+        replies -> exchange.respond(200, TYPE, Buffer.buffer(text(replies))));
+  }
+
+  private String text(byte[] replies) {
+    RespReader reader = new RespReader(replies, replies.length);
+    Object reply = reader.next();
+    if (!(reply instanceof byte[] info)) {
+      String why = reply instanceof RespReader.ReplyError error ? error.message() : "ERR no INFO";
+      throw new HttpException(HttpErrors.status(why), why);
+    }
+    PrometheusText out = new PrometheusText();
+    out.gauge("up", "1");
+    out.gauge("start_time_seconds", Long.toString(gateway.backend().startMillis() / 1000));
+    InfoMetrics.add(Bytes.string(info), out);
+    if (reader.next() instanceof Long length) {
+      out.gauge("slowlog_length", length.toString());
+    }
+    if (reader.next() instanceof List<?> slowest && !slowest.isEmpty()) {
+      addSlowCommand((List<?>) slowest.getFirst(), out);
+    }
+    if (reader.next() instanceof List<?> spikes) {
+      spikes.forEach(spike -> addSpike((List<?>) spike, out));
+    }
+    Settings settings = gateway.backend().settings();
+    out.gauge("config_maxclients", Integer.toString(settings.maxclients()));
+    out.gauge("config_maxmemory", Long.toUnsignedString(settings.maxmemory()));
+    return out.toString();
+  }
+
+  /** The newest entry of the slow log: id, time, microseconds. */
+  private static void addSlowCommand(List<? extends @Nullable Object> entry, PrometheusText out) {
+    double seconds = (Long) entry.get(2) / 1e6;
+    out.gauge("slowlog_last_id", String.valueOf(entry.get(0)));
+    out.gauge("last_slow_execution_duration_seconds", Double.toString(seconds));
+  }
+
+  /** An event of the latency monitor: name, time, milliseconds. */
+  private static void addSpike(List<? extends @Nullable Object> event, PrometheusText out) {
+    String name = Bytes.string((byte[]) event.get(0));
+    double seconds = (Long) event.get(2) / 1e3;
+    out.gauge("latency_spike_last", String.valueOf(event.get(1)), "event_name", name);
+    out.gauge("latency_spike_duration_seconds", Double.toString(seconds), "event_name", name);
+  }
+}

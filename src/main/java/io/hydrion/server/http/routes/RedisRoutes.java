@@ -1,0 +1,185 @@
+package io.hydrion.server.http.routes;
+
+import static io.hydrion.server.http.routes.RefusedCommands.NOT_ONE_REPLY_EACH;
+
+import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.PathCommand;
+import io.hydrion.server.http.Routes;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Redis commands over HTTP, as Upstash's clients send them: one command, a pipeline or a
+ * transaction as JSON, or a command as a path.
+ */
+public final class RedisRoutes implements Routes {
+  /** How a client wants its replies. */
+  private enum Format {
+    JSON,
+    BASE64,
+    RESP
+  }
+
+  private final HttpGateway gateway;
+
+  public RedisRoutes(HttpGateway gateway) {
+    this.gateway = gateway;
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.post("/").handler(this::command);
+    router.post("/pipeline").handler(this::pipeline);
+    router.post("/multi-exec").handler(this::transaction);
+  }
+
+  /** Commands as paths; comes last, since it takes any path. */
+  public void mountPaths(Router router) {
+    router.route("/*").handler(this::path);
+  }
+
+  private void command(RoutingContext context) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    exchange.body(body -> runOne(exchange, JsonCommandParser.command(body)));
+  }
+
+  private void path(RoutingContext context) {
+    HttpServerRequest request = context.request();
+    HttpMethod method = request.method();
+    if (method != HttpMethod.GET
+        && method != HttpMethod.HEAD
+        && method != HttpMethod.POST
+        && method != HttpMethod.PUT) {
+      throw new HttpException(405);
+    }
+    Exchange exchange = Exchange.begin(context, gateway);
+    exchange.body(
+        body -> runOne(exchange, PathCommand.parse(request.path(), request.query(), body)));
+  }
+
+  private static void runOne(Exchange exchange, OutputBuffer command) {
+    RefusedCommands.check(command, 0, false);
+    Format format = format(exchange.request());
+    exchange.run(
+        command,
+        replies -> {
+          OutputBuffer out = new OutputBuffer(replies.length + 64);
+          JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
+          if (!writer.hasNext()) {
+            throw new HttpException(400, NOT_ONE_REPLY_EACH);
+          }
+          int status = writer.isError() ? 400 : 200;
+          if (format == Format.RESP) {
+            exchange.respond(status, "application/octet-stream", out.add(replies).toBuffer());
+            return;
+          }
+          writer.writeNext();
+          if (writer.hasNext()) {
+            throw new HttpException(400, NOT_ONE_REPLY_EACH);
+          }
+          exchange.respondJson(status, out);
+        });
+  }
+
+  private void pipeline(RoutingContext context) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    Format format = format(exchange.request());
+    exchange.body(
+        body -> {
+          OutputBuffer commands = new OutputBuffer(body.length + Math.min(body.length, 16_384));
+          int count = JsonCommandParser.commands(body, commands, false);
+          exchange.run(commands, replies -> respond(exchange, format, replies, count));
+        });
+  }
+
+  private static void respond(Exchange exchange, Format format, byte[] replies, int count) {
+    OutputBuffer out = new OutputBuffer(replies.length + 16 * count + 64);
+    if (format == Format.RESP) {
+      exchange.respond(200, "application/octet-stream", out.add(replies).toBuffer());
+      return;
+    }
+    JsonReplyWriter writer = new JsonReplyWriter(replies, out, format == Format.BASE64);
+    out.add('[');
+    if (writeAll(writer, out) != count) {
+      throw new HttpException(400, NOT_ONE_REPLY_EACH);
+    }
+    exchange.respondJson(200, out.add(']'));
+  }
+
+  private static int writeAll(JsonReplyWriter writer, OutputBuffer out) {
+    int written = 0;
+    for (; writer.hasNext(); written++) {
+      if (written > 0) {
+        out.add(',');
+      }
+      writer.writeNext();
+    }
+    return written;
+  }
+
+  private void transaction(RoutingContext context) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    boolean isBase64 = format(exchange.request()) == Format.BASE64;
+    exchange.body(
+        body -> {
+          OutputBuffer commands = new OutputBuffer(body.length + 64).command("MULTI");
+          int count = JsonCommandParser.commands(body, commands, true);
+          exchange.run(
+              commands,
+              replies -> {
+                String refusal = refusal(replies, count);
+                exchange.run(
+                    new OutputBuffer(32).command(refusal == null ? "EXEC" : "DISCARD"),
+                    outcome -> respondToTransaction(exchange, isBase64, refusal, outcome));
+              });
+        });
+  }
+
+  /** Why a transaction cannot run, although all its commands have been sent; null: it can. */
+  private static @Nullable String refusal(byte[] replies, int count) {
+    JsonReplyWriter reader = new JsonReplyWriter(replies, new OutputBuffer(0), false);
+    for (int i = -1; i < count; i++) {
+      if (!reader.hasNext()) {
+        return NOT_ONE_REPLY_EACH;
+      } else if (reader.isError()) {
+        return reader.error();
+      } else if (!reader.isStatus(i < 0 ? "OK" : "QUEUED")) {
+        return RefusedCommands.NOT_IN_TRANSACTION;
+      }
+      reader.skipLine();
+    }
+    return null;
+  }
+
+  private static void respondToTransaction(
+      Exchange exchange, boolean isBase64, @Nullable String refusal, byte[] outcome) {
+    OutputBuffer out = new OutputBuffer(outcome.length + 64);
+    JsonReplyWriter writer = new JsonReplyWriter(outcome, out, isBase64);
+    if (refusal != null || writer.isError()) {
+      throw new HttpException(400, refusal != null ? refusal : writer.error());
+    }
+    writer.enterArray();
+    out.add('[');
+    int unused = writeAll(writer, out);
+    exchange.respondJson(200, out.add(']'));
+  }
+
+  private static Format format(HttpServerRequest request) {
+    @Nullable String format = request.getHeader("upstash-response-format");
+    boolean isBase64 = "base64".equalsIgnoreCase(request.getHeader("upstash-encoding"));
+    if (format == null || format.equalsIgnoreCase("json")) {
+      return isBase64 ? Format.BASE64 : Format.JSON;
+    } else if (!format.equalsIgnoreCase("resp2")) {
+      throw new HttpException(400, "ERR upstash-response-format is neither json nor resp2");
+    } else if (isBase64) {
+      throw new HttpException(400, "ERR upstash-encoding does not apply to resp2");
+    }
+    return Format.RESP;
+  }
+}

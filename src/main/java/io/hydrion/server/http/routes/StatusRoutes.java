@@ -1,0 +1,74 @@
+package io.hydrion.server.http.routes;
+
+import io.hydrion.server.Backend;
+import io.hydrion.server.http.HttpErrors;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.Routes;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.Objects;
+
+/**
+ * Endpoints for probes and tools: liveness, readiness and the OpenAPI page. Also serves a page on
+ * which people can run commands and browse keys.
+ */
+public final class StatusRoutes implements Routes {
+  /** The page is one file, talks to this server only, and cannot be framed. */
+  private static final String OWN_ONLY =
+      "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src"
+          + " 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
+
+  private final Backend backend;
+
+  public StatusRoutes(HttpGateway gateway) {
+    backend = gateway.backend();
+  }
+
+  @Override
+  public void mount(Router router) {
+    router
+        .get("/health")
+        .method(HttpMethod.HEAD)
+        .handler(context -> respond(context, "{\"status\":\"ok\"}"));
+    router.get("/ready").method(HttpMethod.HEAD).handler(this::ready);
+    router
+        .get("/openapi.json")
+        .method(HttpMethod.HEAD)
+        .handler(context -> respond(context, "openapi.json", "application/json"));
+    router
+        .get("/")
+        .method(HttpMethod.HEAD)
+        .handler(
+            context -> {
+              context.response().putHeader("content-security-policy", OWN_ONLY);
+              respond(context, "index.html", "text/html; charset=utf-8");
+            });
+  }
+
+  private void ready(RoutingContext context) {
+    String error = backend.unavailable().get();
+    if (error != null) {
+      HttpErrors.send(context.response(), 503, error);
+    } else {
+      respond(context, "{\"status\":\"ready\"}");
+    }
+  }
+
+  private static void respond(RoutingContext context, String json) {
+    context.response().putHeader("content-type", "application/json").end(json);
+  }
+
+  private static void respond(RoutingContext context, String resource, String type) {
+    try (InputStream in = StatusRoutes.class.getResourceAsStream(resource)) {
+      byte[] page = Objects.requireNonNull(in).readAllBytes();
+      context.response().putHeader("content-type", type).end(Buffer.buffer(page));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

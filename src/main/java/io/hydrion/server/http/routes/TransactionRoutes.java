@@ -1,0 +1,119 @@
+package io.hydrion.server.http.routes;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.hydrion.server.http.Exchange;
+import io.hydrion.server.http.HttpErrors;
+import io.hydrion.server.http.HttpGateway;
+import io.hydrion.server.http.JsonBody;
+import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.Routes;
+import io.hydrion.util.Bytes;
+import io.vertx.ext.web.Router;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * {@code POST /v1/execute}: GET and SET commands that run atomically. The results are the values
+ * read and written; a missing one is an empty string.
+ */
+public final class TransactionRoutes implements Routes {
+  /** Reads before it writes, so that nothing is changed when a read fails. */
+  private static final String SCRIPT =
+      """
+      local written, results = {}, {}
+      for i, key in ipairs(KEYS) do
+        if ARGV[i] ~= '' then
+          written[key] = string.sub(ARGV[i], 2)
+        end
+        results[i] = written[key] or redis.pcall('GET', key) or ''
+        if type(results[i]) == 'table' then return results[i] end
+      end
+      for i, key in ipairs(KEYS) do
+        if ARGV[i] ~= '' then redis.call('SET', key, results[i]) end
+      end
+      return results
+      """;
+
+  /** A command; its operand is empty for GET, and for SET an equals sign and the value. */
+  private record Operation(byte[] key, byte[] operand) {}
+
+  private final HttpGateway gateway;
+
+  public TransactionRoutes(HttpGateway gateway) {
+    this.gateway = gateway;
+  }
+
+  @Override
+  public void mount(Router router) {
+    router.post("/v1/execute").handler(this::execute);
+  }
+
+  private void execute(RoutingContext context) {
+    Exchange exchange = Exchange.begin(context, gateway);
+    exchange.body(
+        body -> {
+          List<Operation> operations = parse(body);
+          if (operations.isEmpty()) {
+            exchange.respondJson(200, new OutputBuffer(16).add("{\"results\":[]}"));
+          } else {
+            exchange.run(script(operations), replies -> respond(exchange, replies));
+          }
+        });
+  }
+
+  private static List<Operation> parse(byte[] body) {
+    JsonNode commands = JsonBody.object(body).path("commands");
+    if (!commands.isArray()) {
+      throw new HttpException(400, "ERR commands must be an array");
+    }
+    List<Operation> operations = new ArrayList<>();
+    for (JsonNode command : commands) {
+      operations.add(parse(command));
+    }
+    return operations;
+  }
+
+  private static Operation parse(JsonNode command) {
+    byte[] key = Bytes.utf8(text(command, "key"));
+    return switch (command.path("cmd_type").asText()) {
+      case "GET" -> new Operation(key, Bytes.EMPTY);
+      case "SET" -> new Operation(key, Bytes.utf8("=" + text(command, "value")));
+      default -> throw new HttpException(400, "unknown command");
+    };
+  }
+
+  private static String text(JsonNode command, String field) {
+    JsonNode value = command.path(field);
+    if (!value.isValueNode() || value.isNull()) {
+      throw new HttpException(400, "ERR " + field + " must be a string");
+    }
+    return JsonBody.text(value);
+  }
+
+  private static OutputBuffer script(List<Operation> operations) {
+    OutputBuffer command = new OutputBuffer(1024);
+    int start = command.beginArray();
+    command.bulk(Bytes.of("EVAL")).bulk(Bytes.of(SCRIPT));
+    command.bulk(Bytes.of(Integer.toString(operations.size())));
+    operations.forEach(each -> command.bulk(each.key));
+    operations.forEach(each -> command.bulk(each.operand));
+    command.endArray(start, 3 + 2 * operations.size());
+    return command;
+  }
+
+  private static void respond(Exchange exchange, byte[] replies) {
+    OutputBuffer out = new OutputBuffer(replies.length + 64);
+    JsonReplyWriter writer = new JsonReplyWriter(replies, out, false);
+    if (writer.isError()) {
+      String error = writer.error();
+      int status = error.startsWith("ERR ACL failure") ? 403 : HttpErrors.status(error);
+      exchange.respondJson(status, HttpErrors.body(error));
+    } else {
+      out.add("{\"results\":");
+      writer.writeValue();
+      exchange.respondJson(200, out.add('}'));
+    }
+  }
+}

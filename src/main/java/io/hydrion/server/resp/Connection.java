@@ -1,0 +1,829 @@
+package io.hydrion.server.resp;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.protocol.ReplySink;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.ReplicaAckTracker;
+import io.hydrion.server.Backend;
+import io.hydrion.session.ClientOutput;
+import io.hydrion.session.OutputBufferLimiter;
+import io.hydrion.session.PendingReplies;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.ChannelPromise;
+import io.netty.channel.EventLoop;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
+import io.netty.channel.unix.UnixChannel;
+import java.io.IOException;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** One client's socket: passes received bytes to the dispatcher and sends replies. */
+final class Connection extends ChannelInboundHandlerAdapter implements ClientOutput, ReplySink {
+  /*
+   * A read is copied once, from Netty's buffer into the loop's scratch array, and parsed and run
+   * there. Only an incomplete command at its end moves to an array that belongs to the connection,
+   * which then takes further reads until the command is complete.
+   *
+   * If a client's commands have run for long, or have produced large replies, the rest of its input
+   * waits for the loop's next round, and nothing is read from it until then: so one client's
+   * pipeline cannot keep the others waiting.
+   *
+   * Messages from other threads (publish, monitor, a served blocking command) are queued and
+   * written by the connection's own loop, so that they never split a reply.
+   *
+   * Replies to writes are held until the append log has the changes, and so are all later replies,
+   * which must stay in order; commands keep running until HELD_MAX bytes of replies are held.
+   *
+   * Replies that wait for replicas do so in the ReplyQueue, because they may still become errors.
+   */
+  private static final Logger LOG = LogManager.getLogger(Connection.class);
+
+  /** Arrays of the connection smaller than this are kept when empty. */
+  private static final int KEPT_MAX = 32 * 1024;
+
+  private static final int QUERY_BUFFER_MAX = Integer.MAX_VALUE - 128;
+
+  /** A large value is sent in pieces of this size, which stay in the processor's cache. */
+  private static final int PIECE_BYTES = 256 * 1024;
+
+  /** Up to this size, replies waiting for the end of the current read are not counted. */
+  private static final int UNCOUNTED_MAX = 64 * 1024;
+
+  /** A client's turn ends once it has produced this many bytes of replies. */
+  private static final int TURN_REPLIES_MAX = 1024 * 1024;
+
+  /** A halted client is not read from once it has this much input waiting. */
+  private static final int HALTED_MAX = 64 * 1024;
+
+  /** A client's commands do not run while this many bytes of its replies wait for the log. */
+  private static final int HELD_MAX = 1024 * 1024;
+
+  /**
+   * A message from another thread, whether it is still wanted when its turn comes, and the log
+   * position and the replicas it waits for.
+   */
+  private record Message(
+      byte[] bytes,
+      BooleanSupplier wanted,
+      long position,
+      @Nullable PendingReplies unconfirmed,
+      @Nullable Runnable sent) {}
+
+  private final Backend backend;
+  private final LoopContext loop;
+  private final Channel channel;
+  private final Session session;
+  private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
+  private final AtomicLong messageBytes = new AtomicLong();
+  private final AtomicBoolean scheduled = new AtomicBoolean();
+  private byte[] pending = new byte[0];
+  private int pendingFrom;
+  private int pendingTo;
+  private final ReadAllocator reads = new ReadAllocator();
+  private long turnReplies;
+
+  /** Commands have been received that run in the loop's next round. */
+  private boolean unfinished;
+
+  /** The client has closed its sending side. */
+  private boolean ended;
+
+  /** The log position that unsent replies wait for; 0: none. */
+  private long awaited;
+
+  /** The client gets this server's changes, among which there is no place for replies. */
+  private boolean isReplica;
+
+  /** No commands run and nothing is read until replies have been sent. */
+  private boolean stalled;
+
+  private final OutputBufferLimiter outputGuard;
+
+  /**
+   * Replies among which some are still to come from other nodes, or wait for replicas; null: there
+   * never were any.
+   */
+  private volatile @Nullable ReplyQueue order;
+
+  /** See {@link #whenDrained}. */
+  private @Nullable Runnable onDrained;
+
+  private Connection(
+      Backend backend, LoopContext loop, Channel channel, SessionAddresses addresses) {
+    this.backend = backend;
+    this.loop = loop;
+    this.channel = channel;
+    session =
+        new Session(
+            backend.environment().sessions().nextId(),
+            this,
+            addresses.remote(),
+            addresses.local(),
+            addresses.isLoopback(),
+            addresses.isUnix(),
+            backend.environment().clock().millis());
+    outputGuard =
+        new OutputBufferLimiter(
+            session,
+            backend.environment().sessions(),
+            backend.settings(),
+            backend.environment().clock());
+    session.decoder().setBulkLengthMax(backend.settings().protoMaxBulkLen());
+    backend.admission().begin(session);
+    channel.config().setRecvByteBufAllocator(reads);
+  }
+
+  /** Creates a connection whose client is counted until the channel becomes inactive. */
+  static Connection begin(
+      Backend backend, LoopContext loop, Channel channel, SessionAddresses addresses) {
+    Connection connection = new Connection(backend, loop, channel, addresses);
+    backend.environment().sessions().add(connection.session);
+    return connection;
+  }
+
+  @Override
+  public void channelInactive(ChannelHandlerContext ctx) {
+    while (unfinished && session.halt() == Session.Halt.NONE) {
+      runTurn(); // the input before the end has been processed
+    }
+    session.closeAfterReply();
+    pending = BufferPool.release(pending);
+    pendingFrom = 0;
+    pendingTo = 0;
+    messages.clear();
+    if (order != null) {
+      order.clear();
+    }
+    session.queryCapacity = 0;
+    backend.clients().disconnected(session);
+  }
+
+  @Override
+  public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+    if (event == ChannelInputShutdownEvent.INSTANCE) {
+      ended = true;
+      closeIfEnded();
+    }
+  }
+
+  /**
+   * Closes the connection once the client has ended its input and all of that is processed; sends
+   * as many replies as possible.
+   */
+  private void closeIfEnded() {
+    if (ended && !unfinished) {
+      flush();
+      if (!isHeld() && !isExpecting()) {
+        channel.close();
+      }
+    }
+  }
+
+  @Override
+  public void channelRead(ChannelHandlerContext ctx, Object msg) {
+    ByteBuf in = (ByteBuf) msg;
+    int n = in.readableBytes();
+    loop.worker.stats().netInputBytes += n;
+    loop.worker.stats().reads++;
+    if (session.isClosing()) {
+      in.release();
+      return;
+    }
+    if (pendingTo == pendingFrom && session.halt() == Session.Halt.NONE) {
+      // Nothing is pending, so nothing is unfinished either.
+
+      byte[] scratch = loop.scratch(n);
+      in.getBytes(in.readerIndex(), scratch, 0, n);
+      in.release();
+      int consumed = run(scratch, 0, n);
+      if (consumed < n && !session.isClosing() && append(n - consumed)) {
+        System.arraycopy(scratch, consumed, pending, pendingTo, n - consumed);
+        pendingTo += n - consumed;
+      }
+      session.queryBytes = pendingTo - pendingFrom;
+      if (unfinished) {
+        continueLater();
+      }
+    } else {
+      try {
+        if (!append(n)) {
+          return;
+        }
+        in.getBytes(in.readerIndex(), pending, pendingTo, n);
+      } finally {
+        in.release();
+      }
+      pendingTo += n;
+      checkQueryBuffer(); // a command that has become too long does not run either
+      if (session.isCutOff()) {
+        return;
+      }
+      runPending();
+    }
+    reads.record(n, session.decoder().declaredLength());
+    checkQueryBuffer();
+  }
+
+  /** Makes room for more bytes after the pending ones; false when there is no memory. */
+  private boolean append(int more) {
+    int length = pendingTo - pendingFrom;
+
+    if (pending.length - pendingTo >= more) {
+      return true;
+    }
+    boolean fits = pending.length - length >= more && pendingFrom >= length;
+    byte[] target = fits ? pending : newQueryBuffer((long) length + more);
+    if (target == null) {
+      return false;
+    }
+    System.arraycopy(pending, pendingFrom, target, 0, length);
+    if (!fits) {
+      BufferPool.release(pending);
+      pending = target;
+    }
+    pendingFrom = 0;
+    pendingTo = length;
+    return true;
+  }
+
+  /** An array for at least this many bytes; null when the client has been closed instead. */
+  private byte @Nullable [] newQueryBuffer(long needed) {
+    int size = Math.clamp(session.decoder().bufferLength(0, needed), 1024, QUERY_BUFFER_MAX);
+    // Nothing is allocated by a declared length, but an idle array of that length saves copies.
+    byte[] idle =
+        BufferPool.reuse(Math.clamp(session.decoder().declaredLength(), size, QUERY_BUFFER_MAX));
+    // No key is evicted for a request that will exceed the clients' allowance anyway.
+    if (idle == null
+        && Math.max(size, session.decoder().declaredLength())
+            < backend.environment().budget().allowanceMax()) {
+      boolean unused = backend.reclaimer().makeRoomOnHeap(loop.worker, size);
+    }
+    session.queryCapacity =
+        idle == null ? size : Math.max(size, session.decoder().declaredLength());
+    backend.environment().clientMemory().update(session);
+    if (session.isCutOff()) {
+      return null;
+    }
+    byte[] array = idle == null ? BufferPool.tryTake(size) : idle;
+    if (array == null || array.length < needed) {
+      LOG.warn("Closing client {}: no room for its query buffer", session.address());
+      session.cutOff();
+      channel.close();
+      return null;
+    }
+    return array;
+  }
+
+  /** Runs pending commands, unless they have to wait for the loop's next round. */
+  private void runPending() {
+    if (!unfinished) {
+      runTurn();
+      if (unfinished) {
+        continueLater();
+      }
+    }
+    session.queryBytes = pendingTo - pendingFrom;
+  }
+
+  private void continueLater() {
+    channel.config().setAutoRead(false);
+    loop.continueLater(this, channel.eventLoop());
+  }
+
+  /** Continues with what the loop's last round left. */
+  void continueTurn() {
+    if (!unfinished || session.isClosing() || stall()) {
+      return;
+    }
+    unfinished = false;
+    try {
+      runPending();
+      flush();
+      readOn();
+      closeIfEnded();
+    } catch (RuntimeException | Error e) {
+      channel.pipeline().fireExceptionCaught(e);
+    }
+  }
+
+  private void readOn() {
+    if (!unfinished && !ended && !stalled) {
+      boolean waits = session.halt() != Session.Halt.NONE;
+      channel.config().setAutoRead(!waits || pendingTo - pendingFrom <= HALTED_MAX);
+    }
+  }
+
+  /** Suspends commands while too many replies wait for the log. */
+  private boolean stall() {
+    ReplyQueue waiting = order;
+    boolean waits = awaited != 0 || (waiting != null && waiting.isHeld());
+    if (waits && !stalled && (pendingBytes() > HELD_MAX || (waiting != null && waiting.isFull()))) {
+      stalled = true;
+      channel.config().setAutoRead(false);
+    }
+    return stalled;
+  }
+
+  private void runTurn() {
+    unfinished = false;
+    if (session.halt() == Session.Halt.NONE && pendingTo > pendingFrom) {
+      pendingFrom = run(pending, pendingFrom, pendingTo);
+    }
+    if (pendingFrom == pendingTo) {
+      pendingFrom = 0;
+      pendingTo = 0;
+      if (pending.length >= KEPT_MAX) {
+        pending = BufferPool.release(pending);
+        session.queryCapacity = 0;
+      }
+    }
+  }
+
+  private int run(byte[] bytes, int from, int to) {
+    writeMessages();
+    Worker worker = loop.worker;
+    RespWriter out = worker.out();
+    out.setSink(this);
+    turnReplies = 0;
+    isReplica = session.peer() == Session.Peer.REPLICA;
+    int consumed;
+    try {
+      consumed = backend.dispatcher().process(session, worker, bytes, from, to);
+    } finally {
+      try {
+        if (out.length() > 0) {
+          write(out.bytes(), out.length());
+        }
+      } finally {
+        out.clear(); // the next client's replies go there
+      }
+    }
+    if (session.isClosing()) {
+      finish();
+    }
+    unfinished = worker.isTurnOver() && consumed < to && session.halt() == Session.Halt.NONE;
+    return consumed;
+  }
+
+  /** Takes replies while more are being written. */
+  @Override
+  public void take(byte[] bytes, int length) {
+    write(bytes, length);
+    countReplies(length);
+  }
+
+  /** Declines when the reply may still have to be replaced by an error. */
+  @Override
+  public boolean takeWith(byte[] bytes, int length, byte[] value, int offset, int valueLength) {
+    CommandSpec command = loop.worker.running();
+    if (command == null
+        || !command.has(CommandFlags.READONLY)
+        || isReplica
+        || isExpecting()
+        || backend.environment().conditions().holdsReplies()) {
+      return false;
+    }
+    write(bytes, length);
+    for (int done = 0; done < valueLength && !session.isCutOff(); done += PIECE_BYTES) {
+      int n = Math.min(PIECE_BYTES, valueLength - done);
+      ByteBuf piece = channel.alloc().directBuffer(n).writeBytes(value, offset + done, n);
+      if (done + n < valueLength || isExpecting()) {
+        write(piece, channel.voidPromise());
+      } else { // checked and sent together with the line end that follows
+        enqueue(piece, channel.voidPromise());
+      }
+    }
+    countReplies((long) length + valueLength);
+    return true;
+  }
+
+  private void countReplies(long bytes) {
+    turnReplies += bytes;
+    if (turnReplies >= TURN_REPLIES_MAX) {
+      loop.worker.endTurn();
+    }
+  }
+
+  private void write(byte[] bytes, int length) {
+    if (session.isCutOff()) {
+      return;
+    }
+    if (isReplica) {
+      refuseReply(Bytes.copy(bytes, 0, length));
+      return;
+    }
+    awaited = Math.max(awaited, loop.worker.effects().takePosition());
+    ByteBuf buffer = channel.alloc().directBuffer(length);
+    buffer.writeBytes(bytes, 0, length);
+    write(buffer, channel.voidPromise(), loop.worker.takeUnconfirmed());
+  }
+
+  private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies unconfirmed) {
+    if (unconfirmed == null || confirmations().isConfirmed(unconfirmed)) {
+      write(buffer, promise);
+    } else {
+      order().hold(buffer, promise, unconfirmed);
+      checkOutput(pendingBytes());
+    }
+  }
+
+  /** Closes the connection of a replica that has sent a command with a reply. */
+  private void refuseReply(byte[] reply) {
+    CommandSpec command = loop.worker.running();
+    String name = command == null ? "?" : command.fullName();
+    if (reply[0] == '-') {
+      LOG.warn(
+          "== CRITICAL == This master is sending an error to its replica: '{}' after processing the"
+              + " command '{}'",
+          Bytes.string(reply).strip(),
+          name);
+    }
+    LOG.warn(
+        "Replica generated a reply to command '{}', disconnecting it: addr={}",
+        name,
+        session.address());
+    dropHeld();
+  }
+
+  private ReplicaAckTracker confirmations() {
+    return backend.replication().confirmations();
+  }
+
+  private ReplyQueue order() {
+    ReplyQueue current = order;
+    if (current == null) {
+      current = new ReplyQueue();
+      order = current;
+    }
+    return current;
+  }
+
+  /** Asks replicas to confirm what the latest replies tell of. */
+  private void awaitReplicas() {
+    PendingReplies newest = order == null ? null : order.takeHeld();
+    if (newest != null) {
+      confirmations()
+          .await(newest, isConfirmed -> execute(() -> confirm(newest.offset(), isConfirmed)));
+    }
+  }
+
+  private void confirm(long offset, boolean isConfirmed) {
+    ReplyQueue current = order;
+    if (current != null && channel.isActive()) {
+      if (current.confirm(offset, isConfirmed, this::writeNow)) {
+        loop.sendLater(this, channel.eventLoop());
+        resumeStalled();
+      } else {
+        dropHeld();
+      }
+    }
+  }
+
+  /** What is told when a message has been sent. */
+  private ChannelPromise promise(@Nullable Runnable sent) {
+    return sent == null
+        ? channel.voidPromise()
+        : channel
+            .newPromise()
+            .addListener(
+                done -> {
+                  if (done.isSuccess()) {
+                    sent.run();
+                  }
+                });
+  }
+
+  private void write(ByteBuf buffer, ChannelPromise promise) {
+    if (order != null && !order.isEmpty()) {
+      order.add(buffer, promise);
+      checkOutput(pendingBytes());
+    } else {
+      writeNow(buffer, promise);
+    }
+  }
+
+  private void enqueue(ByteBuf buffer, ChannelPromise promise) {
+    loop.worker.stats().netOutputBytes += buffer.readableBytes();
+    channel.write(buffer, promise);
+  }
+
+  private void writeNow(ByteBuf buffer, ChannelPromise promise) {
+    enqueue(buffer, promise);
+    long waiting = pendingBytes();
+    checkOutput(waiting);
+    if (waiting > UNCOUNTED_MAX) {
+      if (outputGuard.limit().hardBytes() == 0) {
+        flush();
+      } else { // nothing is sent before it is known whether all of it may be
+        backend.environment().clientMemory().update(session);
+      }
+      loop.closeOrdered();
+    }
+  }
+
+  @Override
+  public @Nullable Place reserve() {
+    ReplyQueue current = order();
+    if (current.isFull()) {
+      return null;
+    }
+    loop.worker.out().drain(); // earlier replies come first
+    ReplyQueue.Item item = current.reserve(channel.voidPromise());
+    return reply -> {
+      if (channel.eventLoop().inEventLoop()) {
+        fill(item, reply);
+      } else {
+        execute(() -> fill(item, reply));
+      }
+    };
+  }
+
+  /** Sends a reply that has come from another node, and those that had to wait for it. */
+  private void fill(ReplyQueue.Item item, byte[] reply) {
+    ReplyQueue current = order;
+    if (current != null && channel.isActive()) {
+      current.fill(item, Unpooled.wrappedBuffer(reply), this::writeNow);
+      loop.sendLater(this, channel.eventLoop());
+      if (current.isEmpty()) {
+        closeIfEnded();
+      }
+    }
+  }
+
+  /** Whether replies are still to come from other nodes, or wait for replicas. */
+  private boolean isExpecting() {
+    return order != null && !order.isEmpty();
+  }
+
+  /** Closes the connection once the replies written so far have been sent. */
+  private void finish() {
+    if (session.isCutOff()) {
+      channel.close();
+      return;
+    }
+    write(Unpooled.EMPTY_BUFFER, channel.newPromise().addListener(ChannelFutureListener.CLOSE));
+    flush();
+  }
+
+  @Override
+  public void channelReadComplete(ChannelHandlerContext ctx) {
+    loop.sendLater(this, channel.eventLoop());
+  }
+
+  /**
+   * Sends the written replies, or holds them until the log has the changes that they acknowledge.
+   */
+  void flush() {
+    if (session.isCutOff()) {
+      return; // it is about to be closed, and gets nothing more
+    }
+    if (order != null && order.isHeld()) {
+      awaitReplicas();
+      boolean unused = stall();
+    }
+    if (awaited == 0 || loop.isAcknowledged(this, awaited, channel.eventLoop())) {
+      awaited = 0;
+      channel.flush();
+      loop.worker.stats().writes++;
+    } else {
+      boolean unused = stall();
+    }
+    backend.environment().clientMemory().update(session);
+  }
+
+  /** Whether {@link #flush} has held the latest replies. */
+  private boolean isHeld() {
+    return awaited != 0;
+  }
+
+  /** Sends held replies, and resumes what had to wait for that. */
+  void flushHeld() {
+    flush();
+    if (!isHeld()) {
+      resumeStalled();
+    }
+  }
+
+  private void resumeStalled() {
+    if (stalled) {
+      stalled = false;
+      if (unfinished) {
+        continueLater();
+      } else {
+        readOn();
+      }
+    }
+    closeIfEnded();
+  }
+
+  /** Closes the connection without sending held replies: their changes may be lost. */
+  void dropHeld() {
+    session.cutOff();
+    channel.close();
+  }
+
+  @Override
+  public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+    backend.environment().clientMemory().update(session);
+    Runnable task = onDrained;
+    if (task != null && channel.isWritable()) {
+      onDrained = null;
+      execute(task);
+    }
+  }
+
+  @Override
+  public void whenDrained(Runnable task) {
+    if (channel.isWritable()) {
+      execute(task); // after the messages that are still to be written
+    } else {
+      onDrained = task;
+    }
+  }
+
+  private void checkQueryBuffer() {
+    int waiting = pendingTo - pendingFrom;
+    if (waiting + session.queuedBytes() > backend.settings().clientQueryBufferLimit()) {
+      LOG.warn("Closing client {} that reached max query buffer length", session.address());
+      backend.environment().sessions().countClosedForInput();
+      session.cutOff();
+      channel.close();
+    } else if (session.halt() != Session.Halt.NONE && waiting > HALTED_MAX) {
+      channel.config().setAutoRead(false);
+    }
+  }
+
+  /** Closes a client that does not read its replies, by the limits of its class. */
+  void checkOutput() {
+    checkOutput(pendingBytes());
+  }
+
+  private void checkOutput(long bytes) {
+    if (channel.isActive() && outputGuard.cutsOff(bytes)) {
+      channel.eventLoop().execute(channel::close);
+    }
+  }
+
+  @Override
+  public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+    if (!(cause instanceof IOException)) {
+      LOG.error("connection {} failed", session.address(), cause);
+    }
+    ctx.close();
+  }
+
+  @Override
+  public void send(byte[] bytes) {
+    send(bytes, () -> true);
+  }
+
+  @Override
+  public void sendCopy(byte[] bytes, int length) {
+    if (!channel.eventLoop().inEventLoop()) {
+      ClientOutput.super.sendCopy(bytes, length);
+      return;
+    }
+    writeMessages();
+    if (channel.isActive() && !session.isCutOff()) {
+      write(
+          channel.alloc().directBuffer(length).writeBytes(bytes, 0, length), channel.voidPromise());
+      loop.sendLater(this, channel.eventLoop());
+    }
+  }
+
+  @Override
+  public void send(byte[] bytes, BooleanSupplier wanted) {
+    send(new Message(bytes, wanted, 0, null, null));
+  }
+
+  @Override
+  public void send(byte[] bytes, BooleanSupplier wanted, Runnable sent) {
+    send(new Message(bytes, wanted, 0, null, sent));
+  }
+
+  @Override
+  public void reply(byte[] bytes, long position, @Nullable PendingReplies unconfirmed) {
+    send(new Message(bytes, () -> true, position, unconfirmed, null));
+  }
+
+  private void send(Message message) {
+    if (session.isCutOff()) {
+      return;
+    }
+    messages.add(message);
+    messageBytes.addAndGet(message.bytes.length);
+    if (scheduled.compareAndSet(false, true)) {
+      execute(this::sendMessages);
+    }
+  }
+
+  private void sendMessages() {
+    scheduled.set(false);
+    writeMessages();
+    flush();
+  }
+
+  private void writeMessages() {
+    for (Message message; (message = messages.poll()) != null; ) {
+      messageBytes.addAndGet(-message.bytes.length);
+      if (channel.isActive() && !session.isCutOff() && message.wanted.getAsBoolean()) {
+        awaited = Math.max(awaited, message.position);
+        write(Unpooled.wrappedBuffer(message.bytes), promise(message.sent), message.unconfirmed);
+      }
+    }
+  }
+
+  /** Closes at once; called by the connection's own loop. */
+  void closeNow() {
+    session.closeAfterReply();
+    channel.close();
+  }
+
+  @Override
+  public void close(boolean gently) {
+    if (gently) {
+      execute(
+          () -> {
+            session.closeAfterReply();
+            finish();
+          });
+    } else if (channel.eventLoop().inEventLoop()) {
+      closeNow();
+    } else {
+      loop.orderClose(this);
+      execute(loop::closeOrdered);
+    }
+  }
+
+  @Override
+  public void resume() {
+    execute(
+        () -> {
+          if (session.resume()) {
+            runPending();
+            flush();
+            if (session.halt() == Session.Halt.NONE) {
+              readOn();
+            }
+          } else if (session.isClosing()) { // decided by a command on another thread
+            finish();
+          }
+        });
+  }
+
+  @Override
+  public long pendingBytes() {
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    ReplyQueue waiting = order;
+    return (buffer == null ? 0 : buffer.totalPendingWriteBytes())
+        + messageBytes.get()
+        + (waiting == null ? 0 : waiting.bytes());
+  }
+
+  @Override
+  public int pendingPieces() {
+    ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
+    return (buffer == null ? 0 : buffer.size()) + messages.size();
+  }
+
+  @Override
+  public int descriptor() {
+    return channel instanceof UnixChannel socket ? socket.fd().intValue() : -1;
+  }
+
+  @Override
+  public int ioThread() {
+    return loop.worker.stats().ioThread;
+  }
+
+  EventLoop eventLoop() {
+    return channel.eventLoop();
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    try {
+      channel.eventLoop().execute(task);
+    } catch (RejectedExecutionException e) {
+      // The loop has shut down with the server, and this connection with it.
+    }
+  }
+}

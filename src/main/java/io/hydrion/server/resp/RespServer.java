@@ -1,0 +1,352 @@
+package io.hydrion.server.resp;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.ForwardingTransport;
+import io.hydrion.cluster.bus.ClusterTls;
+import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.hydrion.execution.Worker;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.server.Backend;
+import io.hydrion.session.Session;
+import io.hydrion.util.io.Addresses;
+import io.hydrion.util.io.ListenAddress;
+import io.hydrion.util.io.OsErrors;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.PooledByteBufAllocator;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.ServerChannel;
+import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.EventExecutor;
+import io.netty.util.internal.PlatformDependent;
+import java.io.IOException;
+import java.net.BindException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** The listeners of the RESP port and their event loops. */
+public final class RespServer implements AutoCloseable {
+  private static final Logger LOG = LogManager.getLogger(RespServer.class);
+
+  /** How often clients are checked. */
+  private static final long CHECK_MILLIS = 1000;
+
+  private final Backend backend;
+  private final Settings settings;
+  private final Transports transport;
+  private final EventLoopGroup loops;
+
+  /** Accepts connections. This thread runs no commands, so a command may wait for it. */
+  private final EventLoopGroup acceptor;
+
+  private final Map<EventLoop, LoopContext> contexts = new IdentityHashMap<>();
+  private final List<Channel> listeners = new ArrayList<>();
+  private @Nullable Channel unixListener;
+  private @Nullable Path unixSocket;
+  private volatile int port;
+  private volatile @Nullable ClusterTls tls;
+
+  /** Creates the event loops; {@link #listen} starts accepting connections. */
+  public RespServer(Backend backend) {
+    this.backend = backend;
+    settings = backend.settings();
+    transport = Transports.of(settings.transport());
+    backend.environment().clientMemory().setAvailable(PlatformDependent.maxDirectMemory());
+    int threads = settings.ioThreads();
+    loops =
+        new MultiThreadIoEventLoopGroup(
+            threads, new DefaultThreadFactory("hydrion-io"), transport.handlers());
+    acceptor = acceptorBeside(loops, transport);
+    for (EventExecutor loop : loops) {
+      Worker worker = backend.newWorker();
+      worker.stats().ioThread = contexts.size();
+      contexts.put(
+          (EventLoop) loop,
+          new LoopContext(worker, backend.durability(), backend.environment().clock()));
+    }
+  }
+
+  /** The group of the accepting thread; if it cannot be created, the other group is closed. */
+  private static EventLoopGroup acceptorBeside(EventLoopGroup loops, Transports transport) {
+    boolean made = false;
+    try {
+      EventLoopGroup acceptor =
+          new MultiThreadIoEventLoopGroup(
+              1, new DefaultThreadFactory("hydrion-accept"), transport.handlers());
+      made = true;
+      return acceptor;
+    } finally {
+      if (!made) {
+        loops.shutdownGracefully(0, 2, TimeUnit.SECONDS);
+      }
+    }
+  }
+
+  /** Accepts connections on all configured addresses, the port and the Unix socket. */
+  public void listen(Config config, @Nullable ClusterTls clusterTls) throws IOException {
+    tls = clusterTls;
+    int wanted = config.port();
+    if (wanted != 0 || config.ephemeralPort()) {
+      listen(config.bind(), wanted);
+    }
+    String path = config.unixsocket();
+    if (path != null && !path.isEmpty()) {
+      listenUnix(config.resolve(path));
+    } else if (config.bind().isEmpty()) {
+      throw new IOException("Configured to not listen anywhere, exiting.");
+    }
+    settings.update("port", Integer.toString(port));
+
+    settings.onChange("bind", s -> relisten("Failed to bind to specified addresses."));
+    settings.onChange("port", s -> relisten("Unable to listen on this port. Check server logs."));
+    backend.timers().every(CHECK_MILLIS, this::checkClients);
+  }
+
+  private synchronized void listen(List<String> hosts, int wanted) throws IOException {
+    port = 0;
+    int proxyPort = settings.clusterEnabled() ? (int) settings.number("cluster-proxy-port") : 0;
+    for (String host : hosts) {
+      listen(ListenAddress.of(host), port != 0 ? port : wanted);
+      if (!listeners.isEmpty()) {
+        port = ((InetSocketAddress) listeners.getFirst().localAddress()).getPort();
+        if (proxyPort != 0) {
+          listen(ListenAddress.of(host), proxyPort);
+        }
+      }
+    }
+    if (listeners.isEmpty() && !hosts.isEmpty()) {
+      throw new IOException("Failed listening on port " + wanted + " (TCP), aborting.");
+    }
+  }
+
+  /**
+   * Moves the TCP listeners to the configured addresses; connections stay open. On failure the
+   * settings return to their old values, and this is called again.
+   */
+  private @Nullable String relisten(String refusal) {
+    closeListeners();
+    port = 0;
+    try {
+      if (settings.port() != 0) {
+        listen(settings.bind(), settings.port());
+      }
+      return null;
+    } catch (IOException e) {
+      closeListeners();
+      return refusal;
+    }
+  }
+
+  /** Stops accepting TCP connections. */
+  public synchronized void closeListeners() {
+    for (Channel listener : listeners) {
+      listener.close().awaitUninterruptibly();
+    }
+    listeners.clear();
+  }
+
+  /** The TCP port; 0 when there is none. */
+  public int port() {
+    return port;
+  }
+
+  private void listen(ListenAddress address, int wantedPort) throws IOException {
+    InetSocketAddress socket = new InetSocketAddress(address.host(), wantedPort);
+    try {
+      listeners.add(bind(transport.serverChannel(), socket, true));
+    } catch (IOException e) {
+      String message =
+          "Could not create server TCP listening socket "
+              + address.text()
+              + ":"
+              + wantedPort
+              + ": bind: "
+              + OsErrors.reason(e);
+      if (address.isOptional() && !(e.getCause() instanceof BindException && isInUse(e))) {
+        LOG.debug(message);
+        return;
+      }
+      if (address.isOptional() && !listeners.isEmpty() && address.isIpv6()) {
+        return; // this server's IPv4 wildcard socket also accepts IPv6 connections
+      }
+      LOG.warn(message);
+      throw new IOException("Failed listening on port " + wantedPort + " (TCP), aborting.", e);
+    }
+  }
+
+  private static boolean isInUse(IOException e) {
+    return OsErrors.reason(e).contains("in use");
+  }
+
+  private void listenUnix(Path path) throws IOException {
+    Files.deleteIfExists(path);
+    unixListener =
+        bind(transport.domainServerChannel(), new DomainSocketAddress(path.toFile()), false);
+    unixSocket = path;
+    int permissions = settings.unixsocketperm();
+    if (permissions > 0) {
+      Files.setPosixFilePermissions(path, posix(permissions));
+    }
+  }
+
+  private static Set<PosixFilePermission> posix(int mode) {
+    PosixFilePermission[] byBit = PosixFilePermission.values();
+    Set<PosixFilePermission> permissions = EnumSet.noneOf(PosixFilePermission.class);
+    for (int bit = 0; bit < byBit.length; bit++) {
+      if ((mode & 1 << (byBit.length - 1 - bit)) != 0) {
+        permissions.add(byBit[bit]);
+      }
+    }
+    return permissions;
+  }
+
+  private Channel bind(Class<? extends ServerChannel> type, SocketAddress address, boolean tcp)
+      throws IOException {
+    ServerBootstrap bootstrap =
+        new ServerBootstrap()
+            .group(acceptor, loops)
+            .channel(type)
+            .childOption(ChannelOption.ALLOCATOR, PooledByteBufAllocator.DEFAULT)
+            .childOption(ChannelOption.ALLOW_HALF_CLOSURE, true) // replies are sent before closing
+            .childHandler(
+                new ChannelInitializer<Channel>() {
+                  @Override
+                  protected void initChannel(Channel channel) {
+                    accept(channel);
+                  }
+                });
+    if (tcp) {
+      bootstrap
+          .option(ChannelOption.SO_BACKLOG, settings.tcpBacklog())
+          .option(ChannelOption.SO_REUSEADDR, true)
+          .childOption(ChannelOption.TCP_NODELAY, true);
+      transport.keepAlive(bootstrap, settings.tcpKeepalive());
+    }
+    ChannelFuture future = bootstrap.bind(address).awaitUninterruptibly();
+    if (!future.isSuccess()) {
+      throw new IOException(future.cause().getMessage(), future.cause());
+    }
+    return future.channel();
+  }
+
+  private void accept(Channel channel) {
+    SessionAddresses addresses = SessionAddresses.of(channel);
+    LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
+    // Nodes announce an address of the network, also to clients and replicas on their own machine.
+    boolean isLocal =
+        addresses.isLoopback()
+            || (settings.clusterEnabled()
+                && Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
+    String refusal =
+        backend
+            .admission()
+            .admit(
+                isLocal,
+                () ->
+                    channel
+                        .pipeline()
+                        .addLast(Connection.begin(backend, context, channel, addresses)));
+    if (refusal != null) {
+      refuse(channel, refusal);
+    } else if (tls != null) {
+      channel.pipeline().addFirst(new TlsDetector(tls));
+    }
+  }
+
+  /** Periodic work for all clients; runs every second. */
+  private void checkClients() {
+    try {
+      closeIdle();
+      for (Session session : backend.environment().sessions().all()) {
+        if (session.outlet() instanceof Connection connection && connection.pendingBytes() > 0) {
+          connection.execute(connection::checkOutput);
+        }
+      }
+      backend.environment().clientMemory().updateAll();
+      contexts.forEach((loop, context) -> loop.execute(context.worker::forgetValues));
+    } catch (RejectedExecutionException e) {
+      // The loops have shut down with the server.
+    } catch (RuntimeException | AssertionError e) {
+      LOG.error("the periodic check of clients failed", e);
+    }
+  }
+
+  /** Closes clients that have been idle for longer than the timeout. */
+  private void closeIdle() {
+    long timeoutMillis = settings.timeout() * 1000L;
+    if (timeoutMillis == 0) {
+      return;
+    }
+    long now = backend.environment().clock().millis();
+    for (Session session : backend.environment().sessions().all()) {
+      if (now - session.lastActiveMillis() > timeoutMillis
+          && !session.outlet().isBusy()
+          && !session.isBlocked()
+          && !session.isServedInBackground()
+          && !session.isSubscribed()
+          && !session.isMonitor()
+          && session.peer() == Session.Peer.CLIENT) {
+        LOG.debug("Closing idle client {}", session.address());
+        session.outlet().close(false);
+      }
+    }
+  }
+
+  private static void refuse(Channel channel, String error) {
+    RespWriter writer = new RespWriter();
+    writer.error(error);
+    ByteBuf reply = Unpooled.wrappedBuffer(writer.toBytes());
+    channel
+        .eventLoop()
+        .execute(() -> channel.writeAndFlush(reply).addListener(ChannelFutureListener.CLOSE));
+  }
+
+  /** Stops accepting connections, closes all of them and stops the event loops. */
+  @Override
+  public void close() {
+    closeListeners();
+    if (unixListener != null) {
+      unixListener.close().awaitUninterruptibly();
+    }
+    for (Session session : backend.environment().sessions().all()) {
+      session.outlet().close(true);
+    }
+    acceptor.shutdownGracefully(0, 2, TimeUnit.SECONDS);
+    loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+    acceptor.terminationFuture().awaitUninterruptibly();
+    if (unixSocket != null) {
+      LOG.info("Removing the unix socket file.");
+      boolean unused = unixSocket.toFile().delete();
+    }
+  }
+
+  /** Connections to the RESP ports of other nodes, on the same event loops. */
+  public ForwardingTransport nodeLinks() {
+    return new NodeLinks(loops, transport, settings, tls);
+  }
+}

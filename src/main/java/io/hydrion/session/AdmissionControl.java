@@ -1,0 +1,72 @@
+package io.hydrion.session;
+
+import io.hydrion.acl.Users;
+import io.hydrion.config.Settings;
+import org.jspecify.annotations.Nullable;
+
+/** Decides which connections become clients, whatever their protocol. Thread-safe. */
+public final class AdmissionControl {
+  private static final String PROTECTED =
+      "DENIED Hydrion is running in protected mode because protected mode is enabled and no"
+          + " password is set for the default user. In this mode connections are only accepted from"
+          + " the loopback interface. To connect from other hosts, set a password (requirepass),"
+          + " or, on a network that can be trusted, disable protected mode: CONFIG SET"
+          + " protected-mode no from this host, or protected-mode no in the configuration file.";
+
+  private final Settings settings;
+  private final Users users;
+  private final Sessions sessions;
+
+  public AdmissionControl(Settings settings, Users users, Sessions sessions) {
+    this.settings = settings;
+    this.users = users;
+    this.sessions = sessions;
+  }
+
+  /**
+   * Admits a connection unless there are too many, or it is remote and remote clients are refused.
+   *
+   * @param begin adds the session, so that the next connection is counted after this one
+   * @return null, or the error for a refused client
+   */
+  public synchronized @Nullable String admit(boolean isLoopback, Runnable begin) {
+    String refusal = null;
+    if (sessions.size() >= settings.maxclients()) {
+      refusal = "ERR max number of clients reached";
+    } else if (!isLoopback && isProtected()) {
+      refusal = PROTECTED;
+    }
+    if (refusal == null) {
+      begin.run();
+    } else {
+      sessions.countRejected();
+    }
+    return refusal;
+  }
+
+  /** Makes the default user a new client's, unless that has to log in. */
+  public void begin(Session session) {
+    if (users.needLogin()) {
+      session.logout(users.defaultUser());
+    } else {
+      session.login(users.defaultUser());
+    }
+  }
+
+  /**
+   * What another node must prove to know; null: it is refused. A node can read and change all data,
+   * so without {@code cluster-secret} it needs whatever a client needs for that.
+   */
+  public @Nullable String nodeSecret(boolean isLocal) {
+    String secret = settings.text("cluster-secret");
+    if (!secret.isEmpty()) {
+      return secret;
+    }
+    return isLocal || !isProtected() ? users.fullAccessPassword() : null;
+  }
+
+  /** Whether only clients of this machine are admitted, because no password is set. */
+  public boolean isProtected() {
+    return settings.protectedMode() && users.isDefaultOpen();
+  }
+}

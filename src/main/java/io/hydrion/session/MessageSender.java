@@ -1,0 +1,15 @@
+package io.hydrion.session;
+
+import java.util.function.BooleanSupplier;
+
+/** Sends messages to clients for a thread that runs commands. */
+@FunctionalInterface
+public interface MessageSender {
+  /**
+   * Sends a message to a client; if its own command is running, the message goes between its
+   * replies.
+   *
+   * @param wanted whether the client still wants the message when it can be sent
+   */
+  void deliver(Session to, byte[] bytes, BooleanSupplier wanted);
+}

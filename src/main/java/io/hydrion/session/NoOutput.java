@@ -1,0 +1,21 @@
+package io.hydrion.session;
+
+/** The outlet of the server's own session, which has no connection. */
+public class NoOutput implements ClientOutput {
+  @Override
+  public void send(byte[] bytes) {}
+
+  @Override
+  public void close(boolean gently) {}
+
+  @Override
+  public void resume() {}
+
+  @Override
+  public long pendingBytes() {
+    return 0;
+  }
+
+  @Override
+  public void execute(Runnable task) {}
+}

@@ -1,0 +1,172 @@
+package io.hydrion.store;
+
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragStep;
+import io.hydrion.store.arena.StoreFullException;
+import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.Arrays;
+import java.util.function.LongConsumer;
+import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys of a partition that have a deadline: an index of their own, and for each slot the
+ * earliest possible deadline. Not thread-safe: the shard's lock guards it; its statistics may be
+ * read without it.
+ */
+final class ExpiryIndex {
+  private final int slotMask;
+
+  /** Null until the first key is added. */
+  private @Nullable KeyIndex index;
+
+  /** By slot: no deadline is earlier than this. Only used if {@link #index} is not null. */
+  private long[] soonest = {};
+
+  private int size;
+
+  // Where the last scan stopped.
+  private int slot;
+  private long cursor;
+  private long min = Partition.NEVER;
+
+  ExpiryIndex(int slots) {
+    slotMask = slots - 1;
+  }
+
+  /** How many keys there are. */
+  int size() {
+    return size;
+  }
+
+  /** Bytes of the tables in the arena. */
+  long tableBytes() {
+    KeyIndex there = index;
+    return there == null ? 0 : there.tableBytes();
+  }
+
+  /** The memory for a key of a slot, in bytes. */
+  long shareBytes(int ofSlot) {
+    return index == null ? 0 : index.shareBytes(ofSlot);
+  }
+
+  /** The index, for drawing random keys; there must be a key. */
+  KeyIndex index() {
+    KeyIndex there = index;
+    if (there == null) {
+      throw new IllegalStateException();
+    }
+    return there;
+  }
+
+  /**
+   * Adds an element that is not present yet.
+   *
+   * @throws StoreFullException when there is no room for it; nothing has changed then
+   */
+  void add(Arena arena, int toSlot, long element, long at) {
+    KeyIndex to = index;
+    if (to == null) {
+      to = new KeyIndex(arena, slotMask + 1);
+      soonest = new long[slotMask + 1];
+      Arrays.fill(soonest, Partition.NEVER);
+      index = to;
+    }
+    to.insert(toSlot, element);
+    size++;
+    note(toSlot, at);
+  }
+
+  /** Lowers the earliest deadline for a key that is already present. */
+  void note(int ofSlot, long at) {
+    if (at < soonest[ofSlot]) {
+      soonest[ofSlot] = at;
+    }
+  }
+
+  void remove(int fromSlot, long element) {
+    KeyIndex from = index();
+    from.remove(fromSlot, from.positionOf(fromSlot, element));
+    size--;
+  }
+
+  /** Replaces the element of a record that has moved. */
+  void replace(int ofSlot, long old, long element) {
+    index().replace(ofSlot, index().positionOf(ofSlot, old), element);
+  }
+
+  void relocate(int ofSlot, DefragStep step) {
+    if (index != null) {
+      index.relocate(ofSlot, step);
+    }
+  }
+
+  /** The earliest possible deadline; {@link Partition#NEVER} when there is none. */
+  long soonest() {
+    long earliest = Partition.NEVER;
+    for (long at : soonest) {
+      earliest = Math.min(earliest, at);
+    }
+    return earliest;
+  }
+
+  /** Receives elements whose deadline has passed; may change the partition. */
+  @FunctionalInterface
+  interface Due {
+    /** Returns the amount of work done, at least 1. */
+    int fallsDue(int slot, long element);
+  }
+
+  /**
+   * Continues where the last scan stopped, until all slots have been scanned once or about {@code
+   * most} work has been done.
+   *
+   * @param time returns an element's deadline
+   * @return the work done; less than {@code most} when all slots have been scanned
+   */
+  int walk(long now, int most, LongUnaryOperator time, Due due) {
+    int done = 0;
+    LongArrayList elements = new LongArrayList();
+    // Keeps elements that are due, and the earliest deadline of the others.
+    LongConsumer sieve =
+        element -> {
+          long at = time.applyAsLong(element);
+          if (at <= now) {
+            elements.add(element);
+          } else if (at < min) {
+            min = at;
+          }
+        };
+    // A slot that the last call left half-way is visited again, since its first half is outdated.
+    int last = cursor == 0 ? slotMask : slotMask + 1;
+    for (int steps = 0; steps <= last && done < most && index != null; ) {
+      int at = slot;
+      if (index.size(at) == 0 || (cursor == 0 && soonest[at] > now)) {
+        nextSlot();
+        steps++;
+        continue;
+      }
+      if (cursor == 0) {
+        soonest[at] = Partition.NEVER;
+        min = Partition.NEVER;
+      }
+      elements.clear();
+      cursor = index.scan(at, cursor, sieve);
+      done++;
+      if (cursor == 0) {
+        note(at, min);
+        nextSlot();
+        steps++;
+      }
+      for (int i = 0; i < elements.size(); i++) {
+        done += due.fallsDue(at, elements.getLong(i));
+      }
+    }
+    return done;
+  }
+
+  private void nextSlot() {
+    slot = (slot + 1) & slotMask;
+    cursor = 0;
+  }
+}

@@ -1,0 +1,182 @@
+package io.hydrion.store;
+
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+
+/**
+ * The blocks of a value that does not fit into its record, and the root, whose fields refer to
+ * them. A flyweight: {@link #open} points it at the value of a record, {@link #build} starts a
+ * value that has no record yet. Not thread-safe.
+ */
+public final class OverflowBlocks {
+  /*
+   * A root is the whole value of its record. It starts with
+   *   4 bytes   0 when the blocks are in the partition's arena, otherwise the number of the value's
+   *             own arena
+   *   4 bytes   the total size of the blocks, if they are in the partition's arena
+   * followed by fields that depend on the type. A value starts in the partition's arena and gets
+   * its own when it grows large: then it can be dropped, or moved to another partition, in one
+   * step.
+   */
+  public static final int ROOT = 8;
+
+  /** Values with at least this many bytes of blocks get an arena of their own. */
+  static final int OWN_FROM = 256 * 1024;
+
+  /** Values with fewer bytes than this lose it again. */
+  static final int OWN_UNTIL = 64 * 1024;
+
+  private static final int OWN = 0;
+  private static final int BYTES = 4;
+
+  private Partition partition;
+  private Entry e;
+  private Arena arena;
+
+  /** The root of a value without a record. */
+  private byte[] root = Bytes.EMPTY;
+
+  private boolean hasRecord;
+
+  public OverflowBlocks(Partition partition, Entry entry) {
+    this.partition = partition;
+    this.e = entry;
+    arena = partition.arena();
+  }
+
+  /** Points at the value of an entry's record. */
+  void open(Partition ofPartition, Entry ofEntry) {
+    // Storing a reference into an old object costs a write barrier, and most stay the same.
+    if (partition != ofPartition) {
+      partition = ofPartition;
+    }
+    if (e != ofEntry) {
+      e = ofEntry;
+    }
+    if (root != Bytes.EMPTY) {
+      root = Bytes.EMPTY;
+    }
+    hasRecord = true;
+    Arena of = partition.arenaOf(e);
+    if (arena != of) {
+      arena = of;
+    }
+  }
+
+  /** Starts a value in an arena, with all fields of its root set to 0. */
+  public void build(Partition inPartition, Arena inArena, int rootBytes) {
+    partition = inPartition;
+    hasRecord = false;
+    root = new byte[rootBytes];
+    arena = inArena;
+  }
+
+  /** Whether the blocks are in an arena of the value's own. */
+  public boolean isOwn() {
+    return arena != partition.arena();
+  }
+
+  public Arena arena() {
+    return arena;
+  }
+
+  /** The root of a value under construction. */
+  public byte[] root() {
+    return root;
+  }
+
+  /** The total size of all blocks. */
+  public long bytes() {
+    return isOwn() ? arena.usedBytes() : getInt(BYTES);
+  }
+
+  /** The array that contains a block. */
+  public byte[] chunk(int address) {
+    return arena.chunk(address);
+  }
+
+  /** The position of a block in its array. */
+  public int offset(int address) {
+    return arena.offset(address);
+  }
+
+  /** See {@link Arena#relocate}. */
+  public int relocate(int address, int bytes, DefragCursor cursor) {
+    return arena.relocate(address, bytes, cursor.step);
+  }
+
+  /**
+   * Relocates the block whose address is stored at a position, and nowhere else; returns the
+   * address.
+   */
+  public int relocateAt(byte[] array, int at, int bytes, DefragCursor cursor) {
+    int address = relocate(Bytes.getInt(array, at), bytes, cursor);
+    Bytes.putInt(array, at, address);
+    return address;
+  }
+
+  /**
+   * Returns the address of a block of at least this many bytes.
+   *
+   * @throws StoreFullException when there is no room for it; nothing has changed then
+   */
+  public int allocate(int bytes) {
+    int address = arena.allocate(bytes);
+    if (!isOwn()) {
+      putInt(BYTES, getInt(BYTES) + Arena.blockBytes(bytes));
+    }
+    return address;
+  }
+
+  /** Frees a block that was allocated for this many bytes. */
+  public void free(int address, int bytes) {
+    arena.free(address, bytes);
+    if (!isOwn()) {
+      putInt(BYTES, getInt(BYTES) - Arena.blockBytes(bytes));
+    }
+  }
+
+  /** Notes that only Redis 8.8 and later can read the value. */
+  public void noteNewer() {
+    if (hasRecord) {
+      partition.setNewer(e, true);
+    }
+  }
+
+  /** A field of the root, by its offset. */
+  public int getInt(int field) {
+    return hasRecord ? Bytes.getInt(e.chunk, e.valueOffset + field) : Bytes.getInt(root, field);
+  }
+
+  public void putInt(int field, int value) {
+    if (hasRecord) {
+      Bytes.putInt(e.chunk, e.valueOffset + field, value);
+    } else {
+      Bytes.putInt(root, field, value);
+    }
+  }
+
+  public long getLong(int field) {
+    return hasRecord ? Bytes.getLong(e.chunk, e.valueOffset + field) : Bytes.getLong(root, field);
+  }
+
+  public void putLong(int field, long value) {
+    if (hasRecord) {
+      Bytes.putLong(e.chunk, e.valueOffset + field, value);
+    } else {
+      Bytes.putLong(root, field, value);
+    }
+  }
+
+  /** The number of the value's own arena in a root; 0: none. */
+  static int ownArena(byte[] chunk, int rootOffset) {
+    return Bytes.getInt(chunk, rootOffset + OWN);
+  }
+
+  /** Sets the number of the value's own arena in a root; 0: none. */
+  static void setOwnArena(byte[] chunk, int rootOffset, int number) {
+    Bytes.putInt(chunk, rootOffset + OWN, number);
+  }
+}

@@ -1,0 +1,503 @@
+package io.hydrion.store.arena;
+
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.memory.Fragmentation;
+import io.hydrion.memory.Fragmentation.Effort;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Span;
+import it.unimi.dsi.fastutil.ints.IntArrayList;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory of one partition, or of one large value of it: blocks with 32-bit addresses. A block's
+ * array and offset are valid until it is freed or the shard's lock, which guards the arena, is
+ * released.
+ */
+public final class Arena {
+  /*
+   * An address counts units of 8 bytes: its upper 15 bits are the index of a chunk, its lower 17
+   * bits the position in it. Chunk 0 does not exist, so address 0 means none. Chunks are spans of
+   * the server's SlabAllocator, and go back to it when they are empty. They grow with the arena, so
+   * that a small one wastes little. A large block has a chunk to itself.
+   *
+   * Defragmentation has two levels. A whole chunk moves to another slab by a change to the tables
+   * here. Blocks move out of sparse chunks by `relocate`, which their owner has to call, since only
+   * it knows where their addresses are stored.
+   *
+   * While an image needs a chunk, its array is null in the table: access then goes through the
+   * image, which first saves what it needs.
+   */
+  private static final int CHUNK_SHIFT = 17;
+  private static final int UNIT_MASK = (1 << CHUNK_SHIFT) - 1;
+  private static final int CHUNKS_MAX = 1 << (32 - CHUNK_SHIFT);
+
+  private static final int CHUNK_FIRST = 1 << 10;
+  private static final int CHUNK_SMALL = 16 << 10;
+  private static final int CHUNK_USUAL = 256 << 10;
+  private static final int CHUNK_LARGE = 1 << 20;
+  private static final int DEDICATED_MIN = 32 << 10;
+
+  /** The largest block, in bytes: nearly the maximum length of an array. */
+  public static final int BLOCK_MAX = Integer.MAX_VALUE - 127;
+
+  private final SlabAllocator slabs;
+  private final FreeLists free = new FreeLists(this);
+  private final IntArrayList unusedIndexes = new IntArrayList();
+  private final Fragmentation fragmentation = new Fragmentation();
+
+  // By index. The array and base of each chunk are repeated, to save a cache miss per access.
+  private @Nullable ArenaChunk[] chunks = new ArenaChunk[2];
+  private byte[][] arrays = new byte[2][];
+  private int[] bases = new int[2];
+  private int indexes = 1;
+
+  private @Nullable ArenaImage image;
+
+  /** The size of the largest block so far in a shared chunk. */
+  private int largest;
+
+  private long usedBytes;
+  private long freeBytes;
+  private long reservedBytes;
+  private LongConsumer account;
+
+  /** Chunks that the current pass has still to mark as evacuating, and those that it has. */
+  private final List<ArenaChunk> chosen = new ArrayList<>();
+
+  private final IntArrayList evacuating = new IntArrayList();
+  private int bookmark;
+
+  /**
+   * @param account receives every change of {@link #usedBytes}
+   */
+  public Arena(SlabAllocator slabs, LongConsumer account) {
+    this.slabs = slabs;
+    this.account = account;
+  }
+
+  /** A read-only arena with these chunks, by index. */
+  static Arena readOnly(SlabAllocator slabs, @Nullable Span[] spans) {
+    Arena arena = new Arena(slabs, bytes -> {});
+    arena.arrays = new byte[spans.length][];
+    arena.bases = new int[spans.length];
+    for (int i = 0; i < spans.length; i++) {
+      Span span = spans[i];
+      if (span != null) {
+        arena.arrays[i] = span.array();
+        arena.bases[i] = span.offset();
+      }
+    }
+    return arena;
+  }
+
+  /** Switches to another account, and transfers the arena's bytes from the old one. */
+  public void moveTo(LongConsumer toAccount) {
+    endEvacuation();
+    account.accept(-usedBytes);
+    account = toAccount;
+    account.accept(usedBytes);
+  }
+
+  private void use(long bytes) {
+    usedBytes += bytes;
+    account.accept(bytes);
+  }
+
+  /** Bytes of blocks in use. */
+  public long usedBytes() {
+    return usedBytes;
+  }
+
+  /** Bytes of all chunks. */
+  public long reservedBytes() {
+    return reservedBytes;
+  }
+
+  // ---- access
+
+  /** The array that contains a block. */
+  public byte[] chunk(int address) {
+    byte[] array = arrays[address >>> CHUNK_SHIFT];
+    return array != null ? array : imaged(address).array;
+  }
+
+  /** The position of a block in its array. */
+  public int offset(int address) {
+    int base = bases[address >>> CHUNK_SHIFT];
+    return (base >= 0 ? base : imaged(address).base) + withinChunk(address);
+  }
+
+  private static int withinChunk(int address) {
+    return (address & UNIT_MASK) << SizeClasses.UNIT_SHIFT;
+  }
+
+  /** As {@link #chunk} for readers without the lock, whose address may be outdated; may be null. */
+  public byte @Nullable [] chunkOrNull(int address) {
+    byte[][] all = arrays;
+    int index = address >>> CHUNK_SHIFT;
+    return index < all.length ? all[index] : null;
+  }
+
+  /** As {@link #offset} for such readers: not negative, but possibly beyond the array's end. */
+  public int offsetOrAny(int address) {
+    int[] all = bases;
+    int index = address >>> CHUNK_SHIFT;
+    return index < all.length ? Math.max(0, all[index]) + withinChunk(address) : 0;
+  }
+
+  ArenaChunk chunkOf(int address) {
+    return requireNonNull(chunks[address >>> CHUNK_SHIFT]);
+  }
+
+  // ---- blocks
+
+  /** The size of a block for this many bytes. */
+  public static int blockBytes(int bytes) {
+    int units = SizeClasses.roundUp(bytes + SizeClasses.UNIT - 1 >>> SizeClasses.UNIT_SHIFT);
+    return Math.min(units, BLOCK_MAX >> SizeClasses.UNIT_SHIFT) << SizeClasses.UNIT_SHIFT;
+  }
+
+  /**
+   * Returns the address of a block of at least this many bytes; its content is undefined.
+   *
+   * @throws StoreFullException when there is no room for it; nothing has changed then
+   */
+  public int allocate(int bytes) {
+    int size = blockBytes(bytes);
+    int units = size >> SizeClasses.UNIT_SHIFT;
+    int address = free.take(units);
+    if (address == 0) {
+      ArenaChunk fresh = addChunkFor(size);
+      if (fresh.isDedicated()) {
+        use(size);
+        return fresh.address;
+      }
+      address = free.take(units);
+    }
+    largest = Math.max(largest, size);
+    freeBytes -= size;
+    use(size);
+    return address;
+  }
+
+  /** Frees a block that was allocated for this many bytes. Its content is lost at once. */
+  public void free(int address, int bytes) {
+    if (address == bookmark) {
+      bookmark = 0;
+    }
+    ArenaChunk chunk = chunkOf(address);
+    release(chunk, address, blockBytes(bytes));
+    if (usedBytes == 0) {
+      clear();
+    } else if (chunk.usedUnits == 0 && !isSpare(chunk)) {
+      removeChunk(chunk);
+    }
+  }
+
+  /** Frees the end of a block; the rest counts as allocated for {@code bytes}. */
+  public void shrink(int address, int oldBytes, int bytes) {
+    int kept = blockBytes(bytes);
+    if (kept < blockBytes(oldBytes)) {
+      int end = address + (kept >> SizeClasses.UNIT_SHIFT);
+      release(chunkOf(address), end, blockBytes(oldBytes) - kept);
+    }
+  }
+
+  private void release(ArenaChunk chunk, int address, int size) {
+    use(-size);
+    if (!chunk.isDedicated()) {
+      byte[] array = chunk(address); // an image saves the block before the lists overwrite it
+      assert Heap.poison(array, offset(address), size);
+      freeBytes += size;
+      chunk.usedUnits -= size >> SizeClasses.UNIT_SHIFT;
+      free.add(chunk, address & UNIT_MASK, size >> SizeClasses.UNIT_SHIFT);
+    }
+  }
+
+  /** Whether a block of this size can be allocated without a new chunk. */
+  public boolean hasFree(int bytes) {
+    return free.has(blockBytes(bytes) >> SizeClasses.UNIT_SHIFT);
+  }
+
+  /** Frees all blocks at once. */
+  public void clear() {
+    use(-usedBytes);
+    for (int i = 1; i < indexes; i++) {
+      ArenaChunk chunk = chunks[i];
+      if (chunk != null) {
+        chunk.span.release();
+        chunks[i] = null;
+        arrays[i] = null;
+      }
+    }
+    indexes = 1;
+    freeBytes = 0;
+    reservedBytes = 0;
+    free.clear();
+    unusedIndexes.clear();
+    chosen.clear();
+    evacuating.clear();
+  }
+
+  // ---- chunks
+
+  /** The size of the next shared chunk: about a sixteenth of the arena. */
+  private int chunkBytes(int blockBytes) {
+    boolean isCrowded = indexes - unusedIndexes.size() > CHUNKS_MAX / 16;
+    int most = isCrowded || blockBytes > CHUNK_USUAL / 16 ? CHUNK_LARGE : CHUNK_USUAL;
+    int least = Math.clamp(usedBytes, CHUNK_FIRST, CHUNK_SMALL);
+    return Integer.highestOneBit(Math.clamp(usedBytes / 16, least, most)) - Heap.ARRAY_HEADER;
+  }
+
+  private ArenaChunk addChunkFor(int blockBytes) {
+    int count = indexes - unusedIndexes.size();
+    if (count == CHUNKS_MAX) {
+      throw new StoreFullException("an arena has at most " + CHUNKS_MAX + " chunks");
+    }
+    int blockUnits = blockBytes >> SizeClasses.UNIT_SHIFT;
+    int units = ArenaChunk.unitsIn(chunkBytes(blockBytes));
+    // Large blocks pack better in slabs than in chunks, but each takes an index.
+    if (blockUnits > units / 2 || blockBytes >= Math.max(DEDICATED_MIN, 128 * count)) {
+      return addChunk(blockBytes, 0);
+    }
+    if (blockUnits > units / 64) {
+      units -= units % blockUnits; // more of this size are likely to follow
+    }
+    ArenaChunk chunk = addChunk(ArenaChunk.bytesFor(units), units);
+    free.add(chunk, 0, units);
+    freeBytes += (long) units << SizeClasses.UNIT_SHIFT;
+    return chunk;
+  }
+
+  private ArenaChunk addChunk(int bytes, int units) {
+    Span span = slabs.tryAllocate(bytes);
+    if (span == null) {
+      throw new StoreFullException(bytes);
+    }
+    int index = unusedIndexes.isEmpty() ? indexes++ : unusedIndexes.popInt();
+    if (index == chunks.length) {
+      chunks = Arrays.copyOf(chunks, 2 * index);
+      bases = Arrays.copyOf(bases, 2 * index);
+      arrays = Arrays.copyOf(arrays, 2 * index);
+    }
+    ArenaChunk chunk = new ArenaChunk(index << CHUNK_SHIFT, span, units);
+    chunks[index] = chunk;
+    publish(chunk);
+    reservedBytes += span.length();
+    return chunk;
+  }
+
+  private void publish(ArenaChunk chunk) {
+    arrays[chunk.address >>> CHUNK_SHIFT] = chunk.array;
+    bases[chunk.address >>> CHUNK_SHIFT] = chunk.base;
+  }
+
+  /** Whether to keep an empty chunk, because the next allocation would need another. */
+  private boolean isSpare(ArenaChunk chunk) {
+    int bytes = chunk.span.length();
+    return !chunk.isDedicated()
+        && !chunk.isEvacuating
+        && freeBytes < bytes + bytes / 2
+        && bytes <= chunkBytes(0);
+  }
+
+  private void removeChunk(ArenaChunk chunk) {
+    int index = chunk.address >>> CHUNK_SHIFT;
+    free.setEvacuating(chunk, true);
+    freeBytes -= (long) chunk.units << SizeClasses.UNIT_SHIFT;
+    reservedBytes -= chunk.span.length();
+    chunks[index] = null;
+    arrays[index] = null;
+    unusedIndexes.add(index);
+    chunk.span.release();
+  }
+
+  /** Moves a chunk to a new span; false when there is no room. */
+  private boolean move(ArenaChunk chunk) {
+    Span target = slabs.tryAllocate(chunk.span.length());
+    if (target != null) {
+      reservedBytes += target.length() - chunk.span.length();
+      chunk.moveTo(target);
+      publish(chunk); // an image keeps the old span
+    }
+    return target != null;
+  }
+
+  // ---- defragmentation
+
+  /**
+   * Moves chunks out of slabs that are being evacuated.
+   *
+   * @return the index with which to continue; 0 at the end
+   */
+  public int moveChunks(int from, DefragStep step) {
+    for (int i = from; i < indexes; i++) {
+      ArenaChunk chunk = chunks[i];
+      if (chunk != null && chunk.span.isEvacuating() && move(chunk)) {
+        step.moved(chunk.span.length());
+      }
+      step.spend(1);
+      if (step.isOver()) {
+        return i + 1;
+      }
+    }
+    return 0;
+  }
+
+  /** Whether a pass would be worth the effort. */
+  public boolean isFragmented(Effort effort) {
+    return usedBytes > 0
+        && (effort == Effort.EVERYTHING || image == null || image.isClosed())
+        && fragmentation.isWorthAPass(
+            effort, freeBytes, usedBytes / 20 + Math.max(CHUNK_SMALL, chunkBytes(largest)));
+  }
+
+  /** Begins a pass by choosing the sparsest chunks; false when there are none. */
+  public boolean beginEvacuation(Effort effort) {
+    chosen.clear();
+    for (ArenaChunk chunk : chunks) {
+      if (chunk != null && !chunk.isDedicated() && effort.isSparse(chunk.usedUnits, chunk.units)) {
+        chosen.add(chunk);
+      }
+    }
+    chosen.sort(Comparator.comparingDouble(chunk -> (double) chunk.usedUnits / chunk.units));
+    int count = 0;
+    long quota = Math.max(effort.quota(reservedBytes), 4L * CHUNK_LARGE);
+    for (; count < chosen.size() && quota > 0; count++) {
+      quota -= (long) chosen.get(count).usedUnits << SizeClasses.UNIT_SHIFT;
+    }
+    chosen.subList(count, chosen.size()).clear();
+    fragmentation.beginPass(freeBytes);
+    bookmark = 0;
+    if (count == 0) {
+      endEvacuation();
+    }
+    return count > 0;
+  }
+
+  /** Closes the chosen chunks for allocation; false when the step is over before that is done. */
+  public boolean closeChosen(DefragStep step) {
+    while (!chosen.isEmpty() && !step.isOver()) {
+      ArenaChunk chunk = chosen.removeLast();
+      if (chunks[chunk.address >>> CHUNK_SHIFT] != chunk) {
+        continue;
+      }
+      if (chunk.usedUnits == 0) {
+        removeChunk(chunk);
+      } else {
+        free.setEvacuating(chunk, true);
+        evacuating.add(chunk.address >>> CHUNK_SHIFT);
+      }
+      step.spend(chunk.units / 32);
+    }
+    return chosen.isEmpty();
+  }
+
+  /** Whether {@link #relocate} would move a block. */
+  public boolean isEvacuating(int address) {
+    return chunkOf(address).isEvacuating;
+  }
+
+  /**
+   * Moves a block if its chunk is being evacuated and there is room elsewhere.
+   *
+   * @return its address, which the caller stores wherever the old one was
+   */
+  public int relocate(int address, int bytes, DefragStep step) {
+    if (!isEvacuating(address)) {
+      step.kept();
+      return address;
+    }
+    int fresh;
+    try {
+      fresh = allocate(bytes);
+    } catch (StoreFullException full) {
+      free.setEvacuating(chunkOf(address), false); // its holes take the blocks of other chunks
+      step.kept();
+      return address;
+    }
+    System.arraycopy(chunk(address), offset(address), chunk(fresh), offset(fresh), bytes);
+    free(address, bytes);
+    step.moved(bytes);
+    return fresh;
+  }
+
+  /** Ends a pass: the chunks that still have blocks serve allocations again. */
+  public void endEvacuation() {
+    chosen.clear();
+    while (!evacuating.isEmpty()) {
+      ArenaChunk chunk = chunks[evacuating.popInt()];
+      if (chunk != null) {
+        free.setEvacuating(chunk, false);
+      }
+    }
+    fragmentation.endPass(freeBytes);
+  }
+
+  /** The block at which a pass over a linked list continues; 0 when that has been freed. */
+  public int bookmark() {
+    return bookmark;
+  }
+
+  public void setBookmark(int address) {
+    bookmark = address;
+  }
+
+  // ---- images
+
+  /**
+   * Begins an image of all blocks at this moment; the previous one must have been closed. {@link
+   * #protect} must follow before any block changes.
+   *
+   * @param isReadInPlace whether the image reads the chunks themselves instead of copies
+   */
+  public ArenaImage newImage(boolean isReadInPlace) {
+    @Nullable Span[] spans = new Span[indexes];
+    for (int i = 1; i < indexes; i++) {
+      ArenaChunk chunk = chunks[i];
+      if (chunk != null) {
+        spans[i] = chunk.span.retain();
+        publish(chunk);
+      }
+    }
+    image = new ArenaImage(slabs, spans, isReadInPlace);
+    return image;
+  }
+
+  /** Routes access to the current chunks through the image. */
+  public void protect() {
+    Arrays.fill(arrays, null);
+    if (requireNonNull(image).isReadInPlace()) {
+      Arrays.fill(bases, -1);
+    }
+  }
+
+  /** Whether a snapshot is reading the blocks without the lock. */
+  public boolean isReadInPlace() {
+    return image != null && image.isReadInPlace() && !image.isClosed();
+  }
+
+  /** Prepares a block that the image may still need for being changed, and returns its chunk. */
+  private ArenaChunk imaged(int address) {
+    ArenaImage current = requireNonNull(image);
+    ArenaChunk chunk = chunkOf(address);
+    int index = address >>> CHUNK_SHIFT;
+    if (!current.isReadInPlace()) {
+      int bytes = chunk.isDedicated() ? chunk.span.length() : largest;
+      if (current.save(index, withinChunk(address), bytes)) {
+        return chunk;
+      }
+    } else if (!current.isClosed() && !move(chunk)) {
+      current.awaitClose();
+    }
+    publish(chunk);
+    return chunk;
+  }
+}

@@ -1,0 +1,185 @@
+package io.hydrion.store.arena;
+
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.memory.Span;
+import io.hydrion.util.Uninterruptibles;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The chunks of an arena as they were at one moment. One thread copies or reads them, while holders
+ * of the arena's lock keep changing the arena. Thread-safe.
+ */
+public final class ArenaImage {
+  /*
+   * Copy-on-write as with fork, but without a second process: before a block is used, its pages are
+   * saved, unless they have been. When a chunk is copied, saved pages replace the current ones.
+   *
+   * Chunks that are being read in place must not change: the arena moves to a copy of each chunk
+   * that it uses, which costs much more. That happens only when a change to the value begins at
+   * that moment.
+   */
+  private static final int PAGE_SHIFT = 12;
+  private static final int PAGE = 1 << PAGE_SHIFT;
+  private static final int PAGES_PER_SPAN = 15;
+
+  private final SlabAllocator slabs;
+
+  /** A reference to each chunk: a copy for the indexes below {@link #copied}, else the original. */
+  private final @Nullable Span[] spans;
+
+  private final boolean isReadInPlace;
+
+  /** For each chunk not copied yet, and each of its pages, the number among the saved pages. */
+  private final int[][] numbers;
+
+  private final List<Span> saved = new ArrayList<>();
+  private int savedPages;
+  private int copied;
+  private volatile boolean isClosed;
+
+  ArenaImage(SlabAllocator slabs, @Nullable Span[] spans, boolean isReadInPlace) {
+    this.slabs = slabs;
+    this.spans = spans;
+    this.isReadInPlace = isReadInPlace;
+    numbers = new int[spans.length][];
+  }
+
+  boolean isReadInPlace() {
+    return isReadInPlace;
+  }
+
+  boolean isClosed() {
+    return isClosed;
+  }
+
+  /** The blocks: at once if they are read in place, otherwise after {@link #copyAll}. */
+  public Arena blocks() {
+    return Arena.readOnly(slabs, spans);
+  }
+
+  /**
+   * Saves a range of a chunk that is about to be used and possibly changed.
+   *
+   * @return false when the image no longer needs the chunk
+   */
+  synchronized boolean save(int index, int offset, int bytes) {
+    Span chunk = spans[index];
+    if (chunk == null || index < copied) {
+      return false;
+    }
+    if (numbers[index] == null) {
+      numbers[index] = new int[(chunk.length() >> PAGE_SHIFT) + 1];
+    }
+    int last = Math.min(chunk.length(), offset + bytes) - 1 >> PAGE_SHIFT;
+    for (int page = offset >> PAGE_SHIFT; page <= last; page++) {
+      if (numbers[index][page] == 0) {
+        if (!savePage(chunk, page << PAGE_SHIFT)) {
+          close(); // copyAll reports it
+          return false;
+        }
+        numbers[index][page] = savedPages;
+      }
+    }
+    return true;
+  }
+
+  private boolean savePage(Span chunk, int at) {
+    if (savedPages == saved.size() * PAGES_PER_SPAN) {
+      Span room = slabs.tryAllocate(PAGES_PER_SPAN * PAGE);
+      if (room == null) {
+        return false;
+      }
+      saved.add(room);
+    }
+    Span to = saved.getLast();
+    int length = Math.min(PAGE, chunk.length() - at);
+    System.arraycopy(
+        chunk.array(), chunk.offset() + at, to.array(), offsetOf(savedPages++), length);
+    return true;
+  }
+
+  private int offsetOf(int savedPage) {
+    return saved.get(savedPage / PAGES_PER_SPAN).offset() + savedPage % PAGES_PER_SPAN * PAGE;
+  }
+
+  /**
+   * Copies all chunks.
+   *
+   * @param between runs repeatedly meanwhile
+   * @return false when there was no memory for the copies or for saved pages
+   */
+  public boolean copyAll(Runnable between) {
+    for (int i = 0; i < spans.length; i++) {
+      int length = length(i);
+      if (length > 0) {
+        Span copy = slabs.tryAllocate(length);
+        if (copy == null) {
+          return false;
+        }
+        replace(i, copy);
+        between.run();
+      }
+    }
+    releaseSaved();
+    return !isClosed;
+  }
+
+  private synchronized int length(int index) {
+    Span chunk = spans[index];
+    return chunk == null ? 0 : chunk.length();
+  }
+
+  private synchronized void replace(int index, Span copy) {
+    Span chunk = spans[index];
+    if (chunk == null) {
+      copy.release();
+      return;
+    }
+    chunk.copyTo(copy);
+    int[] pages = numbers[index];
+    for (int page = 0; pages != null && page < pages.length; page++) {
+      int number = pages[page] - 1;
+      if (number >= 0) {
+        int at = page << PAGE_SHIFT;
+        byte[] from = saved.get(number / PAGES_PER_SPAN).array();
+        int length = Math.min(PAGE, chunk.length() - at);
+        System.arraycopy(from, offsetOf(number), copy.array(), copy.offset() + at, length);
+      }
+    }
+    chunk.release();
+    spans[index] = copy;
+    numbers[index] = null;
+    copied = index + 1;
+  }
+
+  private synchronized void releaseSaved() {
+    saved.forEach(Span::release);
+    saved.clear();
+  }
+
+  synchronized void awaitClose() {
+    Uninterruptibles.run(
+        () -> {
+          while (!isClosed) {
+            wait();
+          }
+        });
+  }
+
+  /** Ends the image, and releases its memory. */
+  public synchronized void close() {
+    isClosed = true;
+    notifyAll();
+    for (Span span : spans) {
+      if (span != null) {
+        span.release();
+      }
+    }
+    releaseSaved();
+    Arrays.fill(spans, null);
+    Arrays.fill(numbers, null);
+  }
+}

@@ -1,0 +1,66 @@
+package io.hydrion.store.arena;
+
+import static java.util.Objects.requireNonNull;
+
+import java.util.Arrays;
+import java.util.function.Consumer;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The arenas of a partition's large values, which have one each, by number from 1 on. Guarded by
+ * the lock of the partition's shard.
+ */
+public final class DedicatedArenas {
+  private @Nullable Arena[] arenas = {};
+
+  /** All places before this one are in use. */
+  private int firstUnused;
+
+  /** Returns the number that the arena gets. */
+  public int add(Arena arena) {
+    int at = firstUnused;
+    while (at < arenas.length && arenas[at] != null) {
+      at++;
+    }
+    if (at == arenas.length) {
+      arenas = Arrays.copyOf(arenas, Math.max(4, at * 2));
+    }
+    arenas[at] = arena;
+    firstUnused = at + 1;
+    return at + 1;
+  }
+
+  /** The arena with a number; null when there is none, which may only happen without the lock. */
+  public @Nullable Arena get(int number) {
+    return arenas[number - 1];
+  }
+
+  public Arena remove(int number) {
+    Arena arena = requireNonNull(arenas[number - 1]);
+    arenas[number - 1] = null;
+    firstUnused = Math.min(firstUnused, number - 1);
+    return arena;
+  }
+
+  public long sum(ToLongFunction<Arena> of) {
+    long sum = 0;
+    for (Arena arena : arenas) {
+      sum += arena == null ? 0 : of.applyAsLong(arena);
+    }
+    return sum;
+  }
+
+  /** No arena has a higher number. */
+  public int highest() {
+    return arenas.length;
+  }
+
+  public void forEach(Consumer<Arena> action) {
+    for (Arena arena : arenas) {
+      if (arena != null) {
+        action.accept(arena);
+      }
+    }
+  }
+}

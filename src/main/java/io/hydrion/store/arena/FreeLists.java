@@ -1,0 +1,160 @@
+package io.hydrion.store.arena;
+
+import io.hydrion.util.Bytes;
+import java.util.Arrays;
+
+/**
+ * The free extents in the shared chunks of an arena: segregated fit with immediate coalescing, in
+ * constant time, as in TLSF (Masmano et al., 2004). Guarded by the arena's lock.
+ */
+final class FreeLists {
+  /*
+   * An extent is a maximal run of free units. It is in the doubly linked list of the largest size
+   * class that it can serve:
+   *   4 bytes   address of the next extent, or 0
+   *   4 bytes   address of the previous one; undefined in the first
+   *   4 bytes   its number of units, which is also in its last 4 bytes; absent if that is 1
+   * Blocks in use have no header. The chunk's bitmap tells whether a neighbor is free.
+   */
+  private static final int NEXT = 0;
+  private static final int PREVIOUS = 4;
+  private static final int UNITS = 8;
+
+  private final Arena arena;
+  private final int[] heads = new int[SizeClasses.COUNT];
+  private final long[] nonEmpty = new long[(SizeClasses.COUNT + 63) >> 6];
+
+  FreeLists(Arena arena) {
+    this.arena = arena;
+  }
+
+  /** Forgets all extents. */
+  void clear() {
+    Arrays.fill(heads, 0);
+    Arrays.fill(nonEmpty, 0);
+  }
+
+  /** Whether {@link #take} would succeed. */
+  boolean has(int units) {
+    return smallestClass(units) >= 0;
+  }
+
+  /** Cuts a block from the end of the smallest fitting extent; returns its address, or 0. */
+  int take(int units) {
+    int sizeClass = smallestClass(units);
+    if (sizeClass < 0) {
+      return 0;
+    }
+    int extent = heads[sizeClass];
+    ArenaChunk chunk = arena.chunkOf(extent);
+    int start = extent - chunk.address;
+    int rest =
+        (sizeClass == 1 ? 1 : Bytes.getInt(chunk.array, chunk.offset(start) + UNITS)) - units;
+    if (SizeClasses.floor(rest) == sizeClass) {
+      setUnits(chunk, start, rest);
+    } else {
+      unlink(chunk, start, rest + units);
+      if (rest > 0) {
+        link(chunk, start, rest);
+      }
+    }
+    chunk.flip(start + rest, units);
+    chunk.usedUnits += units;
+    return extent + rest;
+  }
+
+  /** Adds units that have become free, and coalesces them with their neighbors. */
+  void add(ArenaChunk chunk, int from, int units) {
+    chunk.flip(from, units);
+    if (chunk.isEvacuating) {
+      return;
+    }
+    int start = from;
+    int end = from + units;
+    if (chunk.isFree(start - 1)) {
+      start -= chunk.isFree(start - 2) ? Bytes.getInt(chunk.array, chunk.offset(start) - 4) : 1;
+      unlink(chunk, start, from - start);
+    }
+    if (chunk.isFree(end)) {
+      int after = chunk.isFree(end + 1) ? Bytes.getInt(chunk.array, chunk.offset(end) + UNITS) : 1;
+      unlink(chunk, end, after);
+      end += after;
+    }
+    link(chunk, start, end - start);
+  }
+
+  /** Takes the extents of a chunk out of the lists, or puts them back. */
+  void setEvacuating(ArenaChunk chunk, boolean value) {
+    if (chunk.isEvacuating == value) {
+      return;
+    }
+    chunk.isEvacuating = value;
+    for (int start = chunk.next(0, true); start < chunk.units; ) {
+      int end = chunk.next(start, false);
+      if (value) {
+        unlink(chunk, start, end - start);
+      } else {
+        link(chunk, start, end - start);
+      }
+      start = chunk.next(end, true);
+    }
+  }
+
+  /** The smallest class with an extent for a block; -1 when there is none. */
+  private int smallestClass(int units) {
+    if (units >= SizeClasses.UNITS_MAX) {
+      return -1;
+    }
+    int from = SizeClasses.floor(units);
+    int word = from >> 6;
+    long rest = nonEmpty[word] & (-1L << from);
+    while (rest == 0) {
+      if (++word == nonEmpty.length) {
+        return -1;
+      }
+      rest = nonEmpty[word];
+    }
+    return (word << 6) + Long.numberOfTrailingZeros(rest);
+  }
+
+  private static void setUnits(ArenaChunk chunk, int start, int units) {
+    if (units > 1) {
+      Bytes.putInt(chunk.array, chunk.offset(start) + UNITS, units);
+      Bytes.putInt(chunk.array, chunk.offset(start + units) - 4, units);
+    }
+  }
+
+  private void link(ArenaChunk chunk, int start, int units) {
+    int sizeClass = SizeClasses.floor(units);
+    int next = heads[sizeClass];
+    Bytes.putInt(chunk.array, chunk.offset(start) + NEXT, next);
+    setUnits(chunk, start, units);
+    if (next != 0) {
+      put(next, PREVIOUS, chunk.address + start);
+    }
+    heads[sizeClass] = chunk.address + start;
+    nonEmpty[sizeClass >> 6] |= 1L << sizeClass;
+  }
+
+  private void unlink(ArenaChunk chunk, int start, int units) {
+    int sizeClass = SizeClasses.floor(units);
+    int next = Bytes.getInt(chunk.array, chunk.offset(start) + NEXT);
+    if (heads[sizeClass] == chunk.address + start) {
+      heads[sizeClass] = next;
+      if (next == 0) {
+        nonEmpty[sizeClass >> 6] &= ~(1L << sizeClass);
+      }
+      return;
+    }
+    int previous = Bytes.getInt(chunk.array, chunk.offset(start) + PREVIOUS);
+    put(previous, NEXT, next);
+    if (next != 0) {
+      put(next, PREVIOUS, previous);
+    }
+  }
+
+  private void put(int extent, int field, int value) {
+    ArenaChunk chunk = arena.chunkOf(extent);
+    Bytes.putInt(chunk.array, chunk.offset(extent - chunk.address) + field, value);
+  }
+}

@@ -1,0 +1,162 @@
+package io.hydrion.store.array;
+
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.Entry;
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+
+/**
+ * An array: elements at any index from 0 to 2^64 - 2. Indexes are unsigned. Memory is only needed
+ * for the elements that exist.
+ *
+ * <p>{@link #find}, {@link #seek} and {@link #step} select an element, which stays selected until
+ * the next change.
+ */
+public final class ArrayValue extends AggregateValue {
+  /* Always linked: the root consists of the fields of Parts and of ArrayBlocks. */
+
+  /** A block contains the elements with up to this many successive indexes. */
+  public static final int BLOCK_INDEXES = 1 << ArrayBlocks.SHIFT;
+
+  private final ArrayBlocks blocks;
+
+  public ArrayValue(Owner owner, Partition partition, Entry entry) {
+    super(ValueType.ARRAY, owner, partition, entry);
+    blocks = new ArrayBlocks(parts);
+  }
+
+  @Override
+  public int rootBytes() {
+    return ArrayBlocks.ROOT_END;
+  }
+
+  /** The number of elements. */
+  @Override
+  public long size() {
+    return e.exists() ? blocks.count() : 0;
+  }
+
+  /** The highest index plus 1. */
+  public long span() {
+    return seek(-1, false) ? blocks.index() + 1 : 0;
+  }
+
+  /** The number of blocks that contain the elements. */
+  public long blockCount() {
+    return e.exists() ? blocks.blocks() : 0;
+  }
+
+  /** The index after that of the last insertion; 0 when there was none, -1 when it was the last. */
+  public long nextIndex() {
+    return e.exists() ? parts.getLong(ArrayBlocks.NEXT) : 0;
+  }
+
+  public void setNextIndex(long index) {
+    parts.putLong(ArrayBlocks.NEXT, index);
+  }
+
+  // ---- the selected element
+
+  /** Selects the element with an index; false when there is none. */
+  public boolean find(long index) {
+    return e.exists() && blocks.find(index);
+  }
+
+  /**
+   * Selects the first element at or above an index, or, backward, the last one at or below it;
+   * false when there is none.
+   */
+  public boolean seek(long index, boolean forward) {
+    return e.exists() && (forward ? blocks.ceiling(index) : blocks.floor(index));
+  }
+
+  /** Selects the next or previous element; false when there is none. */
+  public boolean step(boolean forward) {
+    return forward ? blocks.next() : blocks.previous();
+  }
+
+  /** The index of the selected element. */
+  public long index() {
+    return blocks.index();
+  }
+
+  /** The array that contains the selected element. */
+  public byte[] bytes() {
+    return blocks.bytes();
+  }
+
+  /** The start of the selected element in {@link #bytes}. */
+  public int offset() {
+    return blocks.offset();
+  }
+
+  /** The length of the selected element. */
+  public int length() {
+    return blocks.length();
+  }
+
+  // ---- changes
+
+  /**
+   * Sets the element with an index, which is not -1. Its bytes must not be in this array's memory.
+   *
+   * @return whether there was none
+   * @throws StoreFullException when there is no room; nothing has changed then
+   */
+  public boolean put(long index, byte[] a, int off, int len) {
+    if (e.exists()) {
+      settle();
+      return blocks.put(index, a, off, len);
+    }
+    OverflowBlocks built = new OverflowBlocks(partition, e);
+    built.build(partition, partition.arena(), rootBytes());
+    ArrayBlocks own = new ArrayBlocks(built);
+    own.put(index, a, off, len);
+    try {
+      link(built);
+    } catch (StoreFullException full) {
+      own.clear();
+      throw full;
+    }
+    return true;
+  }
+
+  /** Removes all elements from one index to another, both included; returns how many. */
+  public long remove(long from, long to) {
+    long removed = e.exists() ? blocks.remove(from, to) : 0;
+    if (removed > 0) {
+      settle();
+    }
+    return removed;
+  }
+
+  // ---- the whole array
+
+  @Override
+  public void copyTo(OverflowBlocks to) {
+    try {
+      blocks.copyTo(new ArrayBlocks(to));
+    } catch (StoreFullException full) {
+      freeBuilt(to);
+      throw full;
+    }
+  }
+
+  @Override
+  public void freeParts() {
+    blocks.clear();
+  }
+
+  @Override
+  public boolean relocateParts(DefragCursor from) {
+    return blocks.relocate(from);
+  }
+
+  @Override
+  public void freeBuilt(OverflowBlocks built) {
+    new ArrayBlocks(built).clear();
+  }
+}

@@ -1,0 +1,512 @@
+package io.hydrion.store.hash;
+
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.index.CellMap;
+import io.hydrion.store.index.HashTable;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Varint;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A hash: fields with values, each with an optional expiry. Expired fields stay until they are
+ * looked up or swept.
+ */
+public final class HashValue extends CellMap {
+  /*
+   * A cell's payload: Varint of field length * 2 + (1 with an expiry), the expiry in ms since the
+   * epoch (8) if there is one, the field, the value.
+   *
+   * The record of a hash that has fields with an expiry contains the time of the next sweep. For a
+   * packed hash that is when its first field expires. A table is swept in steps, and a large one
+   * not again at once, since a sweep has to scan all of it; its root ends with
+   *   8 bytes   the cursor of an unfinished sweep, or 0
+   *   8 bytes   the earliest possible expiry; during a sweep, only of the fields scanned so far
+   *   4 bytes   the number of fields with an expiry
+   * Without fields with an expiry, the record has no such time and these fields are unused.
+   */
+  private static final int CURSOR = OWN_FIELDS;
+  private static final int SOONEST = OWN_FIELDS + 8;
+  private static final int EXPIRING = OWN_FIELDS + 16;
+  private static final int ROOT_BYTES = OWN_FIELDS + 20;
+
+  /** After a sweep, a table is left alone for a millisecond per this many fields. */
+  private static final int FIELDS_A_MILLI = 2500;
+
+  /** The maximum size of a table that is swept completely just to find a random field. */
+  private static final int SWEPT_AT_ONCE = 4096;
+
+  private static final int RANDOM_TRIES = 64;
+
+  private long now = Long.MIN_VALUE;
+  private boolean removesExpired;
+  private @Nullable ExpiredVisitor onExpired;
+  private int expired;
+  private int swept;
+  private final byte[] text = new byte[Bytes.LONG_TEXT_MAX];
+
+  /** Receives the fields of a hash one by one; must not change the hash. */
+  @FunctionalInterface
+  public interface FieldVisitor {
+    /** Field and value are in the same array, and valid only during the call. */
+    void visit(byte[] a, int field, int fieldLength, int value, int valueLength, long expireAt);
+  }
+
+  /** Receives expired fields just before they are removed. */
+  @FunctionalInterface
+  public interface ExpiredVisitor {
+    void expired(byte[] a, int field, int fieldLength);
+  }
+
+  public HashValue(Owner owner, Partition partition, Entry entry) {
+    super(ValueType.HASH, owner, partition, entry);
+  }
+
+  @Override
+  public boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
+    long head = Varint.get(a, at);
+    return head >>> 1 == len && Bytes.equal(a, fieldAt(at, head), key, off, len);
+  }
+
+  @Override
+  public long hashOf(byte[] a, int at, int n) {
+    long head = Varint.get(a, at);
+    return hash(a, fieldAt(at, head), (int) (head >>> 1));
+  }
+
+  /** The start of a payload's field. */
+  private static int fieldAt(int at, long head) {
+    return at + Varint.size(head) + ((head & 1) != 0 ? 8 : 0);
+  }
+
+  private static long expiryOf(byte[] a, int at, long head) {
+    return (head & 1) != 0 ? Bytes.getLong(a, at + Varint.size(head)) : Partition.NEVER;
+  }
+
+  @Override
+  public long packedMax() {
+    return owner.limits().hashMaxListpackEntries();
+  }
+
+  @Override
+  public int rootBytes() {
+    return ROOT_BYTES;
+  }
+
+  @Override
+  public void open(Partition ofPartition, Entry ofEntry) {
+    super.open(ofPartition, ofEntry);
+    expired = 0;
+  }
+
+  /**
+   * Sets the current time; without it, no field counts as expired.
+   *
+   * @param removes whether to remove expired fields instead of only hiding them
+   * @param visitor receives the removed ones
+   */
+  public void setNow(long millis, boolean removes, @Nullable ExpiredVisitor visitor) {
+    now = millis;
+    removesExpired = removes;
+    if (onExpired != visitor) {
+      onExpired = visitor;
+    }
+  }
+
+  /** When the fields are looked at: those that expire until then count as missing. */
+  public long now() {
+    return now;
+  }
+
+  /** How many expired fields have been removed since {@link #open}. */
+  public int expired() {
+    return expired;
+  }
+
+  /** Looks up an unexpired field and makes it the current one. */
+  public boolean findLive(byte[] a, int off, int len) {
+    if (!findCell(a, off, len)) {
+      return false;
+    }
+    if (expireAt() > now) {
+      return true;
+    }
+    if (removesExpired) {
+      partition.beforeChange(e); // callers that only read have not announced a change
+      findCell(a, off, len); // its blocks may be copies now
+      reportExpired(bytes(), fieldOffset(), fieldLength());
+      removeFound();
+      expired++;
+    }
+    return false;
+  }
+
+  private void reportExpired(byte[] a, int field, int fieldLength) {
+    ExpiredVisitor visitor = onExpired;
+    if (visitor != null) {
+      visitor.expired(a, field, fieldLength);
+    }
+  }
+
+  /** Whether the current field has not expired. */
+  public boolean isLive() {
+    return expireAt() > now;
+  }
+
+  /** Looks up a field, expired or not, and makes it the current one. */
+  public boolean find(byte[] a, int off, int len) {
+    return findCell(a, off, len);
+  }
+
+  /** The array of the current field and its value, valid until the next change. */
+  public byte[] bytes() {
+    return payloadBytes();
+  }
+
+  private long head() {
+    return Varint.get(payloadBytes(), payloadOffset());
+  }
+
+  /** The start of the current field in {@link #bytes}. */
+  public int fieldOffset() {
+    return fieldAt(payloadOffset(), head());
+  }
+
+  public int fieldLength() {
+    return (int) (head() >>> 1);
+  }
+
+  /** The start of the current field's value in {@link #bytes}. */
+  public int valueOffset() {
+    long head = head();
+    return fieldAt(payloadOffset(), head) + (int) (head >>> 1);
+  }
+
+  public int valueLength() {
+    return payloadOffset() + payloadLength() - valueOffset();
+  }
+
+  /** When the current field expires, in ms since the epoch; {@link Partition#NEVER}: never. */
+  public long expireAt() {
+    return expiryOf(payloadBytes(), payloadOffset(), head());
+  }
+
+  /**
+   * Sets a field's value and its expiry, which may be {@link Partition#NEVER}. Field and value must
+   * not be in this partition's memory.
+   *
+   * @return whether the field is new; an expired one counts as new
+   */
+  public boolean put(byte[] field, int fo, int fl, byte[] value, int vo, int vl, long expireAt) {
+    long head = (long) fl << 1 | (expireAt != Partition.NEVER ? 1 : 0);
+    long n = (long) fieldAt(0, head) + fl + vl;
+    if (n > Arena.BLOCK_MAX) {
+      throw new StoreFullException("a field and its value hold at most 2 GiB");
+    }
+    boolean wasAbsent = !e.exists();
+    if (expireAt != Partition.NEVER) {
+      noteExpiry(expireAt);
+    }
+    long max = owner.limits().hashMaxListpackValue();
+    boolean isSmall = fl <= max && vl <= max;
+    boolean wasLinked = isLinked();
+    boolean isNew = !findCell(field, fo, fl);
+    long old = isNew || !e.hasFieldExpiry() ? Partition.NEVER : expireAt();
+    try {
+      if (isNew) {
+        insertCell(field, fo, fl, (int) n, isSmall);
+      } else {
+        resizeCell(field, fo, fl, (int) n, isSmall);
+      }
+    } catch (StoreFullException full) {
+      if (wasAbsent && e.exists()) {
+        partition.delete(e);
+      }
+      throw full;
+    }
+    byte[] a = payloadBytes();
+    int at = Varint.put(a, payloadOffset(), head);
+    if (expireAt != Partition.NEVER) {
+      Bytes.putLong(a, at, expireAt);
+      at += 8;
+    }
+    System.arraycopy(field, fo, a, at, fl);
+    System.arraycopy(value, vo, a, at + fl, vl);
+    if (e.hasFieldExpiry()) {
+      account(wasLinked, old, expireAt);
+    }
+    return isNew || old <= now;
+  }
+
+  /** As {@link #put} with a number in decimal as the value. */
+  public void putLong(byte[] field, int off, int len, long value, long expireAt) {
+    put(field, off, len, text, 0, Bytes.putDecimal(text, 0, value), expireAt);
+  }
+
+  /** Removes a field, expired or not; false when it does not exist. */
+  public boolean remove(byte[] a, int off, int len) {
+    if (!findCell(a, off, len)) {
+      return false;
+    }
+    removeFound();
+    return true;
+  }
+
+  /** Removes the current field. Removing the last one leaves an empty value. */
+  public void removeFound() {
+    long old = expireAt();
+    removeCell();
+    if (old != Partition.NEVER) {
+      account(isLinked(), old, Partition.NEVER);
+    }
+  }
+
+  /**
+   * Sets the expiry of an existing field, which may be {@link Partition#NEVER}. Its name must not
+   * be in this partition's memory.
+   */
+  public void setExpiry(byte[] field, int off, int len, long at) {
+    if (at != Partition.NEVER) {
+      noteExpiry(at);
+    }
+    boolean found = findCell(field, off, len);
+    assert found;
+    long old = expireAt();
+    if (old == Partition.NEVER || at == Partition.NEVER) {
+      byte[] value = Bytes.copy(bytes(), valueOffset(), valueLength());
+      put(field, off, len, value, 0, value.length, at);
+    } else {
+      Bytes.putLong(payloadBytes(), payloadOffset() + Varint.size(head()), at);
+      account(isLinked(), old, at);
+    }
+  }
+
+  // ---- expiry of fields
+
+  /** Makes sure that the record's sweep time is not later than a field's expiry. */
+  private void noteExpiry(long at) {
+    if (!e.exists()) {
+      toPackedCells(0, 0);
+      try {
+        partition.setFieldsExpiry(e, at);
+      } catch (StoreFullException full) {
+        partition.delete(e);
+        throw full;
+      }
+      return;
+    }
+    if (at < e.fieldsExpireAt()) {
+      boolean isFirst = !e.hasFieldExpiry();
+      partition.setFieldsExpiry(e, at);
+      if (isFirst && isLinked()) {
+        parts.putLong(SOONEST, at);
+      }
+    }
+    if (isLinked()) {
+      parts.putLong(SOONEST, Math.min(at, parts.getLong(SOONEST)));
+    }
+  }
+
+  /** Updates the statistics after a field's expiry has changed; there is no current field then. */
+  private void account(boolean wasLinked, long old, long at) {
+    if (!isLinked()) {
+      if (old != at && old != Partition.NEVER) {
+        setSweep(soonest());
+      }
+    } else if (wasLinked) {
+      int was = old != Partition.NEVER ? 1 : 0;
+      int is = at != Partition.NEVER ? 1 : 0;
+      setExpiring(parts.getInt(EXPIRING) + is - was);
+    } else {
+      parts.putLong(SOONEST, soonest());
+      setExpiring(countExpiring());
+    }
+  }
+
+  private void setExpiring(int n) {
+    parts.putInt(EXPIRING, n);
+    if (n == 0) {
+      parts.putLong(CURSOR, 0);
+      setSweep(Partition.NEVER);
+    }
+  }
+
+  private void setSweep(long at) {
+    if (at != e.fieldsExpireAt()) {
+      try {
+        partition.setFieldsExpiry(e, at);
+      } catch (StoreFullException full) { // it will be swept in vain
+      }
+    }
+  }
+
+  private long soonest() {
+    long[] soonest = {Partition.NEVER};
+    forEach((a, f, fl, v, vl, at) -> soonest[0] = Math.min(soonest[0], at));
+    return soonest[0];
+  }
+
+  private int countExpiring() {
+    int[] count = {0};
+    forEach((a, f, fl, v, vl, at) -> count[0] += at != Partition.NEVER ? 1 : 0);
+    return count[0];
+  }
+
+  /** Whether there may be expired fields. */
+  public boolean mayHaveExpired() {
+    if (!e.exists() || !e.hasFieldExpiry()) {
+      return false;
+    }
+    return isLinked()
+        ? parts.getLong(CURSOR) != 0 || parts.getLong(SOONEST) <= now
+        : e.fieldsExpireAt() <= now;
+  }
+
+  /** The number of unexpired fields. */
+  public long liveSize() {
+    if (!mayHaveExpired()) {
+      return size();
+    }
+    long[] count = {0};
+    forEach((a, f, fl, v, vl, at) -> count[0] += at > now ? 1 : 0);
+    return count[0];
+  }
+
+  /**
+   * Removes expired fields, continuing where the last call stopped, until the end of the hash or
+   * until about {@code most} fields have been scanned.
+   *
+   * @return how many fields were scanned; less than {@code most} at the end of the hash
+   */
+  public int sweep(int most) {
+    partition.beforeChange(e);
+    if (!isLinked()) {
+      int looked = (int) Math.min(size(), most - 1);
+      expired += retainPacked(this::staysPacked);
+      setSweep(soonest());
+      return looked;
+    }
+    swept = 0;
+    long cursor = parts.getLong(CURSOR);
+    if (cursor == 0) {
+      parts.putLong(SOONEST, Partition.NEVER);
+    }
+    List<byte[]> due = new ArrayList<>();
+    do {
+      due.clear();
+      cursor = scan(cursor, 1, (a, f, fl, v, vl, at) -> collectIfDue(a, f, fl, at, due));
+      parts.putLong(CURSOR, cursor);
+      for (byte[] field : due) {
+        reportExpired(field, 0, field.length);
+        remove(field, 0, field.length);
+      }
+      expired += due.size();
+    } while (cursor != 0 && swept < most && e.hasFieldExpiry());
+    if (cursor == 0 && e.hasFieldExpiry()) {
+      setSweep(Math.max(parts.getLong(SOONEST), now + size() / FIELDS_A_MILLI));
+    }
+    return cursor == 0 ? Math.min(swept, most - 1) : swept;
+  }
+
+  private boolean staysPacked(byte[] a, int at, int n) {
+    long head = Varint.get(a, at);
+    boolean stays = expiryOf(a, at, head) > now;
+    if (!stays) {
+      reportExpired(a, fieldAt(at, head), (int) (head >>> 1));
+    }
+    return stays;
+  }
+
+  private void collectIfDue(byte[] a, int field, int fieldLength, long at, List<byte[]> due) {
+    swept++;
+    if (at <= now) {
+      due.add(Bytes.copy(a, field, fieldLength));
+    } else if (at < parts.getLong(SOONEST)) {
+      parts.putLong(SOONEST, at);
+    }
+  }
+
+  /** Removes all expired fields, unless they are only to be hidden. */
+  public void sweepAll() {
+    // The first pass may only complete a sweep already begun.
+    for (int i = 0; i < 2 && removesExpired && mayHaveExpired(); i++) {
+      int looked = sweep(Integer.MAX_VALUE);
+    }
+  }
+
+  /**
+   * Selects a random field, with equal probability, as the current one; the hash must not be empty.
+   */
+  public void random(RandomGenerator random) {
+    randomCell(random);
+  }
+
+  /**
+   * Selects a random unexpired field, with equal probability, as the current one; false when there
+   * is none. May remove expired fields.
+   */
+  public boolean randomLive(RandomGenerator random) {
+    if (isEmpty()) {
+      return false;
+    }
+    random(random);
+    if (expireAt() > now) {
+      return true;
+    }
+    if (!isLinked() || size() <= SWEPT_AT_ONCE) {
+      sweepAll();
+    }
+    for (int i = 0; i < RANDOM_TRIES && !isEmpty(); i++) {
+      random(random);
+      if (expireAt() > now) {
+        return true;
+      }
+    }
+    sweepAll();
+    long live = liveSize();
+    return live > 0 && findRank(random.nextLong(live));
+  }
+
+  /** Finds the field with a rank among the unexpired ones. */
+  private boolean findRank(long rank) {
+    long[] rest = {rank};
+    List<byte[]> found = new ArrayList<>();
+    forEach(
+        (a, f, fl, v, vl, at) -> {
+          if (at > now && rest[0]-- == 0) {
+            found.add(Bytes.copy(a, f, fl));
+          }
+        });
+    byte[] field = found.getFirst();
+    return findCell(field, 0, field.length);
+  }
+
+  /** Identifies the current field, until the next change. */
+  public long place() {
+    return cellPlace();
+  }
+
+  /** Passes all fields to the visitor. */
+  public void forEach(FieldVisitor visitor) {
+    forEachCell((a, at, n) -> show(visitor, a, at, n));
+  }
+
+  /** Passes fields from a cursor on to the visitor, as {@link HashTable#scan} does. */
+  public long scan(long cursor, long count, FieldVisitor visitor) {
+    return scanCells(cursor, count, (a, at, n) -> show(visitor, a, at, n));
+  }
+
+  private static void show(FieldVisitor visitor, byte[] a, int at, int n) {
+    long head = Varint.get(a, at);
+    int field = fieldAt(at, head);
+    int length = (int) (head >>> 1);
+    int value = field + length;
+    visitor.visit(a, field, length, value, at + n - value, expiryOf(a, at, head));
+  }
+}

@@ -1,0 +1,995 @@
+package io.hydrion.store.index;
+
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.ElementVisitor;
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.SizeClasses;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Varint;
+import java.util.Arrays;
+import java.util.random.RandomGenerator;
+
+/**
+ * An extendible hash table of cells in the blocks of a value: pages of up to 64 cells, found by the
+ * first bits of the hash through a trie of small directories. It grows and shrinks one page at a
+ * time, and iterates in the order of the hash. Subclasses define the content of cells. Not
+ * thread-safe.
+ *
+ * <p>This class is long because lookups, splits, merges and cursors all depend on one page layout.
+ */
+public abstract class HashTable {
+  /*
+   * Fields of the root, from the offset that the constructor is given:
+   *   4 bytes   address of a page or a directory; 0 when the table is empty
+   *   4 bytes   number of pages
+   *   8 bytes   number of cells
+   *
+   * A directory: kind (1), number of bits b (1), size of its block (4, at 4), then 1 << b
+   * addresses. A page that needs fewer than b bits for its distinction has several neighboring
+   * entries. A directory doubles until it has DIRECTORY_BITS bits; after that, pages that split get
+   * a directory of their own below it.
+   *
+   * A page: kind (1), number of bits that its directory uses for it (1), cells (1), slots (1), size
+   * of its block (2, in units of 8), bytes of data (2); then for each slot a tag (the hash's lowest
+   * 8 bits), then for each slot the cell's offset in the data (2), then the data. Cells are in no
+   * particular order.
+   *
+   * A cell: Varint of payload length * 2 + (1 if far), then the payload, or the address (4) of a
+   * block that contains only the payload. Payloads above NEAR_MAX are far.
+   *
+   * In a table of block addresses (4 bytes), a cell is just its payload, there are no offsets, and
+   * the cells are in the order of the slots.
+   */
+  public static final int ROOT_BYTES = 16;
+
+  private static final int PAGE = 1;
+  private static final int DIRECTORY = 2;
+
+  /** The kind of a page whose cells have the same size, and that size. */
+  private static final int EVEN_PAGE = 3;
+
+  public static final int EVEN_CELL = 4;
+
+  private static final int HEAD = 8;
+  private static final int DIRECTORY_BITS = 10;
+
+  /** The maximum number of hash bits that distinguish pages; cursors have as many. */
+  private static final int DEPTH_MAX = 48;
+
+  private static final int LEVELS_MAX = (DEPTH_MAX + DIRECTORY_BITS - 1) / DIRECTORY_BITS;
+
+  private static final int SLOTS_MAX = 64;
+  private static final int SLOTS_STEP = 8;
+
+  /** Pages grow in steps of this size, so that they are not copied for every cell. */
+  private static final int PAGE_STEP = 64;
+
+  private static final int DATA_MAX = 4096;
+  private static final int NEAR_MAX = 1024;
+
+  /** Two neighboring pages with at most this many cells and bytes in total are merged. */
+  private static final int MERGED_CELLS_MAX = SLOTS_MAX * 3 / 8;
+
+  private static final int MERGED_DATA_MAX = DATA_MAX / 2;
+
+  private static final int CACHE_LINE = 64;
+
+  private static final long LOW_BITS = 0x0101010101010101L;
+  private static final long HIGH_BITS = 0x8080808080808080L;
+
+  /**
+   * How much denser than the average a page may be for random cells to be uniformly distributed.
+   */
+  private static final int DENSITY_MAX = 2;
+
+  private static final int DENSITY_MAX_SPARSE = 4;
+  private static final int SPARSE = 16;
+  private static final int RANDOM_TRIES = 1000;
+
+  protected final OverflowBlocks parts;
+  private final int rootField;
+
+  /** The size of every cell; 0 when sizes differ. */
+  private final int cellSize;
+
+  // The result of the last descent: the page, and the directories above it.
+  private int page;
+  private byte[] chunk = Bytes.EMPTY;
+  private int base;
+  private int levels;
+  private int depth;
+  private final int[] directories = new int[LEVELS_MAX];
+  private final int[] indices = new int[LEVELS_MAX];
+
+  // The cell last found or added.
+  private long hash;
+  private int slot;
+  private byte[] payloadChunk = Bytes.EMPTY;
+  private int payloadOffset;
+  private int payloadLength;
+
+  HashTable(OverflowBlocks parts, int rootField) {
+    this(parts, rootField, false);
+  }
+
+  /** Creates a table whose payloads may all be just addresses of blocks. */
+  public HashTable(OverflowBlocks parts, int rootField, boolean ofAddresses) {
+    this.parts = parts;
+    this.rootField = rootField;
+    cellSize = ofAddresses ? EVEN_CELL : 0;
+  }
+
+  /** Whether a payload has a key. */
+  public abstract boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len);
+
+  /** The hash of a payload's key. */
+  public abstract long hashOf(byte[] a, int at, int n);
+
+  private int root() {
+    return parts.getInt(rootField);
+  }
+
+  private int pages() {
+    return parts.getInt(rootField + 4);
+  }
+
+  private void addPages(int n) {
+    parts.putInt(rootField + 4, pages() + n);
+  }
+
+  /** How many cells there are. */
+  public long size() {
+    return parts.getLong(rootField + 8);
+  }
+
+  private void addSize(int n) {
+    parts.putLong(rootField + 8, size() + n);
+  }
+
+  /** The array of the payload last found or added; valid until the next change. */
+  public byte[] bytes() {
+    return payloadChunk;
+  }
+
+  public int offset() {
+    return payloadOffset;
+  }
+
+  int length() {
+    return payloadLength;
+  }
+
+  /** Identifies the cell last found or drawn, until the next change. */
+  long place() {
+    return (long) page << 8 | slot;
+  }
+
+  // ---- pages
+
+  private static int cells(byte[] a, int at) {
+    return a[at + 2] & 0xff;
+  }
+
+  private static int slots(byte[] a, int at) {
+    return a[at + 3] & 0xff;
+  }
+
+  private static int bits(byte[] a, int at) {
+    return a[at + 1];
+  }
+
+  private static int blockBytes(byte[] a, int at) {
+    return Bytes.getShort(a, at + 4) << SizeClasses.UNIT_SHIFT;
+  }
+
+  private static int dataBytes(byte[] a, int at) {
+    return Bytes.getShort(a, at + 6);
+  }
+
+  /** The start of a page's data, relative to the page. */
+  private int dataStart(int slots) {
+    return HEAD + (cellSize == 0 ? 3 : 1) * slots;
+  }
+
+  private int cellOffset(byte[] a, int at, int slots, int slot) {
+    return cellSize == 0 ? Bytes.getShort(a, at + HEAD + slots + 2 * slot) : slot * cellSize;
+  }
+
+  private static void setCellOffset(byte[] a, int at, int slots, int slot, int offset) {
+    Bytes.putShort(a, at + HEAD + slots + 2 * slot, offset);
+  }
+
+  /** The size of a cell in a page's data. */
+  private int cellBytes(int payload) {
+    if (cellSize != 0) {
+      return cellSize;
+    }
+    return payload > NEAR_MAX
+        ? Varint.size((long) payload << 1 | 1) + 4
+        : Varint.size((long) payload << 1) + payload;
+  }
+
+  private int cellBytesAt(byte[] a, int at) {
+    return cellSize == 0 ? cellBytes((int) (Varint.get(a, at) >>> 1)) : cellSize;
+  }
+
+  /** Points at the payload of a cell. */
+  private void payload(byte[] a, int at) {
+    if (cellSize != 0) {
+      payloadLength = cellSize;
+      payloadChunk = a;
+      payloadOffset = at;
+      return;
+    }
+    long head = Varint.get(a, at);
+    int behind = at + Varint.size(head);
+    payloadLength = (int) (head >>> 1);
+    if ((head & 1) == 0) {
+      payloadChunk = a;
+      payloadOffset = behind;
+    } else {
+      int address = Bytes.getInt(a, behind);
+      payloadChunk = parts.chunk(address);
+      payloadOffset = parts.offset(address);
+    }
+  }
+
+  private void payloadOfSlot(int ofSlot) {
+    int slots = slots(chunk, base);
+    payload(chunk, base + dataStart(slots) + cellOffset(chunk, base, slots, ofSlot));
+  }
+
+  /** Creates an empty page, which the caller links. */
+  private int newPage(int bits, int slots, int data) {
+    int needed = dataStart(slots) + data;
+    int bytes = Arena.blockBytes(cellSize == 0 ? needed + PAGE_STEP - 1 & -PAGE_STEP : needed);
+    int address = parts.allocate(bytes);
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    a[at] = (byte) (cellSize == 0 ? PAGE : EVEN_PAGE);
+    a[at + 1] = (byte) bits;
+    a[at + 2] = 0;
+    a[at + 3] = (byte) slots;
+    Bytes.putShort(a, at + 4, bytes >> SizeClasses.UNIT_SHIFT);
+    Bytes.putShort(a, at + 6, 0);
+    return address;
+  }
+
+  private void freePage(int address) {
+    parts.free(address, blockBytes(parts.chunk(address), parts.offset(address)));
+  }
+
+  private static int roundSlots(int cells) {
+    return Math.min(SLOTS_MAX, cells + SLOTS_STEP - 1 & -SLOTS_STEP);
+  }
+
+  /** Appends a cell, for which there must be room, and returns its position in the array. */
+  private int append(byte[] a, int at, int tag, int bytes) {
+    int cells = cells(a, at);
+    int slots = slots(a, at);
+    int data = dataBytes(a, at);
+    a[at + HEAD + cells] = (byte) tag;
+    if (cellSize == 0) {
+      setCellOffset(a, at, slots, cells, data);
+    }
+    a[at + 2] = (byte) (cells + 1);
+    Bytes.putShort(a, at + 6, data + bytes);
+    return at + dataStart(slots) + data;
+  }
+
+  // ---- descending
+
+  /** Descends to the page for a hash; the table must not be empty. */
+  private void descend(long toHash) {
+    int address = root();
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    int consumed = 0;
+    int n = 0;
+    while (a[at] == DIRECTORY) {
+      int bits = a[at + 1];
+      int index = (int) (toHash << consumed >>> -bits);
+      directories[n] = address;
+      indices[n++] = index;
+      address = Bytes.getInt(a, at + HEAD + 4 * index);
+      a = parts.chunk(address);
+      at = parts.offset(address);
+      consumed += bits;
+    }
+    if (n > 0) {
+      consumed += a[at + 1] - directoryBits(n - 1);
+    }
+    page = address;
+    chunk = a;
+    base = at;
+    levels = n;
+    depth = consumed;
+  }
+
+  private int directoryBits(int level) {
+    int address = directories[level];
+    return bits(parts.chunk(address), parts.offset(address));
+  }
+
+  /** Replaces the address of the last descent's page everywhere. */
+  private void link(int address, int pageBits) {
+    if (levels == 0) {
+      parts.putInt(rootField, address);
+      return;
+    }
+    int run = 1 << directoryBits(levels - 1) - pageBits;
+    fill(directories[levels - 1], indices[levels - 1] & -run, run, address);
+  }
+
+  private void fill(int directory, int from, int count, int address) {
+    byte[] a = parts.chunk(directory);
+    int at = parts.offset(directory) + HEAD;
+    for (int i = from; i < from + count; i++) {
+      Bytes.putInt(a, at + 4 * i, address);
+    }
+  }
+
+  private int newDirectory(int bits) {
+    int bytes = HEAD + (4 << bits);
+    int address = parts.allocate(bytes);
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    a[at] = DIRECTORY;
+    a[at + 1] = (byte) bits;
+    return address;
+  }
+
+  private void freeDirectory(int address) {
+    int bits = bits(parts.chunk(address), parts.offset(address));
+    parts.free(address, HEAD + (4 << bits));
+  }
+
+  /**
+   * Prefetches, without any lock, what lookups of keys will read, one level of all lookups after
+   * the other, so that the waits for memory overlap. The data may be in the middle of a change, so
+   * it is only read.
+   *
+   * @param hashes of the keys, from {@code from} to {@code to}
+   * @param places scratch space of the same length
+   * @throws IndexOutOfBoundsException when a concurrent change interferes
+   */
+  public static int prefetch(
+      Arena arena, int root, long[] hashes, int from, int to, long[] places) {
+    Arrays.fill(places, from, to, root & 0xffffffffL);
+    boolean isDone = false;
+    for (int level = 0; level < LEVELS_MAX && !isDone; level++) {
+      isDone = true;
+      for (int i = from; i < to; i++) {
+        isDone &= !goDown(arena, hashes[i], places, i);
+      }
+    }
+    int sum = 0;
+    for (int i = from; i < to; i++) {
+      sum += touchCell(arena, (int) places[i], (int) hashes[i]);
+    }
+    return sum;
+  }
+
+  /** As above for the holder of the lock, in this table. */
+  public int prefetch(long[] hashes, int count, long[] places) {
+    return prefetch(parts.arena(), root(), hashes, 0, count, places);
+  }
+
+  /**
+   * One step of {@link #touch} from a directory.
+   *
+   * @param places the address reached, and in the upper bits how many hash bits were used
+   * @return false at a page
+   */
+  private static boolean goDown(Arena arena, long hash, long[] places, int i) {
+    int address = (int) places[i];
+    byte[] a = arena.chunkOrNull(address);
+    int at = arena.offsetOrAny(address);
+    if (a == null || address == 0 || a[at] != DIRECTORY) {
+      return false;
+    }
+    int consumed = (int) (places[i] >>> 32);
+    int bits = a[at + 1];
+    int child = Bytes.getInt(a, at + HEAD + 4 * (int) (hash << consumed >>> -bits));
+    places[i] = child & 0xffffffffL | (long) (consumed + bits) << 32;
+    return true;
+  }
+
+  /** Reads two cache lines of a page's first cell with a tag. */
+  private static int touchCell(Arena arena, int address, int tag) {
+    byte[] a = arena.chunkOrNull(address);
+    int at = arena.offsetOrAny(address);
+    if (a == null || address == 0 || a[at] == DIRECTORY) {
+      return 0;
+    }
+    int cells = cells(a, at);
+    int slots = slots(a, at);
+    long pattern = (tag & 0xff) * LOW_BITS;
+    for (int i = 0; i < cells; i += 8) {
+      long word = Bytes.getLong(a, at + HEAD + i) ^ pattern;
+      long zeros = word - LOW_BITS & ~word & HIGH_BITS;
+      if (zeros != 0) {
+        int slot = Math.min(i + (Long.numberOfTrailingZeros(zeros) >> 3), cells - 1);
+        if (a[at] == EVEN_PAGE) {
+          int data = at + HEAD + slots;
+          return touchBlock(arena, Bytes.getInt(a, data + EVEN_CELL * slot))
+              + a[data + EVEN_CELL * (cells - 1)]; // replaces the removed one
+        }
+        int cell = at + HEAD + 3 * slots + Bytes.getShort(a, at + HEAD + slots + 2 * slot);
+        return a[cell] + a[Math.min(cell + CACHE_LINE, a.length - 1)];
+      }
+    }
+    return 0;
+  }
+
+  /** Reads the start of the block that a fixed-size cell refers to. */
+  private static int touchBlock(Arena arena, int address) {
+    byte[] a = arena.chunkOrNull(address);
+    return a == null ? 0 : a[arena.offsetOrAny(address)];
+  }
+
+  // ---- cells
+
+  /** Looks up a key's cell. */
+  public boolean find(long ofHash, byte[] key, int off, int len) {
+    hash = ofHash;
+    if (root() == 0) {
+      return false;
+    }
+    descend(ofHash);
+    byte[] a = chunk;
+    int tags = base + HEAD;
+    int cells = cells(a, base);
+    int slots = slots(a, base);
+    int data = base + dataStart(slots);
+    long pattern = (ofHash & 0xff) * LOW_BITS;
+    for (int i = 0; i < cells; i += 8) {
+      long word = Bytes.getLong(a, tags + i) ^ pattern;
+      for (long zeros = word - LOW_BITS & ~word & HIGH_BITS; zeros != 0; zeros &= zeros - 1) {
+        int at = i + (Long.numberOfTrailingZeros(zeros) >> 3);
+        if (at >= cells) {
+          return false;
+        }
+        payload(a, data + cellOffset(a, base, slots, at));
+        if (hasKey(payloadChunk, payloadOffset, payloadLength, key, off, len)) {
+          slot = at;
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Adds a cell for a key known to be absent; the caller must write the payload at once.
+   *
+   * @throws StoreFullException when there is no room; the table is unchanged then
+   */
+  public void insert(long ofHash, int payload) {
+    int far = payload > NEAR_MAX ? parts.allocate(payload) : 0;
+    try {
+      makeRoom(ofHash, cellBytes(payload));
+    } catch (StoreFullException full) {
+      if (far != 0) {
+        parts.free(far, payload);
+      }
+      throw full;
+    }
+    put(ofHash, payload, far);
+    addSize(1);
+  }
+
+  private void put(long ofHash, int payload, int far) {
+    hash = ofHash;
+    slot = cells(chunk, base);
+    int at = append(chunk, base, (int) ofHash, cellBytes(payload));
+    if (cellSize != 0) {
+      payload(chunk, at);
+      return;
+    }
+    int behind = Varint.put(chunk, at, (long) payload << 1 | (far != 0 ? 1 : 0));
+    payloadLength = payload;
+    if (far == 0) {
+      payloadChunk = chunk;
+      payloadOffset = behind;
+    } else {
+      Bytes.putInt(chunk, behind, far);
+      payloadChunk = parts.chunk(far);
+      payloadOffset = parts.offset(far);
+    }
+  }
+
+  /**
+   * Changes the payload length of an existing key's cell; the caller must write the whole payload
+   * at once, including the key. The key must not be in the table's memory.
+   *
+   * @throws StoreFullException when there is no room; the table is unchanged then
+   */
+  void resize(long ofHash, byte[] key, int off, int len, int payload) {
+    int far = payload > NEAR_MAX ? parts.allocate(payload) : 0;
+    try {
+      makeRoom(ofHash, cellBytes(payload));
+    } catch (StoreFullException full) {
+      if (far != 0) {
+        parts.free(far, payload);
+      }
+      throw full;
+    }
+    find(ofHash, key, off, len);
+    cut();
+    put(ofHash, payload, far);
+  }
+
+  /** Removes the cell last found or added. */
+  public void remove() {
+    cut();
+    addSize(-1);
+    tidy();
+  }
+
+  /** Removes the current cell from its page. */
+  private void cut() {
+    byte[] a = chunk;
+    int slots = slots(a, base);
+    int data = base + dataStart(slots);
+    if (cellSize != 0) {
+      int last = cells(a, base) - 1;
+      a[base + HEAD + slot] = a[base + HEAD + last];
+      Bytes.putInt(a, data + slot * EVEN_CELL, Bytes.getInt(a, data + last * EVEN_CELL));
+      a[base + 2] = (byte) last;
+      Bytes.putShort(a, base + 6, last * cellSize);
+      return;
+    }
+    int from = cellOffset(a, base, slots, slot);
+    int bytes = cellBytesAt(a, data + from);
+    long head = Varint.get(a, data + from);
+    if ((head & 1) != 0) {
+      parts.free(Bytes.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
+    }
+    int rest = dataBytes(a, base) - bytes;
+    System.arraycopy(a, data + from + bytes, a, data + from, rest - from);
+    int last = cells(a, base) - 1;
+    a[base + HEAD + slot] = a[base + HEAD + last];
+    setCellOffset(a, base, slots, slot, cellOffset(a, base, slots, last));
+    for (int i = 0; i < last; i++) {
+      int offset = cellOffset(a, base, slots, i);
+      if (offset > from) {
+        setCellOffset(a, base, slots, i, offset - bytes);
+      }
+    }
+    a[base + 2] = (byte) last;
+    Bytes.putShort(a, base + 6, rest);
+  }
+
+  // ---- growing
+
+  /** Descends to the page for a hash, and makes sure that a cell fits there. */
+  private void makeRoom(long toHash, int bytes) {
+    if (root() == 0) {
+      parts.putInt(rootField, newPage(0, SLOTS_STEP, dataFor(1, bytes)));
+      addPages(1);
+    }
+    while (true) {
+      descend(toHash);
+      int cells = cells(chunk, base);
+      int slots = slots(chunk, base);
+      int data = dataBytes(chunk, base) + bytes;
+      if (cells < slots && dataStart(slots) + data <= blockBytes(chunk, base)) {
+        return;
+      }
+      if (cells == SLOTS_MAX || (data > DATA_MAX && cells > 1) || splitsEarly(cells)) {
+        split();
+      } else {
+        rebuild(roundSlots(cells + 1), dataFor(cells + 1, data));
+      }
+    }
+  }
+
+  /**
+   * Whether to split a page that could still grow. All pages of a table fill up at the same pace
+   * and need larger blocks at the same time, while their old blocks stay free: these are then used
+   * for the halves.
+   */
+  private boolean splitsEarly(int cells) {
+    int bytes = blockBytes(chunk, base);
+    Arena arena = parts.arena();
+    return cellSize == 0
+        && cells >= SLOTS_MAX / 2
+        && !arena.hasFree(bytes + PAGE_STEP)
+        && arena.hasFree(bytes / 2 + PAGE_STEP);
+  }
+
+  /** The data size of a page made for this many cells and bytes. */
+  private int dataFor(int cells, int data) {
+    return cellSize == 0 ? data : roundSlots(cells) * cellSize;
+  }
+
+  /** Copies the current page, with cells in order, to a block of another size. */
+  private void rebuild(int slots, int data) {
+    int fresh = newPage(bits(chunk, base), slots, data);
+    chunk = parts.chunk(page);
+    byte[] a = parts.chunk(fresh);
+    int at = parts.offset(fresh);
+    int cells = cells(chunk, base);
+    int oldSlots = slots(chunk, base);
+    int used = dataBytes(chunk, base);
+    a[at + 2] = (byte) cells;
+    Bytes.putShort(a, at + 6, used);
+    System.arraycopy(chunk, base + HEAD, a, at + HEAD, cells);
+    if (cellSize == 0) {
+      System.arraycopy(chunk, base + HEAD + oldSlots, a, at + HEAD + slots, 2 * cells);
+    }
+    System.arraycopy(chunk, base + dataStart(oldSlots), a, at + dataStart(slots), used);
+    link(fresh, bits(a, at));
+    freePage(page);
+    page = fresh;
+    chunk = a;
+    base = at;
+  }
+
+  /** Splits the current page by the next bit of the hash. */
+  private void split() {
+    if (depth == DEPTH_MAX) {
+      throw new StoreFullException("too many members of one hash");
+    }
+    long upper = upperHalf();
+    int cells = cells(chunk, base);
+    int slots = slots(chunk, base);
+    int upperData = 0;
+    for (int i = 0; i < cells; i++) {
+      if ((upper >>> i & 1) != 0) {
+        upperData +=
+            cellBytesAt(chunk, base + dataStart(slots) + cellOffset(chunk, base, slots, i));
+      }
+    }
+    int lowerData = dataBytes(chunk, base) - upperData;
+    int upperCells = Long.bitCount(upper);
+    int oldBits = bits(chunk, base);
+    boolean isBelow = levels == 0 || oldBits == DIRECTORY_BITS;
+    int directory = directoryForSplit(isBelow, oldBits);
+    int low = 0;
+    int high;
+    try {
+      int newBits = isBelow ? 1 : oldBits + 1;
+      int lowerCells = cells - upperCells;
+      low = newPage(newBits, roundSlots(lowerCells + 1), dataFor(lowerCells + 1, lowerData));
+      high = newPage(newBits, roundSlots(upperCells + 1), dataFor(upperCells + 1, upperData));
+    } catch (StoreFullException full) {
+      if (low != 0) {
+        freePage(low);
+      }
+      if (isBelow) {
+        freeDirectory(directory);
+      }
+      throw full;
+    }
+    chunk = parts.chunk(page);
+    distribute(upper, low, high);
+    if (isBelow) {
+      fill(directory, 0, 1, low);
+      fill(directory, 1, 1, high);
+      link(directory, oldBits);
+    } else {
+      int level = levels - 1;
+      int run = 1 << directoryBits(level) - oldBits;
+      int from = indices[level] & -run;
+      fill(directory, from, run / 2, low);
+      fill(directory, from + run / 2, run / 2, high);
+    }
+    freePage(page);
+    addPages(1);
+  }
+
+  /** The slots of the current page whose cells have 1 as the next bit, as a bit set. */
+  private long upperHalf() {
+    int cells = cells(chunk, base);
+    long upper = 0;
+    for (int i = 0; i < cells; i++) {
+      payloadOfSlot(i);
+      long h = hashOf(payloadChunk, payloadOffset, payloadLength);
+      upper |= (h << depth >>> 63) << i;
+    }
+    return upper;
+  }
+
+  /** The directory for the halves of the current page, with room for both. */
+  private int directoryForSplit(boolean isBelow, int oldBits) {
+    if (isBelow) {
+      int address = newDirectory(1);
+      chunk = parts.chunk(page);
+      return address;
+    }
+    int level = levels - 1;
+    if (oldBits == directoryBits(level)) {
+      setDirectoryBits(level, oldBits + 1);
+      chunk = parts.chunk(page);
+    }
+    return directories[level];
+  }
+
+  /**
+   * Doubles or halves a directory on the path; to halve it, every pair of addresses must be equal.
+   */
+  private void setDirectoryBits(int level, int bits) {
+    int old = directories[level];
+    int fresh = newDirectory(bits);
+    byte[] from = parts.chunk(old);
+    byte[] to = parts.chunk(fresh);
+    int fromAt = parts.offset(old) + HEAD;
+    int toAt = parts.offset(fresh) + HEAD;
+    boolean doubles = bits > bits(from, fromAt - HEAD);
+    for (int i = 0; i < 1 << bits; i++) {
+      Bytes.putInt(to, toAt + 4 * i, Bytes.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
+    }
+    linkDirectory(level, fresh);
+    freeDirectory(old);
+    directories[level] = fresh;
+    indices[level] = doubles ? indices[level] << 1 : indices[level] >> 1;
+  }
+
+  /** Replaces a directory on the path. */
+  private void linkDirectory(int level, int address) {
+    if (level == 0) {
+      parts.putInt(rootField, address);
+    } else {
+      fill(directories[level - 1], indices[level - 1], 1, address);
+    }
+  }
+
+  /** Copies the cells of the current page to two others. */
+  private void distribute(long upper, int low, int high) {
+    int cells = cells(chunk, base);
+    int slots = slots(chunk, base);
+    for (int i = 0; i < cells; i++) {
+      int to = (upper >>> i & 1) != 0 ? high : low;
+      byte[] a = parts.chunk(to);
+      int from = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
+      int bytes = cellBytesAt(chunk, from);
+      int at = append(a, parts.offset(to), chunk[base + HEAD + i], bytes);
+      System.arraycopy(chunk, from, a, at, bytes);
+    }
+  }
+
+  // ---- shrinking
+
+  /** Frees memory if the current page has become small; never needs more memory. */
+  private void tidy() {
+    if (size() == 0) {
+      freeAll();
+      return;
+    }
+    try {
+      int cells = cells(chunk, base);
+      int data = dataBytes(chunk, base);
+      if (levels > 0 && cells <= MERGED_CELLS_MAX / 2 && merge()) {
+        return;
+      }
+      int slots = roundSlots(cells + 1);
+      if (2 * (dataStart(slots) + data) < blockBytes(chunk, base)) {
+        rebuild(slots, dataFor(cells + 1, data));
+      }
+    } catch (StoreFullException full) { // it stays as it is
+    }
+  }
+
+  /** Merges the current page with its neighbor, if that is a page and both are small. */
+  private boolean merge() {
+    int level = levels - 1;
+    int bits = bits(chunk, base);
+    int run = 1 << directoryBits(level) - bits;
+    int from = indices[level] & -run;
+    int neighbour = addressAt(directories[level], from ^ run);
+    byte[] a = parts.chunk(neighbour);
+    int at = parts.offset(neighbour);
+    int cells = cells(chunk, base);
+    int data = dataBytes(chunk, base);
+    if (a[at] == DIRECTORY
+        || bits(a, at) != bits
+        || cells + cells(a, at) > MERGED_CELLS_MAX
+        || data + dataBytes(a, at) > MERGED_DATA_MAX) {
+      return false;
+    }
+    int both = data + dataBytes(a, at);
+    int together = cells + cells(a, at) + 1;
+    int merged = newPage(bits - 1, roundSlots(together), dataFor(together, both));
+    for (int part : new int[] {page, neighbour}) {
+      chunk = parts.chunk(part);
+      base = parts.offset(part);
+      distribute(0, merged, merged);
+    }
+    fill(directories[level], from & ~run, 2 * run, merged);
+    freePage(page);
+    freePage(neighbour);
+    addPages(-1);
+    if (run == 1) {
+      halve(level, merged);
+    }
+    return true;
+  }
+
+  /**
+   * Halves a directory in which no page needs all bits any more; removes one with a single page.
+   */
+  private void halve(int level, int merged) {
+    int directory = directories[level];
+    int bits = directoryBits(level);
+    if (bits == 1) {
+      int ofParent = level == 0 ? 0 : directoryBits(level - 1);
+      parts.chunk(merged)[parts.offset(merged) + 1] = (byte) ofParent;
+      linkDirectory(level, merged);
+      freeDirectory(directory);
+      return;
+    }
+    for (int i = 0; i < 1 << bits; i += 2) {
+      if (addressAt(directory, i) != addressAt(directory, i + 1)) {
+        return;
+      }
+    }
+    setDirectoryBits(level, bits - 1);
+  }
+
+  private int addressAt(int directory, int index) {
+    return Bytes.getInt(parts.chunk(directory), parts.offset(directory) + HEAD + 4 * index);
+  }
+
+  /** Frees all blocks, which leaves the table empty. */
+  public void freeAll() {
+    if (root() != 0) {
+      freeBelow(root());
+      parts.putInt(rootField, 0);
+      addPages(-pages());
+      parts.putLong(rootField + 8, 0);
+    }
+  }
+
+  private void freeBelow(int address) {
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    if (a[at] == DIRECTORY) {
+      int bits = bits(a, at);
+      for (int i = 0; i < 1 << bits; ) {
+        int child = addressAt(address, i);
+        i += runOf(child, bits);
+        freeBelow(child);
+      }
+      freeDirectory(address);
+      return;
+    }
+    int slots = slots(a, at);
+    for (int i = 0; cellSize == 0 && i < cells(a, at); i++) {
+      int cell = at + dataStart(slots) + cellOffset(a, at, slots, i);
+      long head = Varint.get(a, cell);
+      if ((head & 1) != 0) {
+        parts.free(Bytes.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
+      }
+    }
+    freePage(address);
+  }
+
+  /** How many neighboring addresses of a directory refer to a child. */
+  private int runOf(int child, int bits) {
+    byte[] a = parts.chunk(child);
+    int at = parts.offset(child);
+    return a[at] == DIRECTORY ? 1 : 1 << bits - bits(a, at);
+  }
+
+  // ---- defragmentation
+
+  /** See {@link AggregateValue#relocateParts}. The cursor's position is a hash. */
+  public boolean relocate(DefragCursor cursor) {
+    if (root() == 0) {
+      return true;
+    }
+    do {
+      descend(cursor.high);
+      for (int level = 0; level < levels; level++) {
+        directories[level] =
+            parts.relocate(directories[level], HEAD + (4 << directoryBits(level)), cursor);
+        linkDirectory(level, directories[level]);
+      }
+      page = parts.relocate(page, blockBytes(chunk, base), cursor);
+      chunk = parts.chunk(page);
+      base = parts.offset(page);
+      link(page, bits(chunk, base));
+      relocateFar(cursor);
+      cursor.high = depth == 0 ? 0 : (cursor.high >>> -depth) + 1 << -depth;
+    } while (cursor.high != 0 && !cursor.pauses());
+    return cursor.high == 0;
+  }
+
+  /** Relocates the far payloads of the current page. */
+  private void relocateFar(DefragCursor cursor) {
+    int slots = slots(chunk, base);
+    for (int i = 0; cellSize == 0 && i < cells(chunk, base); i++) {
+      int cell = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
+      long head = Varint.get(chunk, cell);
+      if ((head & 1) != 0) {
+        parts.relocateAt(chunk, cell + Varint.size(head), (int) (head >>> 1), cursor);
+      }
+    }
+    cursor.step.spend(slots / SLOTS_STEP);
+  }
+
+  // ---- iterating
+
+  /** Passes all cells to the visitor, in the order of the pages. */
+  void forEach(ElementVisitor visitor) {
+    if (root() != 0) {
+      forEachBelow(root(), visitor);
+    }
+  }
+
+  private void forEachBelow(int address, ElementVisitor visitor) {
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    if (a[at] == DIRECTORY) {
+      int bits = bits(a, at);
+      for (int i = 0; i < 1 << bits; ) {
+        int child = addressAt(address, i);
+        forEachBelow(child, visitor);
+        i += runOf(child, bits);
+      }
+      return;
+    }
+    int slots = slots(a, at);
+    int cells = cells(a, at);
+    for (int i = 0; i < cells; i++) {
+      payload(a, at + dataStart(slots) + cellOffset(a, at, slots, i));
+      visitor.visit(payloadChunk, payloadOffset, payloadLength);
+    }
+  }
+
+  /**
+   * Passes cells from a cursor on to the visitor, page by page, until there have been about {@code
+   * count}, and returns the next cursor; 0 begins and ends a scan. A cell that exists from start to
+   * end is returned exactly once, since the order is that of the hash.
+   */
+  public long scan(long cursor, long count, ElementVisitor visitor) {
+    if (root() == 0) {
+      return 0;
+    }
+    long from = cursor << Long.SIZE - DEPTH_MAX;
+    long shown = 0;
+    do {
+      descend(from);
+      long start = depth == 0 ? 0 : from >>> -depth << -depth;
+      int cells = cells(chunk, base);
+      for (int i = 0; i < cells; i++) {
+        payloadOfSlot(i);
+        if (start == from
+            || Long.compareUnsigned(hashOf(payloadChunk, payloadOffset, payloadLength), from)
+                >= 0) {
+          visitor.visit(payloadChunk, payloadOffset, payloadLength);
+          shown++;
+        }
+      }
+      from = depth == 0 ? 0 : start + (1L << -depth);
+    } while (from != 0 && shown < count);
+    return from >>> Long.SIZE - DEPTH_MAX;
+  }
+
+  /** Points at a random cell, with equal probability; the table must not be empty. */
+  public void random(RandomGenerator random) {
+    // A random hash selects a page in proportion to its share of all hashes. Accepting it in
+    // proportion to its number of cells relative to that share makes all cells equally likely,
+    // except on pages above DENSITY_MAX times the average, which a good hash does not produce.
+    long size = size();
+    double densest = (size / pages() >= SPARSE ? DENSITY_MAX : DENSITY_MAX_SPARSE) * (double) size;
+    int tries = 0;
+    double density;
+    do {
+      hash = random.nextLong();
+      descend(hash);
+      density = Math.scalb((double) cells(chunk, base), depth);
+    } while (depth > 0 && ++tries < RANDOM_TRIES && random.nextDouble() * densest >= density);
+    while (cells(chunk, base) == 0) {
+      hash += 1L << -depth;
+      descend(hash);
+    }
+    slot = random.nextInt(cells(chunk, base));
+    payloadOfSlot(slot);
+  }
+}

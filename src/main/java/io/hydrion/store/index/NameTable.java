@@ -1,0 +1,197 @@
+package io.hydrion.store.index;
+
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import java.util.Arrays;
+
+/**
+ * The named blocks of a value, sorted by name: a sorted array of addresses, suitable for hundreds
+ * or thousands of names.
+ */
+public final class NameTable {
+  /*
+   * The table is one arena block: room for addresses (4), number of addresses (4), the addresses.
+   * Where it lies is kept in a field of the value's root or of a block of it; 0 when it is empty.
+   * A block with a name begins with the name's length (4); the name lies at a fixed offset.
+   */
+  private static final int HEAD = 8;
+  private static final int ROOM_MIN = 4;
+
+  private final OverflowBlocks parts;
+  private final int nameOffset;
+
+  // The location of the table's address: a block, or 0 for the root.
+  private int block;
+  private int field;
+
+  public NameTable(OverflowBlocks parts, int nameOffset) {
+    this.parts = parts;
+    this.nameOffset = nameOffset;
+  }
+
+  /**
+   * Points at the table whose address is at an offset in a block, or in the root if the block is 0.
+   */
+  public NameTable at(int inBlock, int offset) {
+    block = inBlock;
+    field = offset;
+    return this;
+  }
+
+  private int table() {
+    return block == 0
+        ? parts.getInt(field)
+        : Bytes.getInt(parts.chunk(block), parts.offset(block) + field);
+  }
+
+  private void setTable(int address) {
+    if (block == 0) {
+      parts.putInt(field, address);
+    } else {
+      Bytes.putInt(parts.chunk(block), parts.offset(block) + field, address);
+    }
+  }
+
+  public int size() {
+    int table = table();
+    return table == 0 ? 0 : Bytes.getInt(parts.chunk(table), parts.offset(table) + 4);
+  }
+
+  /** The block with this rank in the order of names. */
+  public int get(int rank) {
+    int table = table();
+    return Bytes.getInt(parts.chunk(table), parts.offset(table) + HEAD + 4 * rank);
+  }
+
+  public int nameLength(int named) {
+    return Bytes.getInt(parts.chunk(named), parts.offset(named));
+  }
+
+  private int compare(int named, byte[] name, int off, int len) {
+    byte[] a = parts.chunk(named);
+    int at = parts.offset(named) + nameOffset;
+    return Bytes.compare(a, at, nameLength(named), name, off, len);
+  }
+
+  /** The rank of a name; if it does not exist, -1 minus the rank that it would have. */
+  public int rank(byte[] name, int off, int len) {
+    int low = 0;
+    int high = size();
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      int order = compare(get(middle), name, off, len);
+      if (order == 0) {
+        return middle;
+      }
+      if (order < 0) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return -1 - low;
+  }
+
+  /** The block with a name; 0 when there is none. */
+  public int find(byte[] name, int off, int len) {
+    int rank = rank(name, off, len);
+    return rank < 0 ? 0 : get(rank);
+  }
+
+  /**
+   * Creates a block with a name at a rank, with all other bytes 0. Nothing has changed when there
+   * is no room.
+   */
+  public int add(int rank, byte[] name, int off, int len) {
+    if (len > Arena.BLOCK_MAX - nameOffset) {
+      throw new StoreFullException("a name holds at most 2 GiB");
+    }
+    int named = parts.allocate(nameOffset + len);
+    try {
+      makeRoom();
+    } catch (StoreFullException full) {
+      parts.free(named, nameOffset + len);
+      throw full;
+    }
+    byte[] a = parts.chunk(named);
+    int at = parts.offset(named);
+    Arrays.fill(a, at, at + nameOffset, (byte) 0);
+    Bytes.putInt(a, at, len);
+    System.arraycopy(name, off, a, at + nameOffset, len);
+    int table = table();
+    byte[] t = parts.chunk(table);
+    int head = parts.offset(table);
+    int n = Bytes.getInt(t, head + 4);
+    int place = head + HEAD + 4 * rank;
+    System.arraycopy(t, place, t, place + 4, 4 * (n - rank));
+    Bytes.putInt(t, place, named);
+    Bytes.putInt(t, head + 4, n + 1);
+    return named;
+  }
+
+  private void makeRoom() {
+    int old = table();
+    int n = size();
+    int room = old == 0 ? 0 : Bytes.getInt(parts.chunk(old), parts.offset(old));
+    if (n < room) {
+      return;
+    }
+    resize(old, n, Math.max(ROOM_MIN, room * 2));
+  }
+
+  private void resize(int old, int n, int room) {
+    int table = parts.allocate(HEAD + 4 * room);
+    byte[] t = parts.chunk(table);
+    int head = parts.offset(table);
+    Bytes.putInt(t, head, room);
+    Bytes.putInt(t, head + 4, n);
+    if (old != 0) {
+      System.arraycopy(parts.chunk(old), parts.offset(old) + HEAD, t, head + HEAD, 4 * n);
+      freeTable(old);
+    }
+    setTable(table);
+  }
+
+  private void freeTable(int table) {
+    parts.free(table, tableBytes(table));
+  }
+
+  private int tableBytes(int table) {
+    return HEAD + 4 * Bytes.getInt(parts.chunk(table), parts.offset(table));
+  }
+
+  /** Frees a block and removes its name. */
+  public void remove(int rank) {
+    int table = table();
+    byte[] t = parts.chunk(table);
+    int head = parts.offset(table);
+    int n = Bytes.getInt(t, head + 4) - 1;
+    int place = head + HEAD + 4 * rank;
+    int named = Bytes.getInt(t, place);
+    System.arraycopy(t, place + 4, t, place, 4 * (n - rank));
+    Bytes.putInt(t, head + 4, n);
+    parts.free(named, nameOffset + nameLength(named));
+    int room = Bytes.getInt(t, head);
+    if (n == 0) {
+      freeTable(table);
+      setTable(0);
+    } else if (room > ROOM_MIN && n <= room / 4) {
+      try {
+        resize(table, n, room / 2);
+      } catch (StoreFullException full) { // it stays as it is
+      }
+    }
+  }
+
+  /** Relocates the table and the block with a rank, whose address is returned. */
+  public int relocate(int rank, DefragCursor cursor) {
+    int table = parts.relocate(table(), tableBytes(table()), cursor);
+    setTable(table);
+    int bytes = nameOffset + nameLength(get(rank));
+    return parts.relocateAt(
+        parts.chunk(table), parts.offset(table) + HEAD + 4 * rank, bytes, cursor);
+  }
+}

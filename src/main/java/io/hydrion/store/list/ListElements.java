@@ -1,0 +1,111 @@
+package io.hydrion.store.list;
+
+import io.hydrion.store.ElementVisitor;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Varint;
+
+/**
+ * The elements of a list, concatenated in a byte array. Each is enclosed by its length on both
+ * sides, so that iteration works in both directions.
+ */
+final class ListElements {
+  /*
+   * An element: its length as a Varint, its bytes, and the Varint again with its bytes reversed, to
+   * be read backwards.
+   */
+  private ListElements() {}
+
+  /** The size of an element with a given length. */
+  static int size(int length) {
+    long size = 2L * Varint.size(length) + length;
+    if (size > Arena.BLOCK_MAX / 2) {
+      throw new StoreFullException("a list element holds at most 1 GiB");
+    }
+    return (int) size;
+  }
+
+  /** The length of the element that starts at a position. */
+  static int length(byte[] a, int at) {
+    return (int) Varint.get(a, at);
+  }
+
+  /** The start of the bytes of an element that starts at a position. */
+  static int body(int at, int length) {
+    return at + Varint.size(length);
+  }
+
+  /** The length of the element that ends at a position. */
+  static int lengthBefore(byte[] a, int end) {
+    int b = a[end - 1];
+    if (b >= 0) {
+      return b;
+    }
+    int n = b & 0x7f;
+    int i = end - 2;
+    for (int shift = 7; ; shift += 7) {
+      b = a[i--];
+      n |= (b & 0x7f) << shift;
+      if (b >= 0) {
+        return n;
+      }
+    }
+  }
+
+  /** Writes an element, and returns the position after it. */
+  static int put(byte[] a, int at, byte[] from, int off, int length) {
+    if (length < 1 << 7) {
+      a[at] = (byte) length;
+      System.arraycopy(from, off, a, at + 1, length);
+      a[at + 1 + length] = (byte) length;
+      return at + length + 2;
+    }
+    int body = Varint.put(a, at, length);
+    System.arraycopy(from, off, a, body, length);
+    int end = body + length + (body - at);
+    int rest = length;
+    for (int i = end - 1; ; i--) {
+      if (rest < 1 << 7) {
+        a[i] = (byte) rest;
+        return end;
+      }
+      a[i] = (byte) (rest | 0x80);
+      rest >>>= 7;
+    }
+  }
+
+  /** The start of the n-th element after a position. */
+  static int skip(byte[] a, int from, long n) {
+    int at = from;
+    for (long i = 0; i < n; i++) {
+      at += size(length(a, at));
+    }
+    return at;
+  }
+
+  /** The start of the n-th element before a position. */
+  static int skipBack(byte[] a, int end, long n) {
+    int at = end;
+    for (long i = 0; i < n; i++) {
+      at -= size(lengthBefore(a, at));
+    }
+    return at;
+  }
+
+  /** The start of the element with a rank among {@code count}; searches from the nearer end. */
+  static int seek(byte[] a, int from, int end, long rank, long count) {
+    return rank <= count / 2 ? skip(a, from, rank) : skipBack(a, end, count - rank);
+  }
+
+  /** Passes up to {@code most} elements between two positions to the visitor; returns how many. */
+  static long show(byte[] a, int from, int end, long most, ElementVisitor visitor) {
+    long shown = 0;
+    for (int at = from; at < end && shown < most; shown++) {
+      int length = length(a, at);
+      int head = Varint.size(length);
+      visitor.visit(a, at + head, length);
+      at += length + 2 * head;
+    }
+    return shown;
+  }
+}

@@ -1,0 +1,518 @@
+package io.hydrion.store.stream;
+
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.index.IdTree;
+import io.hydrion.store.index.NameTable;
+import io.hydrion.util.Bytes;
+import it.unimi.dsi.fastutil.ints.Int2IntOpenHashMap;
+
+/**
+ * A consumer group of a stream: its last delivered ID, its consumers, and the pending entries,
+ * which have been delivered to them but not acknowledged. A flyweight, pointed at a group by {@link
+ * StreamValue}. A consumer is identified by the address of its block, which is valid until the
+ * stream is changed in another way or its lock is released.
+ */
+public final class ConsumerGroup {
+  /*
+   * The block of a group: the name's length (4), the address of the table of its consumers (4), the
+   * last delivered ID (16), the number of entries read or -1 if unknown (8), the header of the tree
+   * of all pending entries (16), that of the tree of their times (16), whether that tree exists
+   * (4), unused (4), the name.
+   *
+   * The block of a consumer: the name's length (4), unused (4), when it was last seen (8), when it
+   * was last active (8), the header of the tree of its pending entries, without values (16), the
+   * name.
+   *
+   * The value of a pending entry: its consumer (4), 0 if XNACK has released it; when it was last
+   * delivered (8); its delivery count (8).
+   *
+   * The tree of times orders the pending entries by their last delivery, then by a number that
+   * grows with their IDs: the next free one, starting at keyOf(id). Its value is the ID (16). Only
+   * XREADGROUP's CLAIM needs this tree, so it is built on first use, and dropped when there is no
+   * room for it.
+   */
+  private static final int CONSUMERS = 4;
+  private static final int LAST_ID = 8;
+  private static final int READ = 24;
+  private static final int PENDING = 32;
+  private static final int TIMES = PENDING + IdTree.HEAD_BYTES;
+  private static final int HAS_TIMES = TIMES + IdTree.HEAD_BYTES;
+  static final int NAME = HAS_TIMES + 8;
+
+  private static final int SEEN = 8;
+  private static final int ACTIVE = 16;
+  private static final int OWN = 24;
+  private static final int CONSUMER_NAME = OWN + IdTree.HEAD_BYTES;
+
+  private static final int DELIVERED = 4;
+  private static final int DELIVERIES = 12;
+  private static final int PENDING_BYTES = 20;
+
+  /** A consumer with more pending entries is not relocated, since each has its address. */
+  private static final int RELOCATED_PENDING_MAX = 4096;
+
+  /** The value of {@link #entriesRead} when it is unknown. */
+  public static final long UNKNOWN = -1;
+
+  private final OverflowBlocks parts;
+  private final NameTable consumers;
+  private final IdTree pending;
+  private final IdTree own;
+  private final IdTree times;
+  private int block;
+
+  ConsumerGroup(OverflowBlocks parts) {
+    this.parts = parts;
+    consumers = new NameTable(parts, CONSUMER_NAME);
+    pending = new IdTree(parts, PENDING_BYTES);
+    own = new IdTree(parts, 0);
+    times = new IdTree(parts, 16);
+  }
+
+  /** Points at the group in a block. */
+  ConsumerGroup at(int address) {
+    block = address;
+    consumers.at(address, CONSUMERS);
+    pending.at(address, PENDING);
+    times.at(address, TIMES);
+    return this;
+  }
+
+  private long getLong(int ofBlock, int field) {
+    return Bytes.getLong(parts.chunk(ofBlock), parts.offset(ofBlock) + field);
+  }
+
+  private void putLong(int ofBlock, int field, long value) {
+    Bytes.putLong(parts.chunk(ofBlock), parts.offset(ofBlock) + field, value);
+  }
+
+  /** The array that contains the group's name. */
+  public byte[] nameBytes() {
+    return parts.chunk(block);
+  }
+
+  public int nameOffset() {
+    return parts.offset(block) + NAME;
+  }
+
+  public int nameLength() {
+    return consumers.nameLength(block);
+  }
+
+  /** The last delivered ID. */
+  public long lastMs() {
+    return getLong(block, LAST_ID);
+  }
+
+  public long lastSeq() {
+    return getLong(block, LAST_ID + 8);
+  }
+
+  public void setLastId(long ms, long seq) {
+    putLong(block, LAST_ID, ms);
+    putLong(block, LAST_ID + 8, seq);
+  }
+
+  /** How many of the entries ever added have been read, or {@link #UNKNOWN}. */
+  public long entriesRead() {
+    return getLong(block, READ);
+  }
+
+  public void setEntriesRead(long n) {
+    putLong(block, READ, n);
+  }
+
+  // ---- consumers
+
+  public int consumerCount() {
+    return consumers.size();
+  }
+
+  /** The consumer with this rank in the order of names. */
+  public int consumerAt(int rank) {
+    return consumers.get(rank);
+  }
+
+  /** The consumer with a name; 0 when there is none. */
+  public int consumer(byte[] name, int off, int len) {
+    return consumers.find(name, off, len);
+  }
+
+  /** Creates a consumer, whose name must be new. */
+  public int createConsumer(byte[] name, int off, int len, long now) {
+    int consumer = consumers.add(-1 - consumers.rank(name, off, len), name, off, len);
+    setSeen(consumer, now);
+    setActive(consumer, -1);
+    return consumer;
+  }
+
+  /** Deletes a consumer and its pending entries. */
+  public void deleteConsumer(int consumer) {
+    int rank =
+        consumers.rank(
+            consumerNameBytes(consumer),
+            consumerNameOffset(consumer),
+            consumerNameLength(consumer));
+    own.at(consumer, OWN);
+    for (boolean more = own.first(); more; more = own.next()) {
+      if (pending.find(own.ms(), own.seq())) {
+        forgetTime();
+        pending.remove();
+      }
+    }
+    own.clear();
+    consumers.remove(rank);
+  }
+
+  public byte[] consumerNameBytes(int consumer) {
+    return parts.chunk(consumer);
+  }
+
+  public int consumerNameOffset(int consumer) {
+    return parts.offset(consumer) + CONSUMER_NAME;
+  }
+
+  public int consumerNameLength(int consumer) {
+    return consumers.nameLength(consumer);
+  }
+
+  /** When the consumer last made a request, in ms since the epoch. */
+  public long seen(int consumer) {
+    return getLong(consumer, SEEN);
+  }
+
+  public void setSeen(int consumer, long at) {
+    putLong(consumer, SEEN, at);
+  }
+
+  /** When entries were last delivered to the consumer, in ms since the epoch; -1: never. */
+  public long active(int consumer) {
+    return getLong(consumer, ACTIVE);
+  }
+
+  public void setActive(int consumer, long at) {
+    putLong(consumer, ACTIVE, at);
+  }
+
+  /** The number of a consumer's pending entries. */
+  public long pendingOf(int consumer) {
+    return own.at(consumer, OWN).size();
+  }
+
+  // ---- pending entries
+
+  /** The number of pending entries. */
+  public long pendingCount() {
+    return pending.size();
+  }
+
+  /** Looks up a pending entry and makes it the current one. */
+  public boolean findPending(long ms, long seq) {
+    return pending.find(ms, seq);
+  }
+
+  /** Finds the first pending entry at or after an ID. */
+  public boolean firstPending(long ms, long seq) {
+    return pending.ceiling(ms, seq);
+  }
+
+  public boolean lastPending() {
+    return pending.last();
+  }
+
+  /** Moves to the next pending entry; stays at the current one when there is none. */
+  public boolean nextPending() {
+    return pending.next();
+  }
+
+  /**
+   * As {@link #firstPending}, but only for a consumer's entries; the current entry is that of the
+   * group.
+   */
+  public boolean firstPendingOf(int consumer, long ms, long seq) {
+    return own.at(consumer, OWN).ceiling(ms, seq) && pending.find(own.ms(), own.seq());
+  }
+
+  /** Continues after {@link #firstPendingOf}. */
+  public boolean nextPendingOfConsumer() {
+    return own.next() && pending.find(own.ms(), own.seq());
+  }
+
+  public long pendingMs() {
+    return pending.ms();
+  }
+
+  public long pendingSeq() {
+    return pending.seq();
+  }
+
+  /** The consumer of the current pending entry; 0 when it has been released. */
+  public int pendingConsumer() {
+    return Bytes.getInt(pending.bytes(), pending.value());
+  }
+
+  /** When the current pending entry was last delivered, in ms since the epoch. */
+  public long delivered() {
+    return Bytes.getLong(pending.bytes(), pending.value() + DELIVERED);
+  }
+
+  /** How often the current pending entry has been delivered. */
+  public long deliveries() {
+    return Bytes.getLong(pending.bytes(), pending.value() + DELIVERIES);
+  }
+
+  /** Increments a delivery count, except for the maximum, which is permanent (XNACK's FATAL). */
+  public static long oneMore(long deliveries) {
+    return deliveries == Long.MAX_VALUE ? deliveries : deliveries + 1;
+  }
+
+  /** Sets when the current pending entry was last delivered, and how often. */
+  public void setDelivery(long at, long deliveryCount) {
+    forgetTime();
+    Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, at);
+    Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
+    noteTime();
+  }
+
+  /**
+   * Releases the current pending entry, so that any consumer may claim it; it stays the current
+   * one.
+   */
+  public void release(long deliveryCount) {
+    long ms = pending.ms();
+    long seq = pending.seq();
+    if (pendingConsumer() != 0) {
+      removeFrom(pendingConsumer(), ms, seq);
+      pending.find(ms, seq);
+      Bytes.putInt(pending.bytes(), pending.value(), 0);
+    }
+    setDelivery(0, deliveryCount);
+    parts.noteNewer();
+  }
+
+  /** Adds a pending entry without a consumer. */
+  public void addReleased(long ms, long seq, long deliveryCount) {
+    pending.insert(ms, seq);
+    Bytes.putInt(pending.bytes(), pending.value(), 0);
+    Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, 0);
+    Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
+    noteTime();
+    parts.noteNewer();
+  }
+
+  /** The number of pending entries without a consumer. */
+  public long releasedCount() {
+    long owned = 0;
+    for (int i = 0; i < consumerCount(); i++) {
+      owned += pendingOf(consumerAt(i));
+    }
+    return pendingCount() - owned;
+  }
+
+  // ---- pending entries by the time of their last delivery
+
+  private boolean hasTimes() {
+    return Bytes.getInt(parts.chunk(block), parts.offset(block) + HAS_TIMES) != 0;
+  }
+
+  private void setHasTimes(boolean value) {
+    Bytes.putInt(parts.chunk(block), parts.offset(block) + HAS_TIMES, value ? 1 : 0);
+  }
+
+  private static long keyOf(long ms, long seq) {
+    return (ms << 20) + seq;
+  }
+
+  /**
+   * Finds the entry delivered longest ago, starting with entries that have no consumer. {@link
+   * #waitingMs} and related methods refer to it until the next change.
+   */
+  public boolean firstWaiting() {
+    if (!hasTimes()) {
+      setHasTimes(true);
+      for (boolean more = pending.first(); more && hasTimes(); more = pending.next()) {
+        noteTime();
+      }
+      if (!hasTimes()) {
+        throw new StoreFullException("no room for the times of pending entries");
+      }
+    }
+    return times.first();
+  }
+
+  public boolean nextWaiting() {
+    return times.next();
+  }
+
+  public long waitingMs() {
+    return Bytes.getLong(times.bytes(), times.value());
+  }
+
+  public long waitingSeq() {
+    return Bytes.getLong(times.bytes(), times.value() + 8);
+  }
+
+  /** When the entry was last delivered, in ms since the epoch; 0: it has no consumer. */
+  public long waitingSince() {
+    return times.ms();
+  }
+
+  /** Adds the current pending entry, which stays the current one, to the tree of times. */
+  private void noteTime() {
+    if (!hasTimes()) {
+      return;
+    }
+    long ms = pending.ms();
+    long seq = pending.seq();
+    long key = keyOf(ms, seq);
+    long at = delivered();
+    while (times.find(at, key)) {
+      key++;
+    }
+    try {
+      times.insert(at, key);
+      Bytes.putLong(times.bytes(), times.value(), ms);
+      Bytes.putLong(times.bytes(), times.value() + 8, seq);
+    } catch (StoreFullException full) { // it can be built again
+      times.clear();
+      setHasTimes(false);
+    }
+    pending.find(ms, seq);
+  }
+
+  /** Removes the current pending entry, which stays the current one, from the tree of times. */
+  private void forgetTime() {
+    if (!hasTimes()) {
+      return;
+    }
+    long ms = pending.ms();
+    long seq = pending.seq();
+    boolean found = times.ceiling(delivered(), keyOf(ms, seq));
+    while (found && (waitingMs() != ms || waitingSeq() != seq)) {
+      found = times.next();
+    }
+    assert found;
+    times.remove();
+  }
+
+  /**
+   * Adds a pending entry for a consumer, replacing any other consumer's. Nothing has changed when
+   * there is no room.
+   */
+  public void addPending(long ms, long seq, int consumer, long at, long deliveryCount) {
+    if (!pending.insert(ms, seq)) {
+      assign(consumer);
+      setDelivery(at, deliveryCount);
+      return;
+    }
+    Bytes.putInt(pending.bytes(), pending.value(), consumer);
+    Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, at);
+    Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
+    try {
+      own.at(consumer, OWN).insert(ms, seq);
+    } catch (StoreFullException full) {
+      pending.find(ms, seq);
+      pending.remove();
+      throw full;
+    }
+    noteTime();
+  }
+
+  /** Assigns the current pending entry, which stays the current one, to a consumer. */
+  public void assign(int consumer) {
+    int old = pendingConsumer();
+    if (old == consumer) {
+      return;
+    }
+    long ms = pending.ms();
+    long seq = pending.seq();
+    own.at(consumer, OWN).insert(ms, seq);
+    if (old != 0) {
+      removeFrom(old, ms, seq);
+    }
+    pending.find(ms, seq);
+    Bytes.putInt(pending.bytes(), pending.value(), consumer);
+  }
+
+  private void removeFrom(int consumer, long ms, long seq) {
+    boolean found = own.at(consumer, OWN).find(ms, seq);
+    assert found;
+    own.remove();
+  }
+
+  /** Removes the current pending entry. */
+  public void removePending() {
+    forgetTime();
+    if (pendingConsumer() != 0) {
+      removeFrom(pendingConsumer(), pending.ms(), pending.seq());
+    }
+    pending.remove();
+  }
+
+  // ---- the whole group
+
+  /** Copies everything but the name to another group, which must be empty. */
+  void copyTo(ConsumerGroup to) {
+    to.setLastId(lastMs(), lastSeq());
+    to.setEntriesRead(entriesRead());
+    Int2IntOpenHashMap copies = new Int2IntOpenHashMap();
+    for (int i = 0; i < consumerCount(); i++) {
+      int consumer = consumerAt(i);
+      int copy =
+          to.consumers.add(
+              i,
+              consumerNameBytes(consumer),
+              consumerNameOffset(consumer),
+              consumerNameLength(consumer));
+      to.setSeen(copy, seen(consumer));
+      to.setActive(copy, active(consumer));
+      copies.put(consumer, copy);
+    }
+    for (boolean more = pending.first(); more; more = pending.next()) {
+      if (pendingConsumer() == 0) {
+        to.addReleased(pending.ms(), pending.seq(), deliveries());
+        continue;
+      }
+      to.addPending(
+          pending.ms(), pending.seq(), copies.get(pendingConsumer()), delivered(), deliveries());
+    }
+  }
+
+  /** Frees all blocks except the group's own. */
+  void free() {
+    pending.clear();
+    times.clear();
+    while (consumerCount() > 0) {
+      int last = consumerCount() - 1;
+      own.at(consumers.get(last), OWN).clear();
+      consumers.remove(last);
+    }
+  }
+
+  /** Relocates all blocks except the group's own; see {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    return cursor.each(
+        2 + consumerCount(),
+        section ->
+            switch (section) {
+              case 0 -> pending.relocate(cursor);
+              case 1 -> times.relocate(cursor);
+              default -> relocateConsumer(section - 2, cursor);
+            });
+  }
+
+  private boolean relocateConsumer(int rank, DefragCursor cursor) {
+    int old = consumers.get(rank);
+    int consumer = pendingOf(old) > RELOCATED_PENDING_MAX ? old : consumers.relocate(rank, cursor);
+    if (consumer != old) {
+      for (boolean more = firstPendingOf(consumer, 0, 0); more; more = nextPendingOfConsumer()) {
+        Bytes.putInt(pending.bytes(), pending.value(), consumer);
+        cursor.step.spend(1);
+      }
+    }
+    return own.at(consumer, OWN).relocate(cursor);
+  }
+}

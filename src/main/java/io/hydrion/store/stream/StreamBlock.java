@@ -1,0 +1,267 @@
+package io.hydrion.store.stream;
+
+import io.hydrion.store.list.ListpackSize;
+import io.hydrion.util.ByteRanges;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Varint;
+
+/**
+ * The layout of a block of stream entries, which is an arena block. Static methods that take the
+ * array and the position of the block.
+ */
+final class StreamBlock {
+  /*
+   * A block:
+   *   4 bytes   size of the arena block
+   *   4 bytes   bytes in use, including these fields
+   *   16 bytes  the ID of the first entry that was added
+   *   4 bytes   number of entries
+   *   4 bytes   number of deleted entries that are still here
+   *   4 bytes   the size of Redis's listpack for the same entries, without the two counts: it
+   *             determines when a block is full, so that trimming whole blocks leaves the same
+   *             entries as in Redis
+   *   4 bytes   start of the first entry
+   *   the field names of the first entry: Varint of their number; each preceded by a Varint of its
+   *   length
+   *   the entries
+   *
+   * An entry: flags (1); Varint of the length of everything up to the trailer; the difference
+   * between its ID and the block's, as two wide varints, the second one zigzag; if the field names
+   * are not the block's, a Varint of the number of fields, and before each value the field with a
+   * Varint of its length; the values, each preceded by a Varint of its length. The trailer is the
+   * number of bytes before it, as a varint that is read backwards.
+   */
+  static final int BYTES = 0;
+  static final int USED = 4;
+  static final int MS = 8;
+  static final int SEQ = 16;
+  static final int LIVE = 24;
+  static final int DELETED = 28;
+  static final int LISTPACK = 32;
+  static final int START = 36;
+  static final int FIELDS = 40;
+
+  /** Flag of an entry: it has been deleted. */
+  static final int GONE = 1;
+
+  /** Flag of an entry: its field names are those of the block. */
+  static final int SAME_FIELDS = 2;
+
+  /** The maximum size of a listpack in bytes. */
+  private static final int LISTPACK_MAX = 1 << 30;
+
+  private StreamBlock() {}
+
+  // ---- numbers of 64 bits
+
+  static int wideSize(long n) {
+    return n == 0 ? 1 : (Long.SIZE - Long.numberOfLeadingZeros(n) + 6) / 7;
+  }
+
+  static int putWide(byte[] a, int at, long n) {
+    int i = at;
+    long rest = n;
+    while ((rest & ~0x7fL) != 0) {
+      a[i++] = (byte) (rest | 0x80);
+      rest >>>= 7;
+    }
+    a[i++] = (byte) rest;
+    return i;
+  }
+
+  static long getWide(byte[] a, int at) {
+    long n = 0;
+    int i = at;
+    for (int shift = 0; ; shift += 7) {
+      int b = a[i++];
+      n |= (long) (b & 0x7f) << shift;
+      if (b >= 0) {
+        return n;
+      }
+    }
+  }
+
+  static long zigzag(long n) {
+    return n << 1 ^ n >> 63;
+  }
+
+  static long unzigzag(long n) {
+    return n >>> 1 ^ -(n & 1);
+  }
+
+  // ---- sizes
+
+  static int liveCount(byte[] a, int at) {
+    return Bytes.getInt(a, at + LIVE);
+  }
+
+  static int deletedCount(byte[] a, int at) {
+    return Bytes.getInt(a, at + DELETED);
+  }
+
+  /** The total length of all fields and values. */
+  static long payload(ByteRanges from, int first, int words) {
+    long sum = 0;
+    for (int i = first; i < first + words; i++) {
+      sum += from.length(i);
+    }
+    return sum;
+  }
+
+  /** Whether an entry with this payload needs another block, by the configured limits. */
+  static boolean isFull(byte[] a, int at, long payload, long bytesMax, long entriesMax) {
+    int live = liveCount(a, at);
+    int deleted = deletedCount(a, at);
+    long listpack =
+        Bytes.getInt(a, at + LISTPACK)
+            + 0L
+            + ListpackSize.integer(live)
+            + ListpackSize.integer(deleted);
+    long max = bytesMax == 0 || bytesMax > LISTPACK_MAX ? LISTPACK_MAX : bytesMax;
+    return listpack + payload >= max || (entriesMax > 0 && (long) live + deleted >= entriesMax);
+  }
+
+  /** Whether a payload is too large for any block. */
+  static boolean isTooLarge(long payload) {
+    return payload > LISTPACK_MAX;
+  }
+
+  /** Whether the fields are those of the block, in the same order. */
+  static boolean hasFields(byte[] a, int at, ByteRanges from, int first, int words) {
+    int place = at + FIELDS;
+    long n = Varint.get(a, place);
+    if (n != words / 2) {
+      return false;
+    }
+    place += Varint.size(n);
+    byte[] bytes = from.bytes();
+    for (int i = first; i < first + words; i += 2) {
+      int length = (int) Varint.get(a, place);
+      place += Varint.size(length);
+      if (length != from.length(i) || !Bytes.equal(a, place, bytes, from.offset(i), length)) {
+        return false;
+      }
+      place += length;
+    }
+    return true;
+  }
+
+  /** The size of the field names at the start of a block. */
+  static long fieldsBytes(ByteRanges from, int first, int words) {
+    long n = Varint.size(words / 2);
+    for (int i = first; i < first + words; i += 2) {
+      n += Varint.size(from.length(i)) + (long) from.length(i);
+    }
+    return n;
+  }
+
+  /** The number of bytes between an entry's length and its trailer. */
+  static long bodyBytes(
+      ByteRanges from, int first, int words, boolean same, long msDelta, long seqDelta) {
+    long n = wideSize(msDelta) + wideSize(zigzag(seqDelta));
+    if (!same) {
+      n += Varint.size(words / 2);
+    }
+    for (int i = same ? first + 1 : first; i < first + words; i += same ? 2 : 1) {
+      n += Varint.size(from.length(i)) + (long) from.length(i);
+    }
+    return n;
+  }
+
+  /** The size of an entry with a body of this length. */
+  static long entryBytes(long body) {
+    long head = 1 + Varint.size(body) + body;
+    return head + Varint.size(head);
+  }
+
+  // ---- writing
+
+  /** Begins a block whose first entry has these fields. */
+  static void begin(
+      byte[] a, int at, int bytes, long ms, long seq, ByteRanges from, int first, int words) {
+    Bytes.putInt(a, at + BYTES, bytes);
+    Bytes.putLong(a, at + MS, ms);
+    Bytes.putLong(a, at + SEQ, seq);
+    Bytes.putInt(a, at + LIVE, 0);
+    Bytes.putInt(a, at + DELETED, 0);
+    int listpack = ListpackSize.FRAME + ListpackSize.integer(words / 2) + ListpackSize.integer(0);
+    int place = Varint.put(a, at + FIELDS, words / 2);
+    for (int i = first; i < first + words; i += 2) {
+      place = putBytes(a, place, from, i);
+      listpack += ListpackSize.element(from.bytes(), from.offset(i), from.length(i));
+    }
+    Bytes.putInt(a, at + LISTPACK, listpack);
+    Bytes.putInt(a, at + START, place - at);
+    Bytes.putInt(a, at + USED, place - at);
+  }
+
+  private static int putBytes(byte[] a, int at, ByteRanges from, int i) {
+    int length = from.length(i);
+    int place = Varint.put(a, at, length);
+    System.arraycopy(from.bytes(), from.offset(i), a, place, length);
+    return place + length;
+  }
+
+  /** Appends an entry, for which there must be room. */
+  static void append(
+      byte[] a,
+      int at,
+      ByteRanges from,
+      int first,
+      int words,
+      boolean same,
+      long msDelta,
+      long seqDelta,
+      int body) {
+    int start = at + Bytes.getInt(a, at + USED);
+    a[start] = (byte) (same ? SAME_FIELDS : 0);
+    int place = Varint.put(a, start + 1, body);
+    place = putWide(a, place, msDelta);
+    place = putWide(a, place, zigzag(seqDelta));
+    int listpack = ListpackSize.integer(same ? SAME_FIELDS : 0) + ListpackSize.integer(msDelta);
+    listpack += ListpackSize.integer(seqDelta);
+    int elements = words / 2 + 3;
+    if (!same) {
+      place = Varint.put(a, place, words / 2);
+      listpack += ListpackSize.integer(words / 2);
+      elements += words / 2 + 1;
+    }
+    for (int i = same ? first + 1 : first; i < first + words; i += same ? 2 : 1) {
+      place = putBytes(a, place, from, i);
+      listpack += ListpackSize.element(from.bytes(), from.offset(i), from.length(i));
+    }
+    place = putTrailer(a, place, place - start);
+    Bytes.putInt(a, at + USED, place - at);
+    Bytes.putInt(a, at + LIVE, liveCount(a, at) + 1);
+    listpack += Bytes.getInt(a, at + LISTPACK) + ListpackSize.integer(elements);
+    Bytes.putInt(a, at + LISTPACK, listpack);
+  }
+
+  private static int putTrailer(byte[] a, int at, int n) {
+    int size = Varint.size(n);
+    int rest = n;
+    for (int i = size - 1; i >= 0; i--) {
+      a[at + i] = (byte) (rest & 0x7f | (i > 0 ? 0x80 : 0));
+      rest >>>= 7;
+    }
+    return at + size;
+  }
+
+  /** The start of the entry that ends at a position. */
+  static int before(byte[] a, int end) {
+    int i = end - 1;
+    int n = a[i] & 0x7f;
+    for (int shift = 7; a[i] < 0; shift += 7) {
+      i--;
+      n |= (a[i] & 0x7f) << shift;
+    }
+    return i - n;
+  }
+
+  /** The end of the entry that starts at a position. */
+  static int behind(byte[] a, int start) {
+    int body = (int) Varint.get(a, start + 1);
+    int head = 1 + Varint.size(body) + body;
+    return start + head + Varint.size(head);
+  }
+}

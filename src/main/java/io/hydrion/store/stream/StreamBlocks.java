@@ -1,0 +1,491 @@
+package io.hydrion.store.stream;
+
+import io.hydrion.config.ConfigView;
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.Arena;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.index.IdTree;
+import io.hydrion.util.ByteRanges;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Varint;
+
+/** The entries of a stream in their blocks, and the statistics about them in the stream's root. */
+public final class StreamBlocks {
+  /*
+   * Fields of the root:
+   *   16 bytes  the header of an IdTree of the blocks, from a block's first ID to its address
+   *   4 bytes   address of the last block, to which entries are appended; 0 when there is none
+   *   4 bytes   unused
+   *   8 bytes   number of entries
+   *   8 bytes   how many entries have ever been added
+   *   16 bytes  the last ID
+   *   16 bytes  the first entry's ID
+   *   16 bytes  the highest ID deleted by XDEL
+   */
+  static final int TREE = OverflowBlocks.ROOT;
+  static final int LAST_BLOCK = TREE + IdTree.HEAD_BYTES;
+  static final int LENGTH = LAST_BLOCK + 8;
+  static final int ADDED = LENGTH + 8;
+  static final int LAST_ID = ADDED + 8;
+  static final int FIRST_ID = LAST_ID + 16;
+  static final int DELETED_ID = FIRST_ID + 16;
+  static final int ROOT_END = DELETED_ID + 16;
+
+  /** Up to this size, a new block gets as much room as the previous one has needed. */
+  private static final int ROOM_AHEAD_MAX = 8192;
+
+  private final OverflowBlocks parts;
+  private final IdTree tree;
+
+  StreamBlocks(OverflowBlocks parts) {
+    this.parts = parts;
+    tree = new IdTree(parts, 4).at(0, TREE);
+  }
+
+  long length() {
+    return parts.getLong(LENGTH);
+  }
+
+  int lastBlock() {
+    return parts.getInt(LAST_BLOCK);
+  }
+
+  /** The number of blocks. */
+  long count() {
+    return tree.size();
+  }
+
+  /** A tree of the blocks, for iterating. */
+  IdTree newTree() {
+    return new IdTree(parts, 4).at(0, TREE);
+  }
+
+  static int address(IdTree at) {
+    return Bytes.getInt(at.bytes(), at.value());
+  }
+
+  private void putId(int field, long ms, long seq) {
+    parts.putLong(field, ms);
+    parts.putLong(field + 8, seq);
+  }
+
+  public static int compare(long ms, long seq, long otherMs, long otherSeq) {
+    int order = Long.compareUnsigned(ms, otherMs);
+    return order != 0 ? order : Long.compareUnsigned(seq, otherSeq);
+  }
+
+  /** Compares an ID in the root with another. */
+  int compareTo(int field, long ms, long seq) {
+    return compare(parts.getLong(field), parts.getLong(field + 8), ms, seq);
+  }
+
+  // ---- appending
+
+  /**
+   * Appends an entry, whose ID must be above all others.
+   *
+   * @param words the number of ranges, fields and values in turn, starting at {@code first}
+   * @throws StoreFullException when there is no room; nothing has changed then
+   */
+  void append(ConfigView limits, long ms, long seq, ByteRanges from, int first, int words) {
+    int last = lastBlock();
+    long payload = StreamBlock.payload(from, first, words);
+    if (last == 0 || isFull(limits, last, payload)) {
+      appendToNewBlock(ms, seq, from, first, words);
+      if (last != 0) {
+        trimBlock(last);
+      }
+    } else {
+      appendToBlock(last, ms, seq, from, first, words);
+    }
+    putId(LAST_ID, ms, seq);
+    long length = length() + 1;
+    parts.putLong(LENGTH, length);
+    parts.putLong(ADDED, parts.getLong(ADDED) + 1);
+    if (length == 1) {
+      putId(FIRST_ID, ms, seq);
+    }
+  }
+
+  private boolean isFull(ConfigView limits, int block, long payload) {
+    return StreamBlock.isFull(
+        parts.chunk(block),
+        parts.offset(block),
+        payload,
+        limits.streamNodeMaxBytes(),
+        limits.streamNodeMaxEntries());
+  }
+
+  private void appendToBlock(int last, long ms, long seq, ByteRanges from, int first, int words) {
+    int block = last;
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    long msDelta = ms - Bytes.getLong(a, at + StreamBlock.MS);
+    long seqDelta = seq - Bytes.getLong(a, at + StreamBlock.SEQ);
+    boolean same = StreamBlock.hasFields(a, at, from, first, words);
+    long body = StreamBlock.bodyBytes(from, first, words, same, msDelta, seqDelta);
+    long needed = Bytes.getInt(a, at + StreamBlock.USED) + StreamBlock.entryBytes(body);
+    if (needed > Bytes.getInt(a, at + StreamBlock.BYTES)) {
+      block = grow(block, needed);
+      a = parts.chunk(block);
+      at = parts.offset(block);
+    }
+    StreamBlock.append(a, at, from, first, words, same, msDelta, seqDelta, (int) body);
+  }
+
+  /** Enlarges the last block, at least to twice its size unless it is large. */
+  private int grow(int block, long needed) {
+    if (needed > Arena.BLOCK_MAX) {
+      throw new StoreFullException("a block of a stream holds at most 2 GiB");
+    }
+    int old = Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES);
+    long ample = old < 1 << 16 ? 2L * old : old + (old >> 2);
+    int fresh = moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
+    parts.putInt(LAST_BLOCK, fresh);
+    return fresh;
+  }
+
+  /** Moves a block to an arena block of another size. */
+  private int moveBlock(int block, int bytes) {
+    int size = Arena.blockBytes(bytes);
+    int fresh = parts.allocate(size);
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    byte[] to = parts.chunk(fresh);
+    int toAt = parts.offset(fresh);
+    int old = Bytes.getInt(a, at + StreamBlock.BYTES);
+    System.arraycopy(a, at, to, toAt, Bytes.getInt(a, at + StreamBlock.USED));
+    Bytes.putInt(to, toAt + StreamBlock.BYTES, size);
+    boolean found =
+        tree.find(
+            Bytes.getLong(to, toAt + StreamBlock.MS), Bytes.getLong(to, toAt + StreamBlock.SEQ));
+    assert found;
+    Bytes.putInt(tree.bytes(), tree.value(), fresh);
+    parts.free(block, old);
+    return fresh;
+  }
+
+  private void appendToNewBlock(long ms, long seq, ByteRanges from, int first, int words) {
+    long body = StreamBlock.bodyBytes(from, first, words, true, 0, 0);
+    long needed =
+        StreamBlock.FIELDS
+            + StreamBlock.fieldsBytes(from, first, words)
+            + StreamBlock.entryBytes(body);
+    if (needed > Arena.BLOCK_MAX) {
+      throw new StoreFullException("a block of a stream holds at most 2 GiB");
+    }
+    int last = lastBlock();
+    if (last != 0) {
+      int used = Bytes.getInt(parts.chunk(last), parts.offset(last) + StreamBlock.USED);
+      needed = Math.max(needed, Math.min(used, ROOM_AHEAD_MAX));
+    }
+    int size = Arena.blockBytes((int) needed);
+    int block = parts.allocate(size);
+    try {
+      link(block, ms, seq);
+    } catch (StoreFullException full) {
+      parts.free(block, size);
+      throw full;
+    }
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    StreamBlock.begin(a, at, size, ms, seq, from, first, words);
+    StreamBlock.append(a, at, from, first, words, true, 0, 0, (int) body);
+    parts.putInt(LAST_BLOCK, block);
+  }
+
+  private void link(int block, long ms, long seq) {
+    tree.insert(ms, seq);
+    Bytes.putInt(tree.bytes(), tree.value(), block);
+  }
+
+  /** Frees the unused room of a block that will get no more entries. */
+  private void trimBlock(int block) {
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    int used = Bytes.getInt(a, at + StreamBlock.USED);
+    if (Arena.blockBytes(used) < Bytes.getInt(a, at + StreamBlock.BYTES)) {
+      try {
+        moveBlock(block, used);
+      } catch (StoreFullException full) { // it keeps its room
+      }
+    }
+  }
+
+  // ---- deleting
+
+  /**
+   * Deletes the entry that a cursor has found; the cursor then has no position. The root's IDs are
+   * not updated until {@link #findFirstId}.
+   */
+  void delete(StreamCursor cursor) {
+    int block = cursor.block();
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    int live = StreamBlock.liveCount(a, at) - 1;
+    if (live == 0) {
+      boolean found =
+          tree.find(Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ));
+      assert found;
+      dropBlock(block);
+    } else {
+      a[cursor.entry()] |= StreamBlock.GONE;
+      Bytes.putInt(a, at + StreamBlock.LIVE, live);
+      Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + 1);
+    }
+    parts.putLong(LENGTH, length() - 1);
+  }
+
+  /** Frees the block at the tree's cursor. */
+  private void dropBlock(int block) {
+    parts.free(block, Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES));
+    tree.remove();
+    if (block == lastBlock()) {
+      parts.putInt(LAST_BLOCK, tree.last() ? address(tree) : 0);
+    }
+  }
+
+  /** Notes that an ID has been deleted. */
+  void noteDeleted(long ms, long seq) {
+    if (compareTo(DELETED_ID, ms, seq) < 0) {
+      putId(DELETED_ID, ms, seq);
+    }
+  }
+
+  /** Determines the first entry's ID. */
+  void findFirstId(StreamCursor cursor) {
+    cursor.seek(0, 0, -1, -1, false);
+    if (cursor.next()) {
+      putId(FIRST_ID, cursor.ms(), cursor.seq());
+    } else {
+      putId(FIRST_ID, 0, 0);
+    }
+  }
+
+  /**
+   * Deletes the oldest entries: those with an ID below the given one, or those in excess of {@code
+   * length}.
+   *
+   * @param byId whether to delete by ID
+   * @param wholeBlocks whether to delete only whole blocks
+   * @param limit how many entries may be deleted, block by block; 0: as many as needed
+   * @return how many were deleted
+   */
+  long trim(
+      boolean byId,
+      long length,
+      long ms,
+      long seq,
+      boolean wholeBlocks,
+      long limit,
+      StreamCursor cursor) {
+    long deleted = 0;
+    while ((byId || length() > length) && tree.first()) {
+      int block = address(tree);
+      int live = StreamBlock.liveCount(parts.chunk(block), parts.offset(block));
+      if (limit > 0 && deleted + live > limit) {
+        break;
+      }
+      if (byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length) {
+        dropBlock(block);
+        parts.putLong(LENGTH, length() - live);
+        deleted += live;
+        continue;
+      }
+      if (!wholeBlocks) {
+        deleted += trimWithin(block, byId, length, ms, seq, (entryMs, entrySeq) -> true);
+      }
+      break;
+    }
+    if (deleted > 0) {
+      findFirstId(cursor);
+    }
+    return deleted;
+  }
+
+  /**
+   * Deletes the first entries of the first block, which stays even if none is left, as in Redis.
+   */
+  private int trimWithin(
+      int block, boolean byId, long length, long ms, long seq, StreamValue.Trimming trimming) {
+    byte[] a = parts.chunk(block);
+    int at = parts.offset(block);
+    int end = at + Bytes.getInt(a, at + StreamBlock.USED);
+    long left = length();
+    int deleted = 0;
+    for (int i = at + Bytes.getInt(a, at + StreamBlock.START);
+        i < end && (byId ? compareEntry(a, at, i, ms, seq) < 0 : left > length);
+        i = StreamBlock.behind(a, i)) {
+      if ((a[i] & StreamBlock.GONE) == 0
+          && trimming.allows(entryMs(a, at, i), entrySeq(a, at, i))) {
+        a = parts.chunk(block); // references to the entry may have been changed
+        a[i] |= StreamBlock.GONE;
+        deleted++;
+        left--;
+      }
+    }
+    int live = StreamBlock.liveCount(a, at) - deleted;
+    Bytes.putInt(a, at + StreamBlock.LIVE, live);
+    Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + deleted);
+    parts.putLong(LENGTH, left);
+    return deleted;
+  }
+
+  /** See {@link StreamValue#trimAllowed}. */
+  long trimAllowed(
+      boolean byId,
+      long length,
+      long ms,
+      long seq,
+      StreamValue.Trimming trimming,
+      StreamCursor cursor) {
+    long deleted = 0;
+    IdTree at = newTree();
+    boolean more = at.first();
+    while (more && (byId || length() > length)) {
+      int block = address(at);
+      int live = StreamBlock.liveCount(parts.chunk(block), parts.offset(block));
+      boolean isWhole = byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length;
+      long blockMs = at.ms();
+      long blockSeq = at.seq();
+      deleted += trimWithin(block, byId, length, ms, seq, trimming);
+      if (isWhole && StreamBlock.liveCount(parts.chunk(block), parts.offset(block)) == 0) {
+        tree.find(blockMs, blockSeq);
+        dropBlock(block);
+        more = at.ceiling(blockMs, blockSeq);
+      } else {
+        more = isWhole && at.next();
+      }
+    }
+    if (deleted > 0) {
+      findFirstId(cursor);
+    }
+    return deleted;
+  }
+
+  /** Compares the ID of the entry at a position in a block with another. */
+  static int compareEntry(byte[] a, int block, int entry, long ms, long seq) {
+    return compare(entryMs(a, block, entry), entrySeq(a, block, entry), ms, seq);
+  }
+
+  private static long entryMs(byte[] a, int block, int entry) {
+    return Bytes.getLong(a, block + StreamBlock.MS) + StreamBlock.getWide(a, idAt(a, entry));
+  }
+
+  private static long entrySeq(byte[] a, int block, int entry) {
+    int place = idAt(a, entry);
+    int seqAt = place + StreamBlock.wideSize(StreamBlock.getWide(a, place));
+    return Bytes.getLong(a, block + StreamBlock.SEQ)
+        + StreamBlock.unzigzag(StreamBlock.getWide(a, seqAt));
+  }
+
+  /** The start of an entry's ID. */
+  private static int idAt(byte[] a, int entry) {
+    return entry + 1 + Varint.size(Varint.get(a, entry + 1));
+  }
+
+  // ---- Redis's memory layout
+
+  /** The maximum number of blocks whose nodes are counted; for more, the number is extrapolated. */
+  private static final int RADIX_BLOCKS_MAX = 1 << 16;
+
+  /**
+   * The number of nodes in a radix tree of the blocks' IDs: one for each ID, one for each
+   * branching, and one for each stretch of bytes between those.
+   */
+  long radixNodes() {
+    long blocks = tree.size();
+    if (!tree.first()) {
+      return 1;
+    }
+    int[] open = new int[ID_LENGTH + 1]; // the depths of the branchings on the path to the last ID
+    int depth = 0;
+    open[0] = -1;
+    long nodes = 0;
+    long leaves = 0;
+    boolean more = true;
+    while (more && leaves < RADIX_BLOCKS_MAX) {
+      long ms = tree.ms();
+      long seq = tree.seq();
+      more = tree.next();
+      int parts = more ? common(ms ^ tree.ms(), seq ^ tree.seq()) : -1;
+      leaves++;
+      nodes += ID_LENGTH - 1 - Math.max(open[depth], parts) > 0 ? 2 : 1;
+      while (open[depth] > parts) {
+        int above = Math.max(open[depth - 1], parts);
+        nodes += open[depth] - 1 - above > 0 ? 2 : 1;
+        depth--;
+      }
+      if (more && open[depth] < parts) {
+        open[++depth] = parts;
+      }
+    }
+    return leaves < blocks ? nodes * (blocks / leaves) : nodes;
+  }
+
+  private static final int ID_LENGTH = 16;
+
+  /** The length of the common prefix of two IDs in bytes. */
+  private static int common(long msDifference, long seqDifference) {
+    return msDifference != 0
+        ? Long.numberOfLeadingZeros(msDifference) / 8
+        : 8 + Long.numberOfLeadingZeros(seqDifference) / 8;
+  }
+
+  // ---- all blocks
+
+  /** Copies all blocks and statistics to a stream under construction. */
+  void copyTo(OverflowBlocks to) {
+    for (int field = LENGTH; field < ROOT_END; field += 8) {
+      to.putLong(field, parts.getLong(field));
+    }
+    StreamBlocks copy = new StreamBlocks(to);
+    for (boolean more = tree.first(); more; more = tree.next()) {
+      copy.addCopy(parts, address(tree));
+    }
+  }
+
+  private void addCopy(OverflowBlocks from, int block) {
+    byte[] a = from.chunk(block);
+    int at = from.offset(block);
+    int used = Bytes.getInt(a, at + StreamBlock.USED);
+    int size = Arena.blockBytes(used);
+    int copy = parts.allocate(size);
+    try {
+      link(copy, Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ));
+    } catch (StoreFullException full) {
+      parts.free(copy, size);
+      throw full;
+    }
+    byte[] to = parts.chunk(copy);
+    System.arraycopy(from.chunk(block), at, to, parts.offset(copy), used);
+    Bytes.putInt(to, parts.offset(copy) + StreamBlock.BYTES, size);
+    parts.putInt(LAST_BLOCK, copy);
+  }
+
+  /** Frees all blocks, but keeps the statistics. */
+  void free() {
+    for (boolean more = tree.first(); more; more = tree.next()) {
+      int block = address(tree);
+      parts.free(block, Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES));
+    }
+    tree.clear();
+    parts.putInt(LAST_BLOCK, 0);
+  }
+
+  /** See {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    return tree.relocate(cursor, () -> relocateBlock(cursor));
+  }
+
+  private void relocateBlock(DefragCursor cursor) {
+    int block = address(tree);
+    int size = Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES);
+    int moved = parts.relocateAt(tree.bytes(), tree.value(), size, cursor);
+    if (block == lastBlock()) {
+      parts.putInt(LAST_BLOCK, moved);
+    }
+  }
+}

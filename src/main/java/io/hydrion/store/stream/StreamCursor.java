@@ -1,0 +1,295 @@
+package io.hydrion.store.stream;
+
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.index.IdTree;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Varint;
+
+/**
+ * Iterates over the entries of a stream between two IDs, in either direction. Data about an entry
+ * is valid until the next change of the stream; to continue after a change, call {@link #seek}
+ * again.
+ */
+public final class StreamCursor {
+  private final OverflowBlocks parts;
+  private final StreamBlocks blocks;
+  private final IdTree tree;
+
+  private long startMs;
+  private long startSeq;
+  private long endMs;
+  private long endSeq;
+  private boolean reverse;
+
+  /** The current block; 0 at the end of the iteration. */
+  private int block;
+
+  private byte[] chunk = Bytes.EMPTY;
+  private int base;
+
+  /** Forward: the start of the next entry. Backward: the end of the previous one. */
+  private int place;
+
+  private int start;
+  private int end;
+
+  /** The current block, or, at the end, the last one. */
+  private int entered;
+
+  // The mark: a block, the position of an entry in it, and the entry's ID.
+  private int markBlock;
+  private int markPlace;
+  private long markMs;
+  private long markSeq;
+
+  // The current entry.
+  private int entry;
+  private long ms;
+  private long seq;
+  private int body;
+
+  // Its fields.
+  private boolean sameFields;
+  private int fields;
+  private int fieldsLeft;
+  private int nextName;
+  private int nextValue;
+  private int fieldOffset;
+  private int fieldLength;
+  private int valueOffset;
+  private int valueLength;
+
+  StreamCursor(OverflowBlocks parts, StreamBlocks blocks) {
+    this.parts = parts;
+    this.blocks = blocks;
+    tree = blocks.newTree();
+  }
+
+  /** Prepares to iterate over the entries from one ID to another, both inclusive. */
+  public void seek(long fromMs, long fromSeq, long toMs, long toSeq, boolean backwards) {
+    startMs = fromMs;
+    startSeq = fromSeq;
+    endMs = toMs;
+    endSeq = toSeq;
+    reverse = backwards;
+    int last = blocks.lastBlock();
+    if (last == 0) {
+      block = 0;
+    } else if (backwards) {
+      enter(tree.floor(toMs, toSeq) ? StreamBlocks.address(tree) : 0);
+    } else if (compareFirst(last, fromMs, fromSeq) <= 0) {
+      enter(last);
+    } else {
+      boolean found = tree.floor(fromMs, fromSeq) || tree.first();
+      enter(found ? StreamBlocks.address(tree) : 0);
+    }
+  }
+
+  private int compareFirst(int ofBlock, long toMs, long toSeq) {
+    byte[] a = parts.chunk(ofBlock);
+    int at = parts.offset(ofBlock);
+    return StreamBlocks.compare(
+        Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ), toMs, toSeq);
+  }
+
+  private void enter(int address) {
+    block = address;
+    if (address != 0) {
+      entered = address;
+      chunk = parts.chunk(address);
+      base = parts.offset(address);
+      start = base + Bytes.getInt(chunk, base + StreamBlock.START);
+      end = base + Bytes.getInt(chunk, base + StreamBlock.USED);
+      place = reverse ? end : start;
+    }
+  }
+
+  /** Moves to the next or previous block; false when there is none. */
+  private boolean moveBlock() {
+    if (reverse) {
+      enter(tree.previous() ? StreamBlocks.address(tree) : 0);
+    } else {
+      enter(block != blocks.lastBlock() && tree.next() ? StreamBlocks.address(tree) : 0);
+    }
+    return block != 0;
+  }
+
+  /** Moves to the next entry; false when there is none. */
+  public boolean next() {
+    while (block != 0) {
+      if (place == (reverse ? start : end)) {
+        if (!moveBlock()) {
+          return false;
+        }
+        continue;
+      }
+      entry = reverse ? StreamBlock.before(chunk, place) : place;
+      readId();
+      place = reverse ? entry : StreamBlock.behind(chunk, entry);
+      if (reverse) {
+        if (StreamBlocks.compare(ms, seq, startMs, startSeq) < 0) {
+          block = 0;
+        } else if (isLive() && StreamBlocks.compare(ms, seq, endMs, endSeq) <= 0) {
+          return true;
+        }
+      } else if (StreamBlocks.compare(ms, seq, endMs, endSeq) > 0) {
+        block = 0;
+      } else if (isLive() && StreamBlocks.compare(ms, seq, startMs, startSeq) >= 0) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Marks the current entry of a forward iteration. */
+  public void mark() {
+    markBlock = block;
+    markPlace = entry - base;
+    markMs = ms;
+    markSeq = seq;
+  }
+
+  /** Moves back, so that the next entry is the marked one, which must still exist. */
+  public void rewind() {
+    if (entered == markBlock) {
+      enter(markBlock);
+      place = base + markPlace;
+    } else {
+      seek(markMs, markSeq, endMs, endSeq, false);
+    }
+  }
+
+  private boolean isLive() {
+    return (chunk[entry] & StreamBlock.GONE) == 0;
+  }
+
+  private void readId() {
+    int at = entry + 1 + Varint.size(Varint.get(chunk, entry + 1));
+    long msDelta = StreamBlock.getWide(chunk, at);
+    at += StreamBlock.wideSize(msDelta);
+    long seqDelta = StreamBlock.getWide(chunk, at);
+    body = at + StreamBlock.wideSize(seqDelta);
+    ms = Bytes.getLong(chunk, base + StreamBlock.MS) + msDelta;
+    seq = Bytes.getLong(chunk, base + StreamBlock.SEQ) + StreamBlock.unzigzag(seqDelta);
+  }
+
+  /** Finds the entry with an ID. */
+  public boolean find(long ofMs, long ofSeq) {
+    seek(ofMs, ofSeq, ofMs, ofSeq, false);
+    return next();
+  }
+
+  /** The number of entries left in the iteration, counting at most {@code most}. */
+  public long count(long most) {
+    assert !reverse;
+    long n = 0;
+    while (n < most && block != 0) {
+      if (place == end) {
+        moveBlock();
+      } else if (place == start && isWhole()) {
+        n += StreamBlock.liveCount(chunk, base);
+        moveBlock();
+      } else {
+        n += next() ? 1 : 0;
+      }
+    }
+    return Math.min(n, most);
+  }
+
+  /** Whether the iteration includes all entries of the current block. */
+  private boolean isWhole() {
+    if (compareFirst(block, startMs, startSeq) < 0) {
+      return false;
+    }
+    if (block == blocks.lastBlock()) {
+      return blocks.compareTo(StreamBlocks.LAST_ID, endMs, endSeq) <= 0;
+    }
+    if (endMs == -1 && endSeq == -1) {
+      return true;
+    }
+    boolean whole = tree.next() && compareFirst(StreamBlocks.address(tree), endMs, endSeq) <= 0;
+    tree.previous();
+    return whole;
+  }
+
+  /** Whether the last entry of a block, deleted or not, has an ID below the given one. */
+  boolean isBlockBelow(int ofBlock, long toMs, long toSeq) {
+    byte[] a = parts.chunk(ofBlock);
+    int at = parts.offset(ofBlock);
+    int last = StreamBlock.before(a, at + Bytes.getInt(a, at + StreamBlock.USED));
+    return StreamBlocks.compareEntry(a, at, last, toMs, toSeq) < 0;
+  }
+
+  // ---- the current entry
+
+  int block() {
+    return block;
+  }
+
+  int entry() {
+    return entry;
+  }
+
+  public long ms() {
+    return ms;
+  }
+
+  public long seq() {
+    return seq;
+  }
+
+  /** Starts reading the fields of the current entry, and returns how many there are. */
+  public int openFields() {
+    int at = body;
+    sameFields = (chunk[entry] & StreamBlock.SAME_FIELDS) != 0;
+    if (sameFields) {
+      nextName = base + StreamBlock.FIELDS;
+      fields = (int) Varint.get(chunk, nextName);
+      nextName += Varint.size(fields);
+    } else {
+      fields = (int) Varint.get(chunk, at);
+      at += Varint.size(fields);
+    }
+    nextValue = at;
+    fieldsLeft = fields;
+    return fields;
+  }
+
+  /** Moves to the next field; false when there is none. */
+  public boolean nextField() {
+    if (fieldsLeft == 0) {
+      return false;
+    }
+    fieldsLeft--;
+    int name = sameFields ? nextName : nextValue;
+    fieldLength = (int) Varint.get(chunk, name);
+    fieldOffset = name + Varint.size(fieldLength);
+    nextName = fieldOffset + fieldLength;
+    int value = sameFields ? nextValue : nextName;
+    valueLength = (int) Varint.get(chunk, value);
+    valueOffset = value + Varint.size(valueLength);
+    nextValue = valueOffset + valueLength;
+    return true;
+  }
+
+  /** The array that contains field and value. */
+  public byte[] bytes() {
+    return chunk;
+  }
+
+  public int fieldOffset() {
+    return fieldOffset;
+  }
+
+  public int fieldLength() {
+    return fieldLength;
+  }
+
+  public int valueOffset() {
+    return valueOffset;
+  }
+
+  public int valueLength() {
+    return valueLength;
+  }
+}

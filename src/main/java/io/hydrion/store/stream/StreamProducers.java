@@ -1,0 +1,333 @@
+package io.hydrion.store.stream;
+
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.index.IdTree;
+import io.hydrion.store.index.NameTable;
+import io.hydrion.util.Bytes;
+import java.util.Arrays;
+
+/**
+ * The idempotent IDs with which producers have marked a stream's entries, so that none is added
+ * twice. They are kept by producer, for a limited time and up to a limited number. A flyweight that
+ * belongs to a stream.
+ */
+public final class StreamProducers {
+  /*
+   * A block, whose address is in the stream's root (0: there is none):
+   *   4 bytes   for how many seconds an ID is kept
+   *   4 bytes   how many IDs are kept per producer
+   *   8 bytes   how many IDs have ever been added
+   *   8 bytes   how many duplicate entries have been detected
+   *   4 bytes   address of the table of producers
+   *   4 bytes   unused
+   *
+   * The block of a producer: the name's length (4), the address of the table of its IDs (4), the
+   * header of the tree from entry IDs to the addresses of its IDs (16), the name. The block of an
+   * ID: its length (4), unused (4), the ID of the entry (16), the ID itself.
+   */
+  private static final int DURATION = 0;
+  private static final int SIZE_MAX = 4;
+  private static final int ADDED = 8;
+  private static final int DUPLICATES = 16;
+  private static final int TABLE = 24;
+  private static final int BLOCK_BYTES = 32;
+
+  private static final int IDS = 4;
+  private static final int QUEUE = 8;
+  private static final int PRODUCER_NAME = QUEUE + IdTree.HEAD_BYTES;
+
+  private static final int ENTRY_ID = 8;
+  private static final int ID_NAME = ENTRY_ID + 16;
+
+  /** Receives the idempotent ID of an entry. */
+  @FunctionalInterface
+  public interface Visitor {
+    void visit(byte[] id, int off, int len, long ms, long seq);
+  }
+
+  private final OverflowBlocks parts;
+  private final int field;
+  private final NameTable producers;
+  private final NameTable ids;
+  private final IdTree queue;
+
+  /**
+   * @param field the offset of the block's address in the root
+   */
+  StreamProducers(OverflowBlocks parts, int field) {
+    this.parts = parts;
+    this.field = field;
+    producers = new NameTable(parts, PRODUCER_NAME);
+    ids = new NameTable(parts, ID_NAME);
+    queue = new IdTree(parts, 4);
+  }
+
+  private int block() {
+    return parts.getInt(field);
+  }
+
+  /** Whether the stream has ever had idempotent IDs or settings for them. */
+  public boolean exists() {
+    return block() != 0;
+  }
+
+  private long getLong(int at) {
+    int block = block();
+    return Bytes.getLong(parts.chunk(block), parts.offset(block) + at);
+  }
+
+  private void putLong(int at, long value) {
+    int block = block();
+    Bytes.putLong(parts.chunk(block), parts.offset(block) + at, value);
+  }
+
+  private int getInt(int at) {
+    int block = block();
+    return Bytes.getInt(parts.chunk(block), parts.offset(block) + at);
+  }
+
+  /** For how many seconds an ID is kept. */
+  public int duration() {
+    return getInt(DURATION);
+  }
+
+  /** How many IDs are kept per producer. */
+  public int sizeMax() {
+    return getInt(SIZE_MAX);
+  }
+
+  /** How many IDs have ever been added. */
+  public long added() {
+    return getLong(ADDED);
+  }
+
+  /** How many duplicate entries have been detected. */
+  public long duplicates() {
+    return getLong(DUPLICATES);
+  }
+
+  public void setCounts(long added, long duplicates) {
+    putLong(ADDED, added);
+    putLong(DUPLICATES, duplicates);
+  }
+
+  /** Sets for how long and how many IDs are kept; creates the block if necessary. */
+  public void configure(int seconds, int most) {
+    if (block() == 0) {
+      int made = parts.allocate(BLOCK_BYTES);
+      byte[] a = parts.chunk(made);
+      int at = parts.offset(made);
+      Arrays.fill(a, at, at + BLOCK_BYTES, (byte) 0);
+      parts.putInt(field, made);
+      parts.noteNewer();
+    }
+    int block = block();
+    Bytes.putInt(parts.chunk(block), parts.offset(block) + DURATION, seconds);
+    Bytes.putInt(parts.chunk(block), parts.offset(block) + SIZE_MAX, most);
+  }
+
+  // ---- IDs
+
+  private NameTable producers() {
+    return producers.at(block(), TABLE);
+  }
+
+  public int producerCount() {
+    return exists() ? producers().size() : 0;
+  }
+
+  /** How many of a producer's entries are newer than a time. */
+  public long idCountAfter(int rank, long ms) {
+    long count = 0;
+    queue.at(producers().get(rank), QUEUE);
+    for (boolean more = queue.ceiling(ms + 1, 0); more; more = queue.next()) {
+      count++;
+    }
+    return count;
+  }
+
+  /** The block of a producer, or 0. */
+  private int producer(byte[] name, int off, int len) {
+    return exists() ? producers().find(name, off, len) : 0;
+  }
+
+  /** The address of an idempotent ID of a producer, or 0. */
+  public int find(byte[] of, int ofAt, int ofLen, byte[] id, int at, int len) {
+    int producer = producer(of, ofAt, ofLen);
+    return producer == 0 ? 0 : ids.at(producer, IDS).find(id, at, len);
+  }
+
+  /** The first half of the ID of the entry found by {@link #find}. */
+  public long ms(int found) {
+    return Bytes.getLong(parts.chunk(found), parts.offset(found) + ENTRY_ID);
+  }
+
+  public long seq(int found) {
+    return Bytes.getLong(parts.chunk(found), parts.offset(found) + ENTRY_ID + 8);
+  }
+
+  public void countDuplicate() {
+    putLong(DUPLICATES, duplicates() + 1);
+  }
+
+  /**
+   * Stores a producer's idempotent ID for an entry. The ID must be new, and the entry later than
+   * all others of the producer. If there are too many IDs, the oldest is removed.
+   *
+   * @throws StoreFullException when there is no room; nothing has changed then
+   */
+  public void add(byte[] of, int ofAt, int ofLen, byte[] id, int at, int len, long ms, long seq) {
+    int producer = producer(of, ofAt, ofLen);
+    boolean isNew = producer == 0;
+    if (isNew) {
+      producer = producers().add(-1 - producers().rank(of, ofAt, ofLen), of, ofAt, ofLen);
+    }
+    int marked = 0;
+    try {
+      marked = ids.at(producer, IDS).add(-1 - ids.rank(id, at, len), id, at, len);
+      queue.at(producer, QUEUE).insert(ms, seq);
+    } catch (StoreFullException full) {
+      if (marked != 0) {
+        ids.at(producer, IDS).remove(ids.rank(id, at, len));
+      }
+      if (isNew) {
+        producers().remove(producers().rank(of, ofAt, ofLen));
+      }
+      throw full;
+    }
+    Bytes.putInt(queue.bytes(), queue.value(), marked);
+    Bytes.putLong(parts.chunk(marked), parts.offset(marked) + ENTRY_ID, ms);
+    Bytes.putLong(parts.chunk(marked), parts.offset(marked) + ENTRY_ID + 8, seq);
+    putLong(ADDED, added() + 1);
+    if (queue.size() > sizeMax()) {
+      removeOldest(producer);
+    }
+  }
+
+  private void removeOldest(int producer) {
+    boolean found = queue.at(producer, QUEUE).first();
+    assert found;
+    int marked = Bytes.getInt(queue.bytes(), queue.value());
+    queue.remove();
+    byte[] a = parts.chunk(marked);
+    int name = parts.offset(marked) + ID_NAME;
+    ids.at(producer, IDS).remove(ids.rank(a, name, ids.nameLength(marked)));
+  }
+
+  /**
+   * Forgets the ids of entries up to a time: those of a producer, and of another one each time, so
+   * that none is forgotten about.
+   */
+  public void expire(byte[] of, int ofAt, int ofLen, long untilMs) {
+    int count = producerCount();
+    if (count == 0) {
+      return;
+    }
+    int rank = producers().rank(of, ofAt, ofLen);
+    int other = (int) Math.floorMod(added(), (long) count);
+    if (rank >= 0) {
+      expire(rank, untilMs);
+    }
+    if (other != rank && other < producerCount()) {
+      expire(other, untilMs);
+    }
+  }
+
+  private void expire(int rank, long untilMs) {
+    int producer = producers().get(rank);
+    while (queue.at(producer, QUEUE).first() && Long.compareUnsigned(queue.ms(), untilMs) <= 0) {
+      removeOldest(producer);
+    }
+    if (queue.at(producer, QUEUE).size() == 0) {
+      producers().remove(rank);
+    }
+  }
+
+  /** Forgets all ids; the counts stay. */
+  public void clear() {
+    for (int i = producerCount() - 1; i >= 0; i--) {
+      int producer = producers().get(i);
+      while (queue.at(producer, QUEUE).size() > 0) {
+        removeOldest(producer);
+      }
+      producers().remove(i);
+    }
+  }
+
+  // ---- all of them
+
+  /** The array that contains the name of the producer with this rank in the order of names. */
+  public byte[] nameBytes(int rank) {
+    return parts.chunk(producers().get(rank));
+  }
+
+  public int nameOffset(int rank) {
+    return parts.offset(producers().get(rank)) + PRODUCER_NAME;
+  }
+
+  public int nameLength(int rank) {
+    return producers().nameLength(producers().get(rank));
+  }
+
+  /** How many IDs of a producer are stored. */
+  public long idCount(int rank) {
+    return queue.at(producers().get(rank), QUEUE).size();
+  }
+
+  /** Passes the IDs of a producer to the visitor, oldest first. */
+  public void forEach(int rank, Visitor visitor) {
+    queue.at(producers().get(rank), QUEUE);
+    for (boolean more = queue.first(); more; more = queue.next()) {
+      int marked = Bytes.getInt(queue.bytes(), queue.value());
+      byte[] a = parts.chunk(marked);
+      int name = parts.offset(marked) + ID_NAME;
+      visitor.visit(a, name, ids.nameLength(marked), queue.ms(), queue.seq());
+    }
+  }
+
+  /** Copies everything to a stream under construction. */
+  void copyTo(StreamProducers to) {
+    if (!exists()) {
+      return;
+    }
+    to.configure(duration(), sizeMax());
+    for (int i = 0; i < producerCount(); i++) {
+      byte[] name = Bytes.copy(nameBytes(i), nameOffset(i), nameLength(i));
+      forEach(i, (a, at, n, ms, seq) -> to.add(name, 0, name.length, a, at, n, ms, seq));
+    }
+    to.setCounts(added(), duplicates());
+  }
+
+  /** Frees all blocks. */
+  void free() {
+    if (exists()) {
+      clear();
+      parts.free(block(), BLOCK_BYTES);
+      parts.putInt(field, 0);
+    }
+  }
+
+  /** See {@link AggregateValue#relocateParts}. */
+  boolean relocate(DefragCursor cursor) {
+    if (exists()) {
+      parts.putInt(field, parts.relocate(block(), BLOCK_BYTES, cursor));
+    }
+    return cursor.each(
+        producerCount(),
+        rank -> {
+          int producer = producers().relocate(rank, cursor);
+          ids.at(producer, IDS);
+          return queue.at(producer, QUEUE).relocate(cursor, () -> relocateId(cursor));
+        });
+  }
+
+  private void relocateId(DefragCursor cursor) {
+    int marked = Bytes.getInt(queue.bytes(), queue.value());
+    int rank =
+        ids.rank(parts.chunk(marked), parts.offset(marked) + ID_NAME, ids.nameLength(marked));
+    Bytes.putInt(queue.bytes(), queue.value(), ids.relocate(rank, cursor));
+  }
+}

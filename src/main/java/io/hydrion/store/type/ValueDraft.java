@@ -1,0 +1,95 @@
+package io.hydrion.store.type;
+
+import io.hydrion.config.ConfigView;
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.zset.SortedSetValue;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+
+/**
+ * A value that is built separately from all keys, so that it can be stored in one step once it is
+ * complete. Until then it does not count towards maxmemory, though the heap must have room. Belongs
+ * to the thread that created it.
+ */
+public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
+  private final Shard alone;
+  private final Partition partition;
+  private final Entry entry = new Entry();
+  private final ConfigView limits;
+
+  /**
+   * @param keyspace the one that the value is meant for
+   */
+  public ValueDraft(ConfigView limits, Keyspace keyspace) {
+    long seed = keyspace.seed();
+    this.limits = limits;
+    alone =
+        new Shard(0, Slots.COUNT, 1, seed, ValueTypes.BUILT_IN, keyspace.slabs()); // of one slot
+    alone.lock();
+    partition = alone.partitionForWrite(0);
+    partition.find(entry.key(Bytes.EMPTY, 0, 0, seed));
+  }
+
+  @Override
+  public void store(Entry entry, ValueType type, Encoding encoding, int n) {
+    partition.store(entry, type, encoding, n, Partition.NEVER, 0, true);
+  }
+
+  @Override
+  public ConfigView limits() {
+    return limits;
+  }
+
+  /** The set under construction, initially empty. */
+  public SetValue set() {
+    SetValue set = new SetValue(this, partition, entry);
+    set.open(partition, entry);
+    return set;
+  }
+
+  /** As {@link #set}, for a sorted set. */
+  public SortedSetValue sortedSet() {
+    SortedSetValue sortedSet = new SortedSetValue(this, partition, entry);
+    sortedSet.open(partition, entry);
+    return sortedSet;
+  }
+
+  /** As {@link #set}, for a list. */
+  public ListValue list() {
+    ListValue list = new ListValue(this, partition, entry);
+    list.open(partition, entry);
+    return list;
+  }
+
+  /** As {@link #set}, for an array. */
+  public ArrayValue array() {
+    ArrayValue array = new ArrayValue(this, partition, entry);
+    array.open(partition, entry);
+    return array;
+  }
+
+  /** The partition that contains only this value. */
+  public Partition partition() {
+    return partition;
+  }
+
+  /** The entry of the value; its key has no meaning. */
+  public Entry entry() {
+    return entry;
+  }
+
+  /** Frees what is left of the value, whether or not it has been stored. */
+  @Override
+  public void close() {
+    alone.drop(0);
+  }
+}

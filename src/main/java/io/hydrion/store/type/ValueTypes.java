@@ -1,0 +1,31 @@
+package io.hydrion.store.type;
+
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.array.ArrayValue;
+import io.hydrion.store.hash.HashValue;
+import io.hydrion.store.list.ListValue;
+import io.hydrion.store.set.SetValue;
+import io.hydrion.store.stream.StreamValue;
+import io.hydrion.store.zset.SortedSetValue;
+
+/** The types of values that are built in. */
+public final class ValueTypes implements AggregateValue.Factory {
+  public static final ValueTypes BUILT_IN = new ValueTypes();
+
+  private ValueTypes() {}
+
+  @Override
+  public AggregateValue create(AggregateValue.Owner owner, Partition partition, Entry entry) {
+    return switch (entry.type()) {
+      case SET -> new SetValue(owner, partition, entry);
+      case HASH -> new HashValue(owner, partition, entry);
+      case LIST -> new ListValue(owner, partition, entry);
+      case SORTED_SET -> new SortedSetValue(owner, partition, entry);
+      case STREAM -> new StreamValue(owner, partition, entry);
+      case ARRAY -> new ArrayValue(owner, partition, entry);
+      case STRING -> throw new IllegalStateException("a string has no elements");
+    };
+  }
+}

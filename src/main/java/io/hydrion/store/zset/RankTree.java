@@ -1,0 +1,787 @@
+package io.hydrion.store.zset;
+
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import java.util.function.IntUnaryOperator;
+
+/**
+ * The members of a sorted set, ordered by score and then by their bytes: a B+-tree in the blocks of
+ * a value, in which each node knows the number of members below it. The members themselves are in
+ * blocks of their own ({@link ScoredMember}). Not thread-safe.
+ */
+final class RankTree {
+  /*
+   * Fields of the root, from the offset that the constructor is given:
+   *   4 bytes   address of the top node; 0 when the tree is empty
+   *   4 bytes   height: the number of levels of inner nodes
+   *
+   * A leaf's entry is the upper half of the score's order (Score.order) above the address of the
+   * member's block, so nearly all comparisons need no access to the member. An inner node has a
+   * separator for each child, which is the child's smallest entry; the first one is undefined.
+   * Separators only refer to blocks of existing members.
+   *
+   * All searches answer one question: how many entries precede a target? The target is a score and
+   * a member, only a score, or only a member (when all scores are the same), inclusive or
+   * exclusive. The path is kept for a subsequent change.
+   *
+   * Full nodes are split in the middle, or at the end if the new entry is the largest of all, so
+   * that members added in order fill their leaves. Nodes less than a quarter full are merged with a
+   * neighbor, or take entries from it. All nodes except the top one have the maximum capacity and
+   * at least two children. Blocks for splits are allocated before anything changes.
+   */
+  static final int ROOT_BYTES = 8;
+
+  private static final int SMALLEST_CAPACITY = 8;
+  private static final int LEAF_MIN = RankNode.LEAF_MAX / 4;
+  private static final int INNER_MIN = RankNode.INNER_MAX / 4;
+  private static final int MERGED_MAX = 48;
+  static final int LEVELS_MAX = 16;
+
+  private enum Target {
+    MEMBER,
+    SCORE,
+    TEXT
+  }
+
+  private final OverflowBlocks parts;
+  private final int rootField;
+
+  // The search target.
+  private Target target = Target.MEMBER;
+  private boolean inclusive;
+  private long prefix;
+  private double score;
+  private byte[] text = Bytes.EMPTY;
+  private int textOffset;
+  private int textLength;
+  private int blockAddress;
+
+  // The last path: the nodes from the top to the leaf, and the position in each.
+  private final int[] path = new int[LEVELS_MAX];
+  private final int[] places = new int[LEVELS_MAX];
+
+  private final int[] spares = new int[LEVELS_MAX + 1];
+  private int spareCount;
+
+  // The current entry.
+  private int leaf;
+  private int place;
+
+  RankTree(OverflowBlocks parts, int rootField) {
+    this.parts = parts;
+    this.rootField = rootField;
+  }
+
+  int top() {
+    return parts.getInt(rootField);
+  }
+
+  private int height() {
+    return parts.getInt(rootField + 4);
+  }
+
+  void setTop(int address, int height) {
+    parts.putInt(rootField, address);
+    parts.putInt(rootField + 4, height);
+  }
+
+  static long entry(double score, int address) {
+    return Score.order(score) & -1L << 32 | address & 0xffffffffL;
+  }
+
+  // ---- searching
+
+  private void setTarget(Target what, boolean includes, double ofScore) {
+    target = what;
+    inclusive = includes;
+    score = ofScore;
+    prefix = Score.order(ofScore) >>> 32;
+    blockAddress = 0;
+  }
+
+  private void setText(byte[] a, int off, int len) {
+    text = a;
+    textOffset = off;
+    textLength = len;
+  }
+
+  /** Whether an entry precedes the target. */
+  private boolean isBefore(long entry) {
+    long upper = entry >>> 32;
+    if (upper != prefix && target != Target.TEXT) {
+      return upper < prefix;
+    }
+    return isBeforeClosely((int) entry);
+  }
+
+  private boolean isBeforeClosely(int address) {
+    if (address == blockAddress) {
+      return inclusive;
+    }
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    if (target != Target.TEXT) {
+      double there = ScoredMember.score(a, at);
+      if (there != score) {
+        return there < score;
+      }
+      if (target == Target.SCORE) {
+        return inclusive;
+      }
+    }
+    int order = ScoredMember.compareMember(a, at, text, textOffset, textLength);
+    return inclusive ? order <= 0 : order < 0;
+  }
+
+  /** The first position, within a range of a node, whose entry does not precede the target. */
+  private int search(byte[] a, int at, int from, int to) {
+    if (target == Target.TEXT) {
+      return searchClosely(a, at, from, to);
+    }
+    int low = RankNode.lowerBound(a, at, from, to, prefix);
+    if (low == to || RankNode.entry(a, at, low) >>> 32 != prefix) {
+      return low;
+    }
+    return searchClosely(a, at, low, RankNode.lowerBound(a, at, low + 1, to, prefix + 1));
+  }
+
+  private int searchClosely(byte[] a, int at, int from, int to) {
+    int low = from;
+    int high = to;
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      if (isBeforeClosely((int) RankNode.entry(a, at, middle))) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
+  }
+
+  /** Descends to the position of the target. The tree must not be empty. */
+  private void descend() {
+    int address = top();
+    int height = height();
+    for (int level = 0; level < height; level++) {
+      byte[] a = parts.chunk(address);
+      int at = parts.offset(address);
+      int i = search(a, at, 1, RankNode.count(a, at)) - 1;
+      path[level] = address;
+      places[level] = i;
+      address = RankNode.child(a, at, i);
+    }
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    path[height] = address;
+    places[height] = search(a, at, 0, RankNode.count(a, at));
+  }
+
+  /** The number of entries before the position where the last path ended. */
+  private long rankOfPlace() {
+    int height = height();
+    long rank = places[height];
+    for (int level = 0; level < height; level++) {
+      byte[] a = parts.chunk(path[level]);
+      rank += RankNode.sizes(a, parts.offset(path[level]), 0, places[level]);
+    }
+    return rank;
+  }
+
+  private long rankOfTarget() {
+    if (top() == 0) {
+      return 0;
+    }
+    descend();
+    return rankOfPlace();
+  }
+
+  /** The number of members with a score below a bound, or also at it. */
+  long countBelow(double bound, boolean includesBound) {
+    setTarget(Target.SCORE, includesBound, bound);
+    return rankOfTarget();
+  }
+
+  /** The number of members below a bound, or also at it, when all scores are the same. */
+  long countBelow(byte[] a, int off, int len, boolean includesBound) {
+    setTarget(Target.TEXT, includesBound, 0);
+    setText(a, off, len);
+    return rankOfTarget();
+  }
+
+  /** The number of members before the one in a block. */
+  long rankOf(int address) {
+    setTargetBlock(address, false);
+    return rankOfTarget();
+  }
+
+  private void setTargetBlock(int address, boolean includes) {
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    setTarget(Target.MEMBER, includes, ScoredMember.score(a, at));
+    setText(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
+    blockAddress = address;
+  }
+
+  // ---- iterating
+
+  /** Moves to the entry with a rank, which must exist. */
+  void seek(long rank) {
+    long rest = rank;
+    int address = top();
+    int height = height();
+    for (int level = 0; level < height; level++) {
+      byte[] a = parts.chunk(address);
+      int at = parts.offset(address);
+      int i = 0;
+      for (int size; rest >= (size = RankNode.size(a, at, i)); i++) {
+        rest -= size;
+      }
+      path[level] = address;
+      places[level] = i;
+      address = RankNode.child(a, at, i);
+    }
+    path[height] = address;
+    places[height] = (int) rest;
+    leaf = address;
+    place = (int) rest;
+  }
+
+  /** The address of the current entry's block. */
+  int address() {
+    return (int) RankNode.entry(parts.chunk(leaf), parts.offset(leaf), place);
+  }
+
+  /** Moves to the next entry; false when there is none. */
+  boolean next() {
+    byte[] a = parts.chunk(leaf);
+    int at = parts.offset(leaf);
+    if (++place < RankNode.count(a, at)) {
+      return true;
+    }
+    leaf = RankNode.next(a, at);
+    place = 0;
+    return leaf != 0;
+  }
+
+  /**
+   * Lists the blocks of the current entry and of those in its leaf that would be removed next when
+   * removing from one end; only once per {@code blocks.length} entries.
+   *
+   * @return how many: {@code blocks.length} or 0
+   */
+  int next(int[] blocks) {
+    byte[] a = parts.chunk(leaf);
+    int at = parts.offset(leaf);
+    int count = RankNode.count(a, at);
+    int n = blocks.length;
+    int from;
+    if ((count - place) % n == 0) {
+      from = place;
+    } else if (place == count - 1 && count % n == 0) {
+      from = count - n;
+    } else {
+      return 0;
+    }
+    for (int i = 0; i < n; i++) {
+      blocks[i] = (int) RankNode.entry(a, at, from + i);
+    }
+    return n;
+  }
+
+  /** Moves to the previous entry; false when there is none. */
+  boolean previous() {
+    if (--place >= 0) {
+      return true;
+    }
+    leaf = RankNode.previous(parts.chunk(leaf), parts.offset(leaf));
+    if (leaf == 0) {
+      return false;
+    }
+    place = RankNode.count(parts.chunk(leaf), parts.offset(leaf)) - 1;
+    return true;
+  }
+
+  /**
+   * Passes the members with scores from one bound (inclusive) to another (exclusive) to the
+   * visitor.
+   */
+  void walk(double from, double end, ScoreWalk to) {
+    if (top() == 0) {
+      return;
+    }
+    setTarget(Target.SCORE, false, from);
+    descend();
+    long endUpper = Score.order(end) >>> 32;
+    long asked = -1;
+    boolean wanted = false;
+    int i = places[height()];
+    for (int node = path[height()]; node != 0; i = 0) {
+      byte[] a = parts.chunk(node);
+      int at = parts.offset(node);
+      for (int count = RankNode.count(a, at); i < count; i++) {
+        long entry = RankNode.entry(a, at, i);
+        long upper = entry >>> 32;
+        if (upper != asked) {
+          asked = upper;
+          wanted = to.wants(Score.ofOrder(upper << 32), Score.ofOrder(upper << 32 | 0xffffffffL));
+        }
+        if (upper > endUpper || (wanted && !visit((int) entry, end, to))) {
+          return;
+        }
+      }
+      node = RankNode.next(a, at);
+    }
+  }
+
+  private boolean visit(int address, double end, ScoreWalk to) {
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    double there = ScoredMember.score(a, at);
+    return there < end
+        && to.visit(a, ScoredMember.member(a, at), ScoredMember.length(a, at), there);
+  }
+
+  // ---- growing
+
+  /**
+   * Adds an entry for a member whose block has been written but is not in the tree yet.
+   *
+   * @throws StoreFullException when there is no room; the tree is unchanged then
+   */
+  void insert(int address) {
+    byte[] block = parts.chunk(address);
+    double ofScore = ScoredMember.score(block, parts.offset(address));
+    long entry = entry(ofScore, address);
+    if (top() == 0) {
+      int fresh = newNode(false, SMALLEST_CAPACITY);
+      put(parts.chunk(fresh), parts.offset(fresh), 0, entry);
+      setTop(fresh, 0);
+      return;
+    }
+    setTargetBlock(address, false);
+    descend();
+    allocateSpares();
+    int height = height();
+    int node = path[height];
+    byte[] a = parts.chunk(node);
+    int at = parts.offset(node);
+    int i = places[height];
+    if (spareCount == 0) {
+      put(a, at, i, entry);
+      addSizes(height, 1);
+    } else if (RankNode.capacity(a, at) < RankNode.LEAF_MAX) {
+      node = grow(height);
+      put(parts.chunk(node), parts.offset(node), i, entry);
+      addSizes(height, 1);
+    } else {
+      splitLeaf(a, at, i, entry);
+    }
+  }
+
+  private static void put(byte[] a, int at, int i, long entry) {
+    RankNode.shift(a, at, i, 1);
+    RankNode.setEntry(a, at, i, entry);
+  }
+
+  /** Changes the sizes of all nodes above a level of the last path. */
+  private void addSizes(int level, int n) {
+    for (int i = 0; i < level; i++) {
+      RankNode.addSize(parts.chunk(path[i]), parts.offset(path[i]), places[i], n);
+    }
+  }
+
+  int newNode(boolean inner, int capacity) {
+    int address = parts.allocate(RankNode.bytes(inner, capacity));
+    RankNode.init(parts.chunk(address), parts.offset(address), inner, capacity);
+    return address;
+  }
+
+  private void freeNode(int address) {
+    parts.free(address, RankNode.bytesAt(parts.chunk(address), parts.offset(address)));
+  }
+
+  /** Allocates the nodes needed for an insertion at the end of the last path. */
+  private void allocateSpares() {
+    spareCount = 0;
+    try {
+      int level = height();
+      for (; level >= 0; level--) {
+        byte[] a = parts.chunk(path[level]);
+        int at = parts.offset(path[level]);
+        int capacity = RankNode.capacity(a, at);
+        if (RankNode.count(a, at) < capacity) {
+          return;
+        }
+        boolean inner = RankNode.isInner(a, at);
+        int max = inner ? RankNode.INNER_MAX : RankNode.LEAF_MAX;
+        spares[spareCount] = newNode(inner, Math.min(max, capacity * 2));
+        spareCount++;
+        if (capacity < max) {
+          return;
+        }
+      }
+      assert height() + 1 < LEVELS_MAX;
+      spares[spareCount] = newNode(true, SMALLEST_CAPACITY);
+      spareCount++;
+    } catch (StoreFullException full) {
+      while (spareCount > 0) {
+        freeNode(spares[--spareCount]);
+      }
+      throw full;
+    }
+  }
+
+  /** Spares are used in the order in which they were allocated. */
+  private int takeSpare() {
+    int spare = spares[0];
+    System.arraycopy(spares, 1, spares, 0, --spareCount);
+    return spare;
+  }
+
+  /** Enlarges the top node, which is at a level of the last path. */
+  private int grow(int level) {
+    assert level == 0;
+    int old = path[level];
+    int fresh = takeSpare();
+    byte[] a = parts.chunk(old);
+    byte[] b = parts.chunk(fresh);
+    int at = parts.offset(old);
+    int bt = parts.offset(fresh);
+    int count = RankNode.count(a, at);
+    RankNode.copy(a, at, 0, b, bt, 0, count);
+    RankNode.setCount(b, bt, count);
+    setTop(fresh, height());
+    freeNode(old);
+    path[level] = fresh;
+    return fresh;
+  }
+
+  /** Splits the leaf of the last path, and adds the entry to one half. */
+  private void splitLeaf(byte[] a, int at, int i, long entry) {
+    int count = RankNode.count(a, at);
+    int next = RankNode.next(a, at);
+    boolean appends = i == count && next == 0;
+    int right = takeSpare();
+    byte[] b = parts.chunk(right);
+    int bt = parts.offset(right);
+    int kept = appends ? count : count / 2;
+    move(a, at, kept, b, bt);
+    int node = path[height()];
+    RankNode.setPrevious(b, bt, node);
+    RankNode.setNext(b, bt, next);
+    RankNode.setNext(a, at, right);
+    if (next != 0) {
+      RankNode.setPrevious(parts.chunk(next), parts.offset(next), right);
+    }
+    if (i > kept || appends) {
+      put(b, bt, i - kept, entry);
+    } else {
+      put(a, at, i, entry);
+    }
+    addChild(height() - 1, node, right, appends);
+  }
+
+  /** Moves everything after a position to an empty node. */
+  private static void move(byte[] a, int at, int from, byte[] b, int bt) {
+    int n = RankNode.count(a, at) - from;
+    RankNode.copy(a, at, from, b, bt, 0, n);
+    RankNode.setCount(b, bt, n);
+    RankNode.setCount(a, at, from);
+  }
+
+  /** Adds a node that has been split off next to its origin in the level above. */
+  private void addChild(int level, int left, int right, boolean appends) {
+    byte[] l = parts.chunk(left);
+    byte[] r = parts.chunk(right);
+    int leftSize = RankNode.total(l, parts.offset(left));
+    int rightSize = RankNode.total(r, parts.offset(right));
+    long separator = RankNode.entry(r, parts.offset(right), 0);
+    if (level < 0) {
+      int fresh = takeSpare();
+      byte[] a = parts.chunk(fresh);
+      int at = parts.offset(fresh);
+      RankNode.setSlot(a, at, 0, 0, left, leftSize);
+      RankNode.setSlot(a, at, 1, separator, right, rightSize);
+      RankNode.setCount(a, at, 2);
+      setTop(fresh, height() + 1);
+      return;
+    }
+    int node = path[level];
+    int i = places[level] + 1;
+    byte[] a = parts.chunk(node);
+    int at = parts.offset(node);
+    RankNode.addSize(a, at, i - 1, leftSize - RankNode.size(a, at, i - 1));
+    if (RankNode.count(a, at) < RankNode.capacity(a, at)) {
+      putChild(a, at, i, separator, right, rightSize);
+      addSizes(level, 1);
+    } else if (RankNode.capacity(a, at) < RankNode.INNER_MAX) {
+      node = grow(level);
+      putChild(parts.chunk(node), parts.offset(node), i, separator, right, rightSize);
+      addSizes(level, 1);
+    } else {
+      int fresh = takeSpare();
+      byte[] b = parts.chunk(fresh);
+      int bt = parts.offset(fresh);
+      int count = RankNode.count(a, at);
+      int kept = appends ? count - 1 : count / 2;
+      move(a, at, kept, b, bt);
+      if (i > kept) {
+        putChild(b, bt, i - kept, separator, right, rightSize);
+      } else {
+        putChild(a, at, i, separator, right, rightSize);
+      }
+      addChild(level - 1, node, fresh, appends);
+    }
+  }
+
+  private static void putChild(byte[] a, int at, int i, long separator, int child, int size) {
+    RankNode.shift(a, at, i, 1);
+    RankNode.setSlot(a, at, i, separator, child, size);
+  }
+
+  // ---- changing
+
+  /** Descends to the entry of a member's block. */
+  private void descendTo(int address) {
+    setTargetBlock(address, true);
+    descend();
+    int height = height();
+    places[height]--;
+    assert (int)
+            RankNode.entry(parts.chunk(path[height]), parts.offset(path[height]), places[height])
+        == address;
+  }
+
+  /**
+   * Changes the score of the member in a block if that does not change its rank, as far as its leaf
+   * shows; the caller then writes the score to the block at once. Returns false if nothing has
+   * changed; {@link #removeSought} then removes the entry.
+   */
+  boolean changeInPlace(int address, double toScore) {
+    descendTo(address);
+    int height = height();
+    int node = path[height];
+    int i = places[height];
+    byte[] a = parts.chunk(node);
+    int at = parts.offset(node);
+    setTarget(Target.MEMBER, false, toScore);
+    boolean isLast = i == RankNode.count(a, at) - 1;
+    if ((i == 0 ? RankNode.previous(a, at) != 0 : !isBefore(RankNode.entry(a, at, i - 1)))
+        || (isLast ? RankNode.next(a, at) != 0 : isBefore(RankNode.entry(a, at, i + 1)))) {
+      return false;
+    }
+    long entry = entry(toScore, address);
+    RankNode.setEntry(a, at, i, entry);
+    if (i == 0) {
+      setSeparator(entry);
+    }
+    return true;
+  }
+
+  /** Updates the separator after the smallest entry of the last path's leaf has changed. */
+  private void setSeparator(long entry) {
+    for (int level = height() - 1; level >= 0; level--) {
+      if (places[level] > 0) {
+        RankNode.setEntry(
+            parts.chunk(path[level]), parts.offset(path[level]), places[level], entry);
+        return;
+      }
+    }
+  }
+
+  /** Removes the entry of a member's block, which must still exist. Allocates nothing. */
+  void remove(int address) {
+    descendTo(address);
+    removeSought();
+  }
+
+  /** Removes the entry last sought; there is no current entry then. */
+  void removeSought() {
+    int height = height();
+    int node = path[height];
+    int i = places[height];
+    byte[] a = parts.chunk(node);
+    int at = parts.offset(node);
+    addSizes(height, -1);
+    RankNode.shift(a, at, i + 1, -1);
+    int count = RankNode.count(a, at);
+    if (count == 0 && height == 0) {
+      freeNode(node);
+      setTop(0, 0);
+      return;
+    }
+    if (i == 0) {
+      renewSeparator(a, at, count);
+    }
+    if (count < LEAF_MIN) {
+      tidy(height);
+    }
+  }
+
+  private void renewSeparator(byte[] a, int at, int count) {
+    if (count > 0) {
+      setSeparator(RankNode.entry(a, at, 0));
+      return;
+    }
+    int parent = path[height() - 1];
+    if (places[height() - 1] == 0) { // a neighbor's entries will follow
+      setSeparator(RankNode.entry(parts.chunk(parent), parts.offset(parent), 1));
+    }
+  }
+
+  /** Merges a node that has become small with a neighbor, or balances the two. */
+  private void tidy(int level) {
+    if (level == 0) {
+      lower();
+      return;
+    }
+    int parent = path[level - 1];
+    byte[] p = parts.chunk(parent);
+    int pt = parts.offset(parent);
+    int i = Math.max(places[level - 1] - 1, 0);
+    int left = RankNode.child(p, pt, i);
+    int right = RankNode.child(p, pt, i + 1);
+    byte[] a = parts.chunk(left);
+    byte[] b = parts.chunk(right);
+    int at = parts.offset(left);
+    int bt = parts.offset(right);
+    int inLeft = RankNode.count(a, at);
+    int inRight = RankNode.count(b, bt);
+    RankNode.setEntry(b, bt, 0, inRight == 0 ? 0 : separatorOf(p, pt, i + 1, b, bt));
+    if (inLeft + inRight > MERGED_MAX) {
+      share(p, pt, i, a, at, b, bt);
+      return;
+    }
+    RankNode.copy(b, bt, 0, a, at, inLeft, inRight);
+    RankNode.setCount(a, at, inLeft + inRight);
+    if (!RankNode.isInner(b, bt)) {
+      int next = RankNode.next(b, bt);
+      RankNode.setNext(a, at, next);
+      if (next != 0) {
+        RankNode.setPrevious(parts.chunk(next), parts.offset(next), left);
+      }
+    }
+    RankNode.addSize(p, pt, i, RankNode.size(p, pt, i + 1));
+    RankNode.shift(p, pt, i + 2, -1);
+    freeNode(right);
+    if (RankNode.count(p, pt) < INNER_MIN) {
+      tidy(level - 1);
+    }
+  }
+
+  /** The first separator of a node; for an inner node, its parent has it. */
+  private static long separatorOf(byte[] p, int pt, int i, byte[] node, int at) {
+    return RankNode.isInner(node, at) ? RankNode.entry(p, pt, i) : RankNode.entry(node, at, 0);
+  }
+
+  /** Distributes entries or children evenly between two neighbors. */
+  private static void share(byte[] p, int pt, int i, byte[] a, int at, byte[] b, int bt) {
+    int inLeft = RankNode.count(a, at);
+    int inRight = RankNode.count(b, bt);
+    int half = (inLeft + inRight) / 2;
+    if (inLeft > half) {
+      int n = inLeft - half;
+      RankNode.copy(b, bt, 0, b, bt, n, inRight);
+      RankNode.copy(a, at, half, b, bt, 0, n);
+    } else {
+      int n = half - inLeft;
+      RankNode.copy(b, bt, 0, a, at, inLeft, n);
+      RankNode.copy(b, bt, n, b, bt, 0, inRight - n);
+    }
+    RankNode.setCount(a, at, half);
+    RankNode.setCount(b, bt, inLeft + inRight - half);
+    RankNode.setEntry(p, pt, i + 1, RankNode.entry(b, bt, 0));
+    RankNode.addSize(p, pt, i, RankNode.total(a, at) - RankNode.size(p, pt, i));
+    RankNode.addSize(p, pt, i + 1, RankNode.total(b, bt) - RankNode.size(p, pt, i + 1));
+  }
+
+  /** Removes a top node that has a single child. */
+  private void lower() {
+    int top = top();
+    byte[] a = parts.chunk(top);
+    int at = parts.offset(top);
+    if (height() > 0 && RankNode.count(a, at) == 1) {
+      setTop(RankNode.child(a, at, 0), height() - 1);
+      freeNode(top);
+    }
+  }
+
+  // ---- defragmentation
+
+  /**
+   * Relocates the leaf with a rank, the nodes above it, and its members from that rank on.
+   *
+   * @param members relocates the block of a member, and returns its address
+   * @return the number of those members
+   */
+  int relocateLeaf(long rank, DefragCursor cursor, IntUnaryOperator members) {
+    seek(rank);
+    int height = height();
+    for (int level = 0; level <= height; level++) {
+      int node = path[level];
+      path[level] =
+          parts.relocate(node, RankNode.bytesAt(parts.chunk(node), parts.offset(node)), cursor);
+      if (level == 0) {
+        setTop(path[0], height);
+      } else {
+        int parent = path[level - 1];
+        RankNode.setChild(
+            parts.chunk(parent), parts.offset(parent), places[level - 1], path[level]);
+      }
+    }
+    leaf = path[height];
+    byte[] a = parts.chunk(leaf);
+    int at = parts.offset(leaf);
+    int previous = RankNode.previous(a, at);
+    int next = RankNode.next(a, at);
+    if (previous != 0) {
+      RankNode.setNext(parts.chunk(previous), parts.offset(previous), leaf);
+    }
+    if (next != 0) {
+      RankNode.setPrevious(parts.chunk(next), parts.offset(next), leaf);
+    }
+    int count = RankNode.count(a, at);
+    for (int i = place; i < count; i++) {
+      long entry = RankNode.entry(a, at, i);
+      RankNode.setEntry(
+          a, at, i, entry & -1L << 32 | members.applyAsInt((int) entry) & 0xffffffffL);
+    }
+    setSeparator(RankNode.entry(a, at, 0));
+    return count - place;
+  }
+
+  // ---- the whole tree
+
+  /** Frees all nodes and the blocks of all members, which leaves the tree empty. */
+  void freeAll() {
+    if (top() != 0) {
+      freeBelow(top());
+      setTop(0, 0);
+    }
+  }
+
+  void freeBelow(int address) {
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    int count = RankNode.count(a, at);
+    boolean inner = RankNode.isInner(a, at);
+    for (int i = 0; i < count; i++) {
+      if (inner) {
+        freeBelow(RankNode.child(a, at, i));
+      } else {
+        freeMember((int) RankNode.entry(a, at, i));
+      }
+    }
+    freeNode(address);
+  }
+
+  /** Frees the block of a member. */
+  void freeMember(int address) {
+    byte[] a = parts.chunk(address);
+    int at = parts.offset(address);
+    parts.free(address, ScoredMember.end(a, at) - at);
+  }
+}

@@ -1,0 +1,136 @@
+package io.hydrion.store.zset;
+
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.arena.StoreFullException;
+
+/**
+ * Fills an empty {@link RankTree} with a known number of members in order: nodes become nearly
+ * full, and each is written once.
+ */
+final class RankTreeBuilder {
+  /*
+   * The number of members determines the number of nodes on each level, and members and nodes are
+   * distributed evenly: of M nodes for C children, node j gets those from j * C / M to (j + 1) * C
+   * / M. On each level one node is being filled; when it has its share, it is added to the level
+   * above.
+   */
+  private static final int LEAF_FILL = 58;
+  private static final int INNER_FILL = 56;
+
+  private final RankTree tree;
+  private final OverflowBlocks parts;
+  private final int levels;
+
+  /** By level, starting with the leaves: the total number of nodes, and how many are complete. */
+  private final long[] nodes = new long[RankTree.LEVELS_MAX];
+
+  private final long[] children = new long[RankTree.LEVELS_MAX];
+  private final long[] done = new long[RankTree.LEVELS_MAX];
+
+  /** The nodes being filled; 0: none yet. */
+  private final int[] current = new int[RankTree.LEVELS_MAX];
+
+  private final long[] left = new long[RankTree.LEVELS_MAX];
+  private final long[] smallest = new long[RankTree.LEVELS_MAX];
+  private final long[] totals = new long[RankTree.LEVELS_MAX];
+  private int lastLeaf;
+
+  RankTreeBuilder(RankTree tree, OverflowBlocks parts, long members) {
+    this.tree = tree;
+    this.parts = parts;
+    int level = 0;
+    long below = members;
+    do {
+      int fill = level == 0 ? LEAF_FILL : INNER_FILL;
+      children[level] = below;
+      nodes[level] = (below + fill - 1) / fill;
+      below = nodes[level++];
+    } while (below > 1);
+    levels = level;
+  }
+
+  /**
+   * Adds the next member, whose block has been written.
+   *
+   * @throws StoreFullException when there is no room; the caller must then call {@link #freeAll},
+   *     which also frees this member if {@link #isAdded}
+   */
+  void append(int address) {
+    byte[] a = parts.chunk(address);
+    long entry = RankTree.entry(ScoredMember.score(a, parts.offset(address)), address);
+    if (current[0] == 0) {
+      open(0, entry);
+      int leaf = current[0];
+      RankNode.setPrevious(parts.chunk(leaf), parts.offset(leaf), lastLeaf);
+      if (lastLeaf != 0) {
+        RankNode.setNext(parts.chunk(lastLeaf), parts.offset(lastLeaf), leaf);
+      }
+      lastLeaf = leaf;
+    }
+    byte[] node = parts.chunk(current[0]);
+    int at = parts.offset(current[0]);
+    int count = RankNode.count(node, at);
+    RankNode.setEntry(node, at, count, entry);
+    RankNode.setCount(node, at, count + 1);
+    added = address;
+    close(0, 1);
+  }
+
+  private int added;
+
+  boolean isAdded(int address) {
+    return added == address;
+  }
+
+  private void open(int level, long separator) {
+    long share =
+        (done[level] + 1) * children[level] / nodes[level]
+            - done[level] * children[level] / nodes[level];
+    boolean inner = level > 0;
+    int max = inner ? RankNode.INNER_MAX : RankNode.LEAF_MAX;
+    int capacity = max;
+    if (nodes[level] == 1) {
+      capacity = Math.min(max, Math.max(8, Integer.highestOneBit((int) share * 2 - 1)));
+    }
+    current[level] = tree.newNode(inner, capacity);
+    left[level] = share;
+    smallest[level] = separator;
+    totals[level] = 0;
+  }
+
+  /** Counts an addition to a node, and adds the node to the level above when it has its share. */
+  private void close(int level, long size) {
+    totals[level] += size;
+    if (--left[level] > 0) {
+      return;
+    }
+    int node = current[level];
+    if (level == levels - 1) {
+      tree.setTop(node, level);
+      current[level] = 0;
+      return;
+    }
+    int above = level + 1;
+    if (current[above] == 0) {
+      open(above, smallest[level]);
+    }
+    byte[] a = parts.chunk(current[above]);
+    int at = parts.offset(current[above]);
+    int count = RankNode.count(a, at);
+    RankNode.setSlot(a, at, count, smallest[level], node, (int) totals[level]);
+    RankNode.setCount(a, at, count + 1);
+    current[level] = 0;
+    done[level]++;
+    close(above, totals[level]);
+  }
+
+  /** Frees everything built so far. */
+  void freeAll() {
+    for (int level = 0; level < levels; level++) {
+      if (current[level] != 0) {
+        tree.freeBelow(current[level]);
+      }
+    }
+    tree.freeAll();
+  }
+}

@@ -1,0 +1,17 @@
+package io.hydrion.store.zset;
+
+/** Supplies members and their scores one by one, in the order of a sorted set. */
+public interface ScoredSource {
+  /** Moves to the first, then to the next member; false when there is none. */
+  boolean next();
+
+  /** The array that contains the current member. */
+  byte[] bytes();
+
+  /** The start of the current member. */
+  int offset();
+
+  int length();
+
+  double score();
+}

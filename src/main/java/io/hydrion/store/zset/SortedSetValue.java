@@ -1,0 +1,539 @@
+package io.hydrion.store.zset;
+
+import io.hydrion.store.AggregateValue;
+import io.hydrion.store.Encoding;
+import io.hydrion.store.Entry;
+import io.hydrion.store.OverflowBlocks;
+import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
+import io.hydrion.store.arena.DefragCursor;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.index.HashTable;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Varint;
+import java.util.Arrays;
+import java.util.random.RandomGenerator;
+
+/**
+ * A sorted set: members with scores, ordered by score and then by their bytes. Ranks start at 0 for
+ * the lowest.
+ */
+public final class SortedSetValue extends AggregateValue {
+  /*
+   * A packed value: the number of members (2), then the members in order, in the format of
+   * ScoredMember. Commands store a score of -0 there as 0, as in Redis's packed sorted sets.
+   * The root of a value that is not packed: see LinkedMembers.
+   *
+   * The position of a packed value's current member is an offset in the value, since the record may
+   * move. Ranges of scores and members are converted to ranges of ranks, by counting the members
+   * below their ends.
+   */
+  private static final int HEAD = 2;
+  private static final int PACKED_MEMBERS_MAX = 0xffff;
+  private static final int PACKED_BYTES_MAX = 1 << 20;
+
+  /** Receives members one by one; must not change the set. */
+  @FunctionalInterface
+  public interface MemberVisitor {
+    /** Receives a member: {@code n} bytes starting at {@code at}, valid only during the call. */
+    void visit(byte[] a, int at, int n, double score);
+  }
+
+  private final LinkedMembers linked;
+
+  // The current member of a packed value: its position and rank, and, after a lookup by rank, the
+  // positions of the members before it.
+  private int cell;
+  private int place;
+  private int[] cells = new int[16];
+  private boolean keepsSign;
+
+  public SortedSetValue(Owner owner, Partition partition, Entry entry) {
+    super(ValueType.SORTED_SET, owner, partition, entry);
+    linked = new LinkedMembers(parts, partition.seed());
+  }
+
+  @Override
+  public int rootBytes() {
+    return LinkedMembers.ROOT_BYTES;
+  }
+
+  @Override
+  public long size() {
+    return !e.exists() ? 0 : isLinked() ? linked.size() : count();
+  }
+
+  private int count() {
+    return Bytes.getShort(record(), e.valueOffset);
+  }
+
+  private int end() {
+    return e.valueOffset + e.valueLength;
+  }
+
+  // ---- the current member
+
+  /** The array that contains the current member, until the next change. */
+  public byte[] bytes() {
+    return isLinked() ? linked.bytes() : record();
+  }
+
+  private int at() {
+    return isLinked() ? linked.offset() : e.valueOffset + cell;
+  }
+
+  /** The start of the current member in {@link #bytes}. */
+  public int offset() {
+    return ScoredMember.member(bytes(), at());
+  }
+
+  public int length() {
+    return ScoredMember.length(bytes(), at());
+  }
+
+  public double score() {
+    return ScoredMember.score(bytes(), at());
+  }
+
+  /** Looks up a member and makes it the current one. */
+  public boolean find(byte[] a, int off, int len) {
+    if (!e.exists()) {
+      return false;
+    }
+    if (isLinked()) {
+      return linked.find(a, off, len);
+    }
+    byte[] r = record();
+    int rank = 0;
+    for (int at = e.valueOffset + HEAD, end = end(); at < end; rank++) {
+      if (ScoredMember.hasMember(r, at, a, off, len)) {
+        cell = at - e.valueOffset;
+        place = rank;
+        return true;
+      }
+      at = ScoredMember.end(r, at);
+    }
+    return false;
+  }
+
+  /** The rank of the current member. */
+  public long rank() {
+    return isLinked() ? linked.rank() : place;
+  }
+
+  /** Identifies the current member, until the next change. */
+  public long place() {
+    return isLinked() ? linked.place() : place;
+  }
+
+  /** Whether both are the value of the same key. */
+  public boolean isSameAs(SortedSetValue other) {
+    return partition == other.partition && e.address == other.e.address;
+  }
+
+  /**
+   * Selects a random member, with equal probability, as the current one; the set must not be empty.
+   */
+  public void random(RandomGenerator random) {
+    if (isLinked()) {
+      linked.random(random);
+    } else {
+      seek(random.nextInt(count()));
+    }
+  }
+
+  // ---- adding and changing
+
+  /**
+   * Sets a member's score and makes the member the current one. It must not be in this partition's
+   * memory.
+   *
+   * @return whether the member is new
+   */
+  public boolean put(byte[] a, int off, int len, double score) {
+    boolean isNew = !find(a, off, len);
+    if (isNew) {
+      insert(a, off, len, score);
+    } else {
+      change(a, off, len, score);
+    }
+    return isNew;
+  }
+
+  /** Allows added members to have a score of -0, as members in a file may have. */
+  public void keepSign() {
+    keepsSign = true;
+  }
+
+  /** Adds a member known to be absent, and makes it the current one. */
+  public void insert(byte[] a, int off, int len, double score) {
+    if (!isLinked()) {
+      double packed = keepsSign ? score : score + 0.0; // converts -0 to 0
+      long n = ScoredMember.bytes(packed, len);
+      int old = e.exists() ? e.valueLength : HEAD;
+      int count = e.exists() ? count() : 0;
+      if (isSmall(count + 1, len) && old + n <= PACKED_BYTES_MAX) {
+        resize(Encoding.PACKED, old + (int) n);
+        Bytes.putShort(record(), e.valueOffset, count + 1);
+        putCell(old, (int) n, a, off, len, packed);
+        grew(1);
+        return;
+      }
+      if (!e.exists()) {
+        link(1, new SingleMember(a, off, len, score));
+        grew(1);
+        linked.find(a, off, len);
+        return;
+      }
+      link(count, packedSource());
+    }
+    settle();
+    linked.insert(a, off, len, score);
+    grew(1);
+  }
+
+  private boolean isSmall(long members, long longest) {
+    return longest <= owner.limits().zsetMaxListpackValue()
+        && members <= Math.min(owner.limits().zsetMaxListpackEntries(), PACKED_MEMBERS_MAX);
+  }
+
+  /** Writes a cell to its position among the others, which have the given total size. */
+  private void putCell(int bytes, int n, byte[] a, int off, int len, double score) {
+    byte[] r = record();
+    int at = e.valueOffset + HEAD;
+    int end = e.valueOffset + bytes;
+    int rank = 0;
+    while (at < end && isBefore(r, at, score, a, off, len)) {
+      at = ScoredMember.end(r, at);
+      rank++;
+    }
+    System.arraycopy(r, at, r, at + n, end - at);
+    ScoredMember.put(r, at, score, a, off, len);
+    cell = at - e.valueOffset;
+    place = rank;
+  }
+
+  private static boolean isBefore(byte[] r, int at, double score, byte[] a, int off, int len) {
+    double there = ScoredMember.score(r, at);
+    return there < score || (there == score && ScoredMember.compareMember(r, at, a, off, len) < 0);
+  }
+
+  /** Changes the score of the current member, which the caller passes again. */
+  public void change(byte[] a, int off, int len, double score) {
+    if (isLinked()) {
+      linked.change(a, off, len, score);
+      return;
+    }
+    byte[] r = record();
+    int at = e.valueOffset + cell;
+    int old = ScoredMember.end(r, at) - at;
+    double packed = score + 0.0;
+    int n = (int) ScoredMember.bytes(packed, len);
+    int length = e.valueLength;
+    if (n > old) {
+      resize(Encoding.PACKED, length - old + n);
+      r = record();
+      at = e.valueOffset + cell;
+    }
+    System.arraycopy(r, at + old, r, at, e.valueOffset + length - at - old);
+    putCell(length - old, n, a, off, len, packed);
+    if (n < old) {
+      resize(Encoding.PACKED, length - old + n);
+    }
+  }
+
+  /** Replaces the record's value, if there is one, by members in blocks. */
+  private void link(long members, ScoredSource source) {
+    OverflowBlocks built = new OverflowBlocks(partition, e);
+    built.build(partition, partition.arena(), rootBytes());
+    LinkedMembers into = new LinkedMembers(built, partition.seed());
+    into.build(members, source);
+    try {
+      link(built);
+    } catch (StoreFullException full) {
+      into.freeAll();
+      throw full;
+    }
+  }
+
+  private ScoredSource packedSource() {
+    int members = count();
+    return new ScoredSource() {
+      private int rank = -1;
+
+      @Override
+      public boolean next() {
+        if (rank < 0) {
+          seek(0);
+        } else {
+          SortedSetValue.this.next();
+        }
+        return ++rank < members;
+      }
+
+      @Override
+      public byte[] bytes() {
+        return record();
+      }
+
+      @Override
+      public int offset() {
+        return SortedSetValue.this.offset();
+      }
+
+      @Override
+      public int length() {
+        return SortedSetValue.this.length();
+      }
+
+      @Override
+      public double score() {
+        return SortedSetValue.this.score();
+      }
+    };
+  }
+
+  /**
+   * Fills this set, which must be empty and without a record; packs the members if they are few and
+   * short.
+   *
+   * @param longest the length of the longest member
+   * @param bytes the total length of all members
+   */
+  public void build(long members, long longest, long bytes, ScoredSource source) {
+    long most = bytes + members * (Score.BYTES_MAX + Varint.size(longest));
+    if (isSmall(members, longest) && most <= PACKED_BYTES_MAX) {
+      resize(Encoding.PACKED, HEAD + (int) most);
+      byte[] r = record();
+      Bytes.putShort(r, e.valueOffset, (int) members);
+      int at = e.valueOffset + HEAD;
+      while (source.next()) {
+        at =
+            ScoredMember.put(
+                r, at, source.score() + 0.0, source.bytes(), source.offset(), source.length());
+      }
+      resize(Encoding.PACKED, at - e.valueOffset);
+      grew(members);
+      return;
+    }
+    link(members, source);
+    grew(members);
+    settle();
+  }
+
+  // ---- removing
+
+  /**
+   * Removes a member; false when it does not exist. Removing the last one leaves an empty value.
+   */
+  public boolean remove(byte[] a, int off, int len) {
+    if (!find(a, off, len)) {
+      return false;
+    }
+    if (isLinked()) {
+      linked.removeFound();
+      grew(-1);
+      settle();
+    } else {
+      cut(cell, ScoredMember.end(record(), at()) - e.valueOffset, 1);
+    }
+    return true;
+  }
+
+  /** Removes this many members, which must exist, starting at a rank. */
+  public void removeRange(long rank, long count) {
+    if (count == 0) {
+      return;
+    }
+    if (isLinked()) {
+      linked.removeRange(rank, count);
+      grew(-count);
+      settle();
+      return;
+    }
+    seek(rank);
+    int to = e.valueOffset + cell;
+    byte[] r = record();
+    for (long i = 0; i < count; i++) {
+      to = ScoredMember.end(r, to);
+    }
+    cut(cell, to - e.valueOffset, (int) count);
+  }
+
+  private void cut(int from, int to, int members) {
+    byte[] r = record();
+    int value = e.valueOffset;
+    System.arraycopy(r, value + to, r, value + from, e.valueLength - to);
+    Bytes.putShort(r, value, count() - members);
+    resize(Encoding.PACKED, e.valueLength - (to - from));
+    grew(-members);
+  }
+
+  // ---- ranks and ranges
+
+  /** The number of members with a score below a bound, or also at it. */
+  public long countBelow(double bound, boolean includesBound) {
+    if (!e.exists()) {
+      return 0;
+    }
+    if (bound == (includesBound ? Double.POSITIVE_INFINITY : Double.NEGATIVE_INFINITY)) {
+      return includesBound ? size() : 0;
+    }
+    if (isLinked()) {
+      return linked.tree().countBelow(bound, includesBound);
+    }
+    byte[] r = record();
+    int rank = 0;
+    for (int at = e.valueOffset + HEAD, end = end(); at < end; rank++) {
+      double score = ScoredMember.score(r, at);
+      if (includesBound ? score > bound : score >= bound) {
+        break;
+      }
+      at = ScoredMember.end(r, at);
+    }
+    return rank;
+  }
+
+  /**
+   * The number of members that sort before one by their bytes, or also equal it. Only meaningful if
+   * all scores are the same.
+   */
+  public long countBelow(byte[] a, int off, int len, boolean includesBound) {
+    if (!e.exists()) {
+      return 0;
+    }
+    if (isLinked()) {
+      return linked.tree().countBelow(a, off, len, includesBound);
+    }
+    byte[] r = record();
+    int rank = 0;
+    for (int at = e.valueOffset + HEAD, end = end(); at < end; rank++) {
+      int order = ScoredMember.compareMember(r, at, a, off, len);
+      if (includesBound ? order > 0 : order >= 0) {
+        break;
+      }
+      at = ScoredMember.end(r, at);
+    }
+    return rank;
+  }
+
+  /** Moves to the member with a rank, which must exist. */
+  public void seek(long rank) {
+    if (isLinked()) {
+      linked.seek(rank);
+      return;
+    }
+    byte[] r = record();
+    int at = e.valueOffset + HEAD;
+    place = (int) rank;
+    if (cells.length <= place) {
+      cells = Arrays.copyOf(cells, Math.max(place + 1, cells.length * 2));
+    }
+    for (int i = 0; i < place; i++) {
+      cells[i] = at - e.valueOffset;
+      at = ScoredMember.end(r, at);
+    }
+    cell = at - e.valueOffset;
+  }
+
+  /** Moves to the next higher member; false when there is none. Start with {@link #seek}. */
+  public boolean next() {
+    if (isLinked()) {
+      return linked.next();
+    }
+    int next = ScoredMember.end(record(), e.valueOffset + cell);
+    cell = next - e.valueOffset;
+    place++;
+    return next < end();
+  }
+
+  /** Moves to the next lower member; false when there is none. Only after {@link #seek}. */
+  public boolean previous() {
+    if (isLinked()) {
+      return linked.previous();
+    }
+    if (place == 0) {
+      return false;
+    }
+    cell = cells[--place];
+    return true;
+  }
+
+  /** Passes all members to the visitor, lowest first. */
+  public void forEach(MemberVisitor visitor) {
+    if (isEmpty()) {
+      return;
+    }
+    seek(0);
+    do {
+      byte[] a = bytes();
+      visitor.visit(a, offset(), length(), score());
+    } while (next());
+  }
+
+  /**
+   * Passes the members with scores from one bound (inclusive) to another (exclusive) to the
+   * visitor, lowest first.
+   */
+  public void walk(double from, double end, ScoreWalk to) {
+    if (!e.exists()) {
+      return;
+    }
+    if (isLinked()) {
+      linked.tree().walk(from, end, to);
+      return;
+    }
+    byte[] r = record();
+    double score;
+    for (int at = e.valueOffset + HEAD, last = end();
+        at < last && (score = ScoredMember.score(r, at)) < end;
+        at = ScoredMember.end(r, at)) {
+      if (score >= from
+          && !to.visit(r, ScoredMember.member(r, at), ScoredMember.length(r, at), score)) {
+        return;
+      }
+    }
+  }
+
+  /**
+   * Passes members from a cursor on to the visitor, as {@link HashTable#scan} does; a packed set in
+   * one step.
+   */
+  public long scan(long cursor, long count, MemberVisitor visitor) {
+    if (!isLinked()) {
+      forEach(visitor);
+      return 0;
+    }
+    return linked.scan(
+        cursor,
+        count,
+        (a, at) ->
+            visitor.visit(
+                a,
+                ScoredMember.member(a, at),
+                ScoredMember.length(a, at),
+                ScoredMember.score(a, at)));
+  }
+
+  // ---- blocks
+
+  @Override
+  public void copyTo(OverflowBlocks to) {
+    new LinkedMembers(to, partition.seed()).build(linked.size(), linked.source());
+  }
+
+  @Override
+  public void freeParts() {
+    linked.freeAll();
+  }
+
+  @Override
+  public boolean relocateParts(DefragCursor from) {
+    return linked.relocate(from);
+  }
+
+  @Override
+  public void freeBuilt(OverflowBlocks built) {
+    new LinkedMembers(built, partition.seed()).freeAll();
+  }
+}

@@ -1,0 +1,74 @@
+package io.hydrion.table.data;
+
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Tracks and limits the memory that a query allocates. Thread-safe. */
+public final class MemoryTracker {
+  private final LongSupplier limit;
+  private final @Nullable MemoryTracker shared;
+  private final AtomicLong used = new AtomicLong();
+
+  public MemoryTracker(long limit) {
+    this(() -> limit);
+  }
+
+  /** With a limit that may change. */
+  public MemoryTracker(LongSupplier limit) {
+    this(limit, null);
+  }
+
+  private MemoryTracker(LongSupplier limit, @Nullable MemoryTracker shared) {
+    this.limit = limit;
+    this.shared = shared;
+  }
+
+  /** Tracks one query's use of a shared memory budget. */
+  public static MemoryTracker of(MemoryTracker shared) {
+    return new MemoryTracker(() -> Long.MAX_VALUE, shared);
+  }
+
+  public static MemoryTracker unlimited() {
+    return new MemoryTracker(Long.MAX_VALUE);
+  }
+
+  /** Accounts for bytes before they are allocated; fails if they exceed the limit. */
+  public void take(long bytes) {
+    long now = used.addAndGet(bytes);
+    long most = limit.getAsLong();
+    if (now > most) {
+      used.addAndGet(-bytes);
+      throw new TableException(
+          TableException.Reason.MEMORY,
+          "the query needs more than its %d bytes of memory: %d are in use, %d more are wanted",
+          most,
+          now - bytes,
+          bytes);
+    }
+    if (shared != null) {
+      try {
+        shared.take(bytes);
+      } catch (TableException e) {
+        used.addAndGet(-bytes);
+        throw e;
+      }
+    }
+  }
+
+  public void give(long bytes) {
+    used.addAndGet(-bytes);
+    if (shared != null) {
+      shared.give(bytes);
+    }
+  }
+
+  /** Releases all accounted memory, once none of it is needed. */
+  public void giveAll() {
+    give(used.get());
+  }
+
+  public long used() {
+    return used.get();
+  }
+}

@@ -1,0 +1,87 @@
+package io.hydrion.table.encoding;
+
+import io.hydrion.table.data.TableException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+
+/**
+ * Reads what {@link ByteWriter} writes. Declared lengths are not trusted: an array is allocated
+ * only after its bytes have been read.
+ */
+public final class ByteReader {
+  private final InputStream in;
+
+  public ByteReader(InputStream in) {
+    this.in = in;
+  }
+
+  /** Reads exactly {@code n} bytes; fails if fewer remain. */
+  public byte[] bytes(long n) throws IOException {
+    if (n < 0 || n > Integer.MAX_VALUE - 8) {
+      throw TableException.format("invalid length %d", n);
+    }
+    byte[] bytes = in.readNBytes((int) n);
+    if (bytes.length < n) {
+      throw TableException.format("the data end too early");
+    }
+    return bytes;
+  }
+
+  private ByteBuffer buffer(long n) throws IOException {
+    return ByteBuffer.wrap(bytes(n)).order(ByteOrder.LITTLE_ENDIAN);
+  }
+
+  public int readInt() throws IOException {
+    return buffer(4).getInt();
+  }
+
+  public long readLong() throws IOException {
+    return buffer(8).getLong();
+  }
+
+  /** Reads an int that must be within the given bounds. */
+  public int readInt(int low, int high) throws IOException {
+    int value = readInt();
+    if (value < low || value > high) {
+      throw TableException.format("%d is not between %d and %d", value, low, high);
+    }
+    return value;
+  }
+
+  public long[] longs(int n) throws IOException {
+    ByteBuffer from = buffer(8L * n);
+    long[] values = new long[n];
+    from.asLongBuffer().get(values);
+    return values;
+  }
+
+  public int[] ints(int n) throws IOException {
+    ByteBuffer from = buffer(4L * n);
+    int[] values = new int[n];
+    from.asIntBuffer().get(values);
+    return values;
+  }
+
+  public char[] chars(int n) throws IOException {
+    ByteBuffer from = buffer(2L * n);
+    char[] values = new char[n];
+    from.asCharBuffer().get(values);
+    return values;
+  }
+
+  public double[] doubles(int n) throws IOException {
+    ByteBuffer from = buffer(8L * n);
+    double[] values = new double[n];
+    from.asDoubleBuffer().get(values);
+    return values;
+  }
+
+  public float[] floats(int n) throws IOException {
+    ByteBuffer from = buffer(4L * n);
+    float[] values = new float[n];
+    from.asFloatBuffer().get(values);
+    return values;
+  }
+}

@@ -1,0 +1,64 @@
+package io.hydrion.table.encoding;
+
+import io.hydrion.table.data.Comparison;
+import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
+import org.jspecify.annotations.Nullable;
+
+/** Values that are not encoded yet: a view of a column that may still be appended to. */
+public record OpenSegment(Vector values, long memoryBytes) implements Segment {
+  @Override
+  public Type type() {
+    return values.type();
+  }
+
+  @Override
+  public int size() {
+    return values.size();
+  }
+
+  @Override
+  public Vector read(int from, int n, Scratch scratch) {
+    boolean[] flags = null;
+    boolean[] nulls = values.nulls();
+    if (nulls != null) {
+      flags = scratch.flags();
+      System.arraycopy(nulls, from, flags, 0, n);
+    }
+    return switch (type().storage()) {
+      case LONG -> {
+        long[] to = scratch.longs();
+        System.arraycopy(values.longs(), from, to, 0, n);
+        yield Vector.ofLongs(type(), n, to, flags);
+      }
+      case DOUBLE -> {
+        double[] to = scratch.doubles();
+        System.arraycopy(values.doubles(), from, to, 0, n);
+        yield Vector.ofDoubles(type(), n, to, flags);
+      }
+      case BYTES -> {
+        int[] entries = scratch.ints();
+        for (int i = 0; i < n; i++) {
+          entries[i] = values.entry(from + i);
+        }
+        yield Vector.ofStrings(type(), n, values.pool(), entries, flags);
+      }
+    };
+  }
+
+  @Override
+  public boolean isNull(int row) {
+    return values.isNull(row);
+  }
+
+  @Override
+  public @Nullable Object get(int row) {
+    return values.get(row);
+  }
+
+  @Override
+  public boolean mayMatch(Comparison comparison, Object value) {
+    return true;
+  }
+}

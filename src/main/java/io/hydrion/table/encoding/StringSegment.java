@@ -1,0 +1,124 @@
+package io.hydrion.table.encoding;
+
+import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.Comparison;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.StringPool;
+import io.hydrion.table.data.StringTable;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Text and byte strings. They are dictionary-encoded if they repeat, and otherwise stored in row
+ * order without codes.
+ *
+ * @param codes each row's index in the pool, or empty if row {@code i} is string {@code i}
+ * @param low the smallest and the largest string, or null when all rows are NULL
+ */
+record StringSegment(
+    Type type,
+    int size,
+    StringPool pool,
+    Longs codes,
+    long[] nulls,
+    byte @Nullable [] low,
+    byte @Nullable [] high)
+    implements Segment {
+  static final Longs NO_CODES = new Longs.Plain(new long[0]);
+
+  static StringSegment of(Vector from, long[] nulls, boolean needsDictionary) {
+    int n = from.size();
+    StringTable distinct = new StringTable(MemoryTracker.unlimited());
+    long[] codes = new long[n];
+    // Unless it is required, a dictionary must save at least half of the strings.
+    boolean repeats = true;
+    long last = 0;
+    for (int i = 0; i < n && repeats; i++) {
+      last = NullBits.get(nulls, i) ? last : distinct.add(from.pool(), from.entry(i));
+      codes[i] = last;
+      repeats = needsDictionary || distinct.size() <= n / 2 + 1;
+    }
+    StringPool pool = repeats ? distinct.pool() : exact(from);
+    return of(from.type(), pool.trimmed(), repeats ? Longs.encode(codes, n) : NO_CODES, nulls, n);
+  }
+
+  /** Computes the bounds of strings whose codes are known to be valid. */
+  static StringSegment of(Type type, StringPool pool, Longs codes, long[] nulls, int size) {
+    boolean coded = codes.size() > 0;
+    TableException.checkFormat(
+        coded || pool.size() == size, "a column has too few or too many strings");
+    int lowest = -1;
+    int highest = -1;
+    for (int i = 0; i < pool.size(); i++) {
+      if (coded || !NullBits.get(nulls, i)) {
+        lowest = lowest < 0 || pool.compare(i, pool, lowest) < 0 ? i : lowest;
+        highest = highest < 0 || pool.compare(i, pool, highest) > 0 ? i : highest;
+      }
+    }
+    return new StringSegment(
+        type,
+        size,
+        pool,
+        codes,
+        nulls,
+        lowest < 0 ? null : pool.get(lowest),
+        highest < 0 ? null : pool.get(highest));
+  }
+
+  /** The strings of all rows, stored contiguously. */
+  private static StringPool exact(Vector from) {
+    ColumnBuilder copy = new ColumnBuilder(from.type(), MemoryTracker.unlimited());
+    copy.append(from);
+    return copy.view().pool();
+  }
+
+  @Override
+  public Vector read(int from, int n, Scratch scratch) {
+    int[] entries = scratch.ints();
+    if (codes.size() == 0) {
+      for (int i = 0; i < n; i++) {
+        entries[i] = from + i;
+      }
+    } else {
+      long[] wide = scratch.longs();
+      codes.read(from, n, wide);
+      for (int i = 0; i < n; i++) {
+        entries[i] = (int) wide[i];
+      }
+    }
+    return Vector.ofStrings(type, n, pool, entries, NullBits.read(nulls, from, n, scratch));
+  }
+
+  @Override
+  public boolean isNull(int row) {
+    return NullBits.get(nulls, row);
+  }
+
+  @Override
+  public @Nullable Object get(int row) {
+    return isNull(row) ? null : pool.get(codes.size() == 0 ? row : (int) codes.get(row));
+  }
+
+  @Override
+  public boolean mayMatch(Comparison comparison, Object value) {
+    if (low == null || high == null) {
+      return false;
+    }
+    byte[] wanted = (byte[]) value;
+    return comparison.mayHold(
+        Arrays.compareUnsigned(low, wanted), Arrays.compareUnsigned(high, wanted));
+  }
+
+  @Override
+  public long memoryBytes() {
+    return pool.memoryBytes()
+        + codes.memoryBytes()
+        + 8L * nulls.length
+        + (low == null ? 0 : low.length)
+        + (high == null ? 0 : high.length);
+  }
+}

@@ -1,0 +1,522 @@
+package io.hydrion.table.service;
+
+import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.execution.CommandDefinition.row;
+import static io.hydrion.table.service.TableAccess.refusing;
+
+import io.hydrion.commandspec.KeyFinders;
+import io.hydrion.commandspec.KeySpec;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.table.Column;
+import io.hydrion.table.TableVersion;
+import io.hydrion.table.cpu.CpuEngine;
+import io.hydrion.table.cpu.Query;
+import io.hydrion.table.cpu.Result;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.gpu.GpuEngine;
+import io.hydrion.table.plan.Explain;
+import io.hydrion.table.plan.Optimizer;
+import io.hydrion.table.plan.Plan;
+import io.hydrion.table.service.TableCursors.Cursor;
+import io.hydrion.table.service.TableCursors.Owner;
+import io.hydrion.util.Bytes;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * TABLE.*: tables of typed columns. Like a HyperLogLog, a table is a string with a layout of its
+ * own, so everything that keeps, copies or moves keys knows it. {@link TableService} has what
+ * queries work on.
+ */
+public final class TableCommands {
+  private static final String SINCE = "0.1.0";
+
+  /** They wait for a thread of their own, so a transaction or a script can't have them. */
+  private static final int ALONE = NOSCRIPT | NO_MULTI;
+
+  private static final String KEYS = "numkeys key [key ...]";
+
+  private static final String SQL = " statement [PARAMS count value [value ...]]";
+
+  private static final String STAGES =
+      " [<SQL"
+          + SQL
+          + ">] [FILTER condition]"
+          + " [<PROJECT count expression [AS name] [expression [AS name] ...]>]"
+          + " [<JOIN source:string [AS alias] [INNER | LEFT | SEMI | ANTI] ON count left right"
+          + " [left right ...]>]"
+          + " [<GROUPBY count expression [expression ...] REDUCE function expression [AS name]>]"
+          + " [<SORTBY count expression [ASC | DESC]>] [LIMIT offset count] [DISTINCT]";
+
+  private static final String OPTIONS =
+      " [FORMAT <ROWS | COLUMNS | ARROW>] [TIMEOUT milliseconds]"
+          + " [DEVICE <AUTO | GPU | CPU>] [<WITHCURSOR COUNT rows>]";
+
+  /** How many rows TABLE.CURSOR READ replies when it isn't told. */
+  private static final long CURSOR_ROWS = 1000;
+
+  private final TableService tables;
+  private final TableChanges changes;
+  private final TableCursors cursors = new TableCursors();
+
+  public TableCommands(TableService tables) {
+    this.tables = tables;
+    changes = new TableChanges(tables);
+  }
+
+  /** The rows of the family. */
+  public List<CommandDefinition> table() {
+    return List.of(
+        row(
+                "TABLE.ALTER",
+                -4,
+                "table",
+                SINCE,
+                WRITE | DENYOOM | ALONE,
+                "key <<ADD column type [NULL] [DEFAULT value]> | DROP column | <RENAME column name>"
+                    + " | <RETYPE column type>>")
+            .keys(1, 1, 1, "RW ACCESS UPDATE")
+            .complexity("O(N), N = columns; to convert values, N = rows")
+            .summary("Adds, drops, renames or converts a column of a table.")
+            .event("table.alter")
+            .run(refusing(changes::alter)),
+        row(
+                "TABLE.CREATE",
+                -6,
+                "table",
+                SINCE,
+                WRITE | DENYOOM,
+                "key [NX] SCHEMA count column type [DICT] [NULL] [column type [DICT] [NULL] ...]")
+            .keys(1, 1, 1, "OW INSERT")
+            .complexity("O(N), N = columns")
+            .summary("Creates a table.")
+            .event("table.create")
+            .run(refusing(TableChanges::create)),
+        cursor(),
+        row("TABLE.DELETE", 4, "table", SINCE, WRITE | ALONE, "key WHERE condition")
+            .keys(1, 1, 1, "RW ACCESS DELETE")
+            .complexity("O(N), N = rows; with an index, N = rows that have the value")
+            .summary("Deletes the rows of a table for which a condition is true.")
+            .event("table.delete")
+            .run(refusing(changes::delete)),
+        row("TABLE.EXPLAIN", -3, "table", SINCE, READONLY | ALONE, KEYS + STAGES)
+            .keys(KeySpec.keyNum(1, "RO ACCESS"))
+            .complexity("O(N), N = stages")
+            .summary("Returns how a query would be computed.")
+            .run(refusing(this::explain)),
+        row("TABLE.INDEX", -3, "table", SINCE, WRITE | DENYOOM, "key column [DROP]")
+            .keys(1, 1, 1, "RW UPDATE")
+            .complexity("O(N), N = columns")
+            .summary("Gives a column of a table a hash index, or takes it away.")
+            .event("table.index")
+            .run(refusing(TableChanges::index)),
+        row("TABLE.INFO", 2, "table", SINCE, READONLY | ALONE, "key")
+            .keys(1, 1, 1, "RO ACCESS")
+            .complexity("O(N), N = columns")
+            .summary("Returns the size and the columns of a table.")
+            .run(refusing(this::info)),
+        row(
+                "TABLE.INSERT",
+                -5,
+                "table",
+                SINCE,
+                WRITE | DENYOOM,
+                "key [NULL text] ROWS count value [value ...]")
+            .keys(1, 1, 1, "RW INSERT")
+            .complexity("O(N), N = values")
+            .summary("Adds rows to a table, all or none.")
+            .event("table.insert")
+            .run(refusing(TableChanges::insert)),
+        row(
+                "TABLE.LOAD",
+                -5,
+                "table",
+                SINCE,
+                WRITE | DENYOOM | ALONE,
+                "key FORMAT <ARROW | CSV> data [APPEND | REPLACE]")
+            .keys(1, 1, 1, "RW INSERT")
+            .complexity("O(N), N = bytes")
+            .summary("Adds the rows of a file to a table, or puts them in place of its own.")
+            .event("table.load")
+            .run(refusing(changes::load)),
+        row("TABLE.OPTIMIZE", 2, "table", SINCE, WRITE | ALONE, "key")
+            .keys(1, 1, 1, "RW UPDATE")
+            .complexity("O(N), N = rows")
+            .summary("Writes a table anew, so that it takes as little memory as it can.")
+            .event("table.optimize")
+            .run(refusing(changes::optimize)),
+        row("TABLE.PIN", 3, "table", SINCE, WRITE | DENYOOM, "key <GPU | AUTO>")
+            .keys(1, 1, 1, "RW UPDATE")
+            .complexity("O(N), N = columns")
+            .summary("Keeps a table on the GPU, or leaves it to the server where it lies.")
+            .event("table.pin")
+            .run(refusing(TableChanges::pin)),
+        querying("TABLE.QUERY", -3, STAGES)
+            .event("table.query")
+            .complexity("by its stages")
+            .summary("Computes rows from those of tables.")
+            .run(refusing((request, out) -> query(request, out, TableStages::parse))),
+        row("TABLE.QUERY_RO", -3, "table", SINCE, READONLY | ALONE, KEYS + STAGES + OPTIONS)
+            .keys(KeySpec.keyNum(1, "RO ACCESS"))
+            .complexity("by its stages")
+            .summary("Read-only variant of TABLE.QUERY.")
+            .run(refusing((request, out) -> select(request, out, TableStages::parse))),
+        querying("TABLE.SQL", -4, SQL)
+            .event("table.sql")
+            .complexity("by its statement")
+            .summary("Computes rows from those of tables, as a query in SQL says.")
+            .run(refusing((request, out) -> query(request, out, TableStages::parseSql))),
+        row("TABLE.SQL_RO", -4, "table", SINCE, READONLY | ALONE, KEYS + SQL + OPTIONS)
+            .keys(KeySpec.keyNum(1, "RO ACCESS"))
+            .complexity("by its statement")
+            .summary("Read-only variant of TABLE.SQL.")
+            .run(refusing((request, out) -> select(request, out, TableStages::parseSql))),
+        row(
+                "TABLE.UPDATE",
+                -6,
+                "table",
+                SINCE,
+                WRITE | DENYOOM | ALONE,
+                "key SET count column expression [column expression ...] [WHERE condition]")
+            .keys(1, 1, 1, "RW ACCESS UPDATE")
+            .complexity("O(N), N = rows; with an index, N = rows that have the value")
+            .summary("Changes the rows of a table for which a condition is true.")
+            .event("table.update")
+            .run(refusing(changes::update)));
+  }
+
+  /** A command that reads tables, and writes only with INTO. */
+  private static CommandDefinition.Builder querying(String name, int arity, String syntax) {
+    return row(
+            name,
+            arity,
+            "table",
+            SINCE,
+            WRITE | DENYOOM | ALONE,
+            KEYS + " [INTO destination]" + syntax + OPTIONS)
+        .keys(KeySpec.keyNum(1, "RO ACCESS"))
+        .keys(KeySpec.unknown("OW UPDATE"))
+        .note("INTO: it stands behind the keys")
+        .keysBy(KeyFinders::into)
+        .flagsBy(q -> (KeyFinders.hasInto(q) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE);
+  }
+
+  private CommandDefinition cursor() {
+    CommandDefinition c =
+        row("TABLE.CURSOR", -2, "table", SINCE, 0, "")
+            .complexity("by subcommand")
+            .summary("Reads results of queries bit by bit.")
+            .container();
+    CommandDefinition unused =
+        c.sub("DEL", 4, SINCE, READONLY | ALONE, "key cursor")
+            .keys(2, 2, 1, "RO ACCESS")
+            .complexity("O(1)")
+            .summary("Closes a cursor.")
+            .run(refusing(this::deleteCursor));
+    unused =
+        c.sub("READ", -4, SINCE, READONLY | ALONE, "key cursor [COUNT rows]")
+            .keys(2, 2, 1, "RO ACCESS")
+            .complexity("O(N), N = rows returned")
+            .summary("Returns the next rows of a query's result.")
+            .run(refusing(this::readCursor));
+    return c;
+  }
+
+  // ---- queries
+
+  private void info(Request request, RespWriter out) {
+    TableService.Stored stored = TableAccess.read(tables, request, out, 1);
+    if (stored != null) {
+      Query query = tables.query(TableChanges.MILLIS_MAX);
+      TableAccess.await(
+          tables,
+          request,
+          query,
+          () -> stored.version(query),
+          (again, to, table) -> info(to, table, stored.length()));
+    }
+  }
+
+  private static void info(RespWriter out, TableVersion table, int bytes) {
+    out.map(7);
+    out.bulk("rows");
+    out.integer(table.snapshot().rows());
+    out.bulk("bytes");
+    out.integer(bytes);
+    out.bulk("version");
+    out.integer(table.schema().version());
+    out.bulk("columns");
+    out.array(table.schema().columns().size());
+    for (Column column : table.schema().columns()) {
+      out.array(3);
+      out.bulk(Bytes.utf8(column.name()));
+      out.bulk(column.type().toString());
+      out.bulk(column.nullable() ? "NULL" : "NOT NULL");
+    }
+    List<String> indexed = table.indexedColumns();
+    out.bulk("indexes");
+    out.array(indexed.size());
+    indexed.forEach(name -> out.bulk(Bytes.utf8(name)));
+    out.bulk("device");
+    out.bulk(table.isPinned() ? "GPU" : "AUTO");
+    List<Column> coded = table.schema().columns().stream().filter(Column::hasDictionary).toList();
+    out.bulk("dictionaries");
+    out.array(coded.size());
+    coded.forEach(column -> out.bulk(Bytes.utf8(column.name())));
+  }
+
+  /** Reads the stages that begin at an argument. */
+  private interface Parser {
+    TableStages parse(Request request, int at);
+  }
+
+  private void query(Request request, RespWriter out, Parser parser) {
+    int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
+    if (KeyFinders.hasInto(request)) {
+      store(request, out, keys, parser);
+    } else {
+      select(request, out, parser);
+    }
+  }
+
+  private void select(Request request, RespWriter out, Parser parser) {
+    int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
+    boolean resp3 = out.isResp3();
+    TableStages stages = parser.parse(request, 2 + keys);
+    Inputs inputs = inputs(request, out, keys);
+    if (inputs == null || isAnsweredAtOnce(inputs, stages, out)) {
+      return;
+    }
+    Owner owner = Owner.of(request, 2);
+    long now = request.now();
+    plan(
+        request,
+        inputs,
+        stages,
+        (plan, query) -> {
+          Result result = tables.gpu().execute(plan, query, stages.device());
+          RespWriter reply = reply(resp3);
+          if (stages.cursorRows() == 0) {
+            TableReplies.write(result, stages.format(), query, reply);
+          } else {
+            Cursor cursor = new Cursor(owner, result, stages.format(), 0, keep(query));
+            read(cursor, 0, stages.cursorRows(), query, reply, now);
+          }
+          return reply.toBytes();
+        },
+        (again, to, reply) -> to.raw(reply));
+  }
+
+  /**
+   * Answers a query that takes microseconds, because an index finds its few rows, on the thread
+   * that asks: another one would take longer to wake up. False: the query is of another kind.
+   */
+  private boolean isAnsweredAtOnce(Inputs inputs, TableStages stages, RespWriter out) {
+    if (stages.device() == GpuEngine.Choice.GPU
+        || stages.cursorRows() > 0
+        || !inputs.tables.values().stream().allMatch(TableService.Stored::isRead)) {
+      return false;
+    }
+    Query query = tables.queryOnOneThread(stages.timeoutMillis());
+    try {
+      Map<String, Plan> scans = inputs.scans(query);
+      if (!stages.isShort(scans)) {
+        return false;
+      }
+      Result result = CpuEngine.executeFew(inputs.plan(stages, scans, query), query);
+      if (result == null) {
+        return false;
+      }
+      RespWriter reply = reply(out.isResp3());
+      TableReplies.write(result, stages.format(), query, reply);
+      out.raw(reply.toBytes());
+      return true;
+    } finally {
+      query.memory().giveAll();
+    }
+  }
+
+  /** Counts what a query has in use as memory that outlives it. */
+  private MemoryTracker keep(Query query) {
+    long bytes = query.memory().used();
+    query.memory().giveAll();
+    MemoryTracker memory = tables.memory();
+    memory.take(bytes);
+    return memory;
+  }
+
+  private record Stored(byte[] table, long rows) {}
+
+  /** A query whose result becomes a table. */
+  private void store(Request request, RespWriter out, int keys, Parser parser) {
+    int into = 3 + keys;
+    if (into == request.argc()) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    TableStages stages = parser.parse(request, into + 1);
+    if (stages.hasReplyOptions()) {
+      throw TableException.invalid("FORMAT and WITHCURSOR don't go with INTO");
+    }
+    Inputs inputs = inputs(request, out, keys);
+    if (inputs == null) {
+      return;
+    }
+    plan(
+        request,
+        inputs,
+        stages,
+        (plan, query) -> {
+          Result result = tables.gpu().execute(plan, query, stages.device());
+          return new Stored(TableChanges.table(result, query.memory()), result.rows());
+        },
+        (again, to, stored) -> {
+          TableChanges.checkUnchanged(
+              again, into, inputs.tables.get(TableArguments.tableName(again, into)));
+          TableChanges.store(again, to, into, stored.table, stored.rows);
+        });
+  }
+
+  private static RespWriter reply(boolean resp3) {
+    RespWriter reply = new RespWriter();
+    reply.setResp3(resp3);
+    return reply;
+  }
+
+  /**
+   * Replies the next rows of a cursor and its number, which is 0 when there are no more.
+   *
+   * @param id 0: it has no number yet
+   */
+  private void read(Cursor cursor, long id, long rows, Query query, RespWriter out, long now) {
+    long end = cursor.next() + rows;
+    boolean isKept = false;
+    try {
+      out.array(2);
+      TableReplies.write(cursor.result().slice(cursor.next(), rows), cursor.format(), query, out);
+      if (end >= cursor.result().rows()) {
+        out.integer(0);
+        return;
+      }
+      if (id == 0) {
+        out.integer(cursors.open(cursor.at(end), now));
+      } else {
+        cursors.keep(id, cursor.at(end), now);
+        out.integer(id);
+      }
+      isKept = true;
+    } finally {
+      if (!isKept) {
+        cursor.memory().giveAll();
+      }
+    }
+  }
+
+  private void readCursor(Request request, RespWriter out) {
+    boolean hasCount = request.argc() == 6 && request.is(4, "count");
+    if (request.argc() > 4 && !hasCount) {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    boolean resp3 = out.isResp3();
+    long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
+    long rows = hasCount ? TableArguments.number(request, 5, 1, Integer.MAX_VALUE) : CURSOR_ROWS;
+    Owner owner = Owner.of(request, 2);
+    long now = request.now();
+    Query query = tables.query(TableChanges.MILLIS_MAX);
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> {
+          RespWriter reply = reply(resp3);
+          read(cursors.take(id, owner, now), id, rows, query, reply, now);
+          return reply.toBytes();
+        },
+        (again, to, reply) -> to.raw(reply));
+  }
+
+  private void deleteCursor(Request request, RespWriter out) {
+    long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
+    cursors.take(id, Owner.of(request, 2), request.now()).memory().giveAll();
+    out.ok();
+  }
+
+  private void explain(Request request, RespWriter out) {
+    int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
+    TableStages stages = TableStages.parse(request, 2 + keys);
+    Inputs inputs = inputs(request, out, keys);
+    if (inputs == null) {
+      return;
+    }
+    plan(
+        request,
+        inputs,
+        stages,
+        (plan, query) -> {
+          String device = tables.gpu().explain(plan, query, stages.device());
+          return Bytes.utf8(Explain.explain(Optimizer.optimize(plan)) + device + "\n");
+        },
+        (again, to, text) -> to.bulk(text));
+  }
+
+  /** Makes something of a plan, on a thread for queries. */
+  private interface Answer<T> {
+    T of(Plan plan, Query query);
+  }
+
+  /**
+   * The tables that a command names.
+   *
+   * @param first the key of the first one, whose rows go through the stages
+   */
+  private record Inputs(String first, Map<String, TableService.Stored> tables) {
+    Map<String, Plan> scans(Query query) {
+      Map<String, Plan> scans = new HashMap<>();
+      tables.forEach(
+          (key, stored) -> scans.put(key, new Plan.Scan(key, stored.version(query).table())));
+      return scans;
+    }
+
+    Plan plan(TableStages stages, Map<String, Plan> scans, Query query) {
+      return stages.plan(Objects.requireNonNull(scans.get(first)), scans, query::check);
+    }
+  }
+
+  /** Null: a table is missing, and the error has been replied. */
+  private @Nullable Inputs inputs(Request request, RespWriter out, int keys) {
+    Map<String, TableService.Stored> tables = new LinkedHashMap<>();
+    for (int i = 2; i < 2 + keys; i++) {
+      TableService.Stored stored = TableAccess.read(this.tables, request, out, i);
+      if (stored == null) {
+        return null;
+      }
+      tables.put(TableArguments.tableName(request, i), stored);
+    }
+    return new Inputs(TableArguments.tableName(request, 2), tables);
+  }
+
+  /** Finishes a command with what is made of its stages. */
+  private <T> void plan(
+      Request request,
+      Inputs inputs,
+      TableStages stages,
+      Answer<T> answer,
+      TableAccess.Finish<T> finish) {
+    Query query = tables.query(stages.timeoutMillis());
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () -> answer.of(inputs.plan(stages, inputs.scans(query), query), query),
+        finish);
+  }
+}

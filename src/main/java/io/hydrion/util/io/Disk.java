@@ -1,0 +1,131 @@
+package io.hydrion.util.io;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+
+/**
+ * File access, behind an interface so that tests can simulate failures and power cuts. Thread-safe;
+ * the files it opens are for one thread at a time, unless stated otherwise.
+ */
+public interface Disk {
+  /** Creates a file, which must not exist, for writing. */
+  Output create(Path file) throws IOException;
+
+  /** Opens a file for appending, creating it if necessary. */
+  Output append(Path file) throws IOException;
+
+  /**
+   * Opens a file for reading.
+   *
+   * @throws java.nio.file.NoSuchFileException when there is none
+   */
+  Input open(Path file) throws IOException;
+
+  /**
+   * Opens a file to be read at any place, also while it is written.
+   *
+   * @throws java.nio.file.NoSuchFileException when there is none
+   */
+  RandomInput openRandom(Path file) throws IOException;
+
+  boolean exists(Path file) throws IOException;
+
+  /**
+   * The length of a file in bytes.
+   *
+   * @throws java.nio.file.NoSuchFileException when there is none
+   */
+  default long size(Path file) throws IOException {
+    try (Input in = open(file)) {
+      return in.size();
+    }
+  }
+
+  /**
+   * The names of all entries of a directory, in no particular order; empty when it does not exist.
+   */
+  List<String> list(Path directory) throws IOException;
+
+  /** Creates a directory unless it exists; its parent must exist. */
+  void createDirectory(Path directory) throws IOException;
+
+  /** Renames a file atomically, replacing any file with the new name. */
+  void rename(Path from, Path to) throws IOException;
+
+  /** Deletes a file if it exists. */
+  void delete(Path file) throws IOException;
+
+  /** Truncates a file. */
+  void truncate(Path file, long size) throws IOException;
+
+  /** Makes files created, renamed and deleted in a directory durable. */
+  void syncDirectory(Path directory) throws IOException;
+
+  /**
+   * Locks a directory against other processes until the result is closed; all users of the
+   * directory must name the same lock file.
+   *
+   * @throws java.nio.file.FileSystemException when another process has locked it
+   */
+  Closeable lock(Path file) throws IOException;
+
+  /** A file that is written sequentially. */
+  interface Output extends Closeable {
+    /** Writes all of the bytes; after a failure it is unknown how many have been written. */
+    default void write(byte[] a, int off, int len) throws IOException {
+      write(a, off, len, len);
+    }
+
+    /**
+     * Writes bytes of which only the first {@code kept} stay: the next write overwrites the others.
+     * Syncing overwritten bytes costs less, since the file's size does not change.
+     *
+     * @param kept how many bytes stay; {@link #size} counts only these
+     */
+    void write(byte[] a, int off, int len, int kept) throws IOException;
+
+    /**
+     * Makes everything written durable. Another thread may write meanwhile. After a failure,
+     * earlier writes may be lost, whatever a later call reports.
+     */
+    void sync() throws IOException;
+
+    /** Truncates the file to this length, and continues there. */
+    void truncate(long size) throws IOException;
+
+    /** The number of bytes written, including those of an existing file. */
+    long size();
+
+    @Override
+    void close() throws IOException;
+  }
+
+  /** A file that is read sequentially. */
+  interface Input extends Closeable {
+    /** Reads at least one byte and at most {@code len}; returns how many, or -1 at the end. */
+    int read(byte[] into, int off, int len) throws IOException;
+
+    /** The length of the file when it was opened. */
+    long size();
+
+    @Override
+    void close();
+  }
+
+  /** A file that is read at any place, by any number of threads. */
+  interface RandomInput extends Closeable {
+    /**
+     * Reads at least one byte from an offset on and at most so many; returns how many, or -1 at the
+     * end.
+     *
+     * @throws java.nio.channels.ClosedChannelException when it was closed, as by the interrupt of a
+     *     thread that was reading
+     */
+    int read(long at, byte[] into, int off, int len) throws IOException;
+
+    @Override
+    void close();
+  }
+}

@@ -1,0 +1,37 @@
+package io.hydrion.util.io;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.net.SocketAddress;
+
+/** Connections to other servers. Thread-safe. */
+@FunctionalInterface
+public interface Network {
+  /**
+   * Connects to a server, resolving its name if necessary.
+   *
+   * @param timeoutMillis the timeout for connecting, and for each later read or write
+   * @throws java.net.ConnectException when the connection is refused
+   */
+  Link connect(String host, int port, int timeoutMillis) throws IOException;
+
+  /** A connection to a server, for one thread at a time. */
+  interface Link extends Closeable {
+    void write(byte[] a, int off, int len) throws IOException;
+
+    /** Waits for bytes and returns how many have been read; -1 at the end. */
+    int read(byte[] into, int off, int len) throws IOException;
+
+    /** Sets how long further reads may wait before they throw a SocketTimeoutException. */
+    void setReadTimeout(int millis) throws IOException;
+
+    /** The local address. */
+    SocketAddress localAddress();
+
+    /** The server's address. */
+    SocketAddress remoteAddress();
+
+    @Override
+    void close();
+  }
+}

@@ -1,0 +1,38 @@
+package io.hydrion.util.io;
+
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+
+/** The operating system's messages for file errors. */
+public final class OsErrors {
+  private OsErrors() {}
+
+  /** The message, preceded by the file's name if it is known. */
+  public static String textWithFile(IOException e) {
+    String file = e instanceof FileSystemException fault ? fault.getFile() : null;
+    return file == null ? text(e) : file + ": " + text(e);
+  }
+
+  /** The kernel's message for a failure in Netty, which prefixes it with the name of the call. */
+  public static String reason(Throwable e) {
+    String message = String.valueOf(e.getMessage());
+    return message.substring(message.lastIndexOf(": ") + 1).trim();
+  }
+
+  /** The message alone. */
+  public static String text(IOException e) {
+    if (e instanceof NoSuchFileException) {
+      return "No such file or directory";
+    } else if (e instanceof AccessDeniedException) {
+      return "Permission denied";
+    } else if (e instanceof NotDirectoryException) {
+      return "Not a directory";
+    } else if (e instanceof FileSystemException fault && fault.getReason() != null) {
+      return fault.getReason();
+    }
+    return e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
+  }
+}

@@ -1,0 +1,125 @@
+package io.hydrion.util.io;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketAddress;
+import java.net.UnknownHostException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
+
+/** The real network: blocking TCP sockets, used by virtual threads. */
+public final class SocketNetwork implements Network {
+  private static final int PORT_MAX = 65_535;
+
+  private final @Nullable SSLSocketFactory tls;
+
+  /** Makes plain connections. */
+  public SocketNetwork() {
+    tls = null;
+  }
+
+  /** Makes encrypted connections. */
+  public SocketNetwork(SSLSocketFactory tls) {
+    this.tls = tls;
+  }
+
+  @Override
+  public Link connect(String host, int port, int timeoutMillis) throws IOException {
+    if (host.isEmpty()) { // Java would take it for this machine
+      throw new UnknownHostException("no host");
+    }
+    if (port < 0 || port > PORT_MAX) {
+      throw new IOException("invalid port: " + port);
+    }
+    if (port == 0) {
+      throw new ConnectException("cannot connect to port 0");
+    }
+    Socket socket = new Socket();
+    try {
+      socket.connect(new InetSocketAddress(host, port), timeoutMillis);
+      socket.setTcpNoDelay(true);
+      socket.setSoTimeout(timeoutMillis);
+      Socket data = tls == null ? socket : tls.createSocket(socket, host, port, true);
+      return new SocketLink(socket, data, timeoutMillis);
+    } catch (IOException | RuntimeException e) {
+      socket.close();
+      throw e;
+    }
+  }
+
+  private static final class SocketLink implements Link {
+    /** How much is written at a time; the timeout applies to each such chunk. */
+    private static final int CHUNK = 64 * 1024;
+
+    private final Socket socket;
+    private final InputStream in;
+    private final OutputStream out;
+    private final int timeoutMillis;
+
+    /** Closes {@code socket}, never {@code data}: closing a TLS socket waits for a stuck write. */
+    SocketLink(Socket socket, Socket data, int timeoutMillis) throws IOException {
+      this.socket = socket;
+      in = data.getInputStream();
+      out = data.getOutputStream();
+      this.timeoutMillis = timeoutMillis;
+    }
+
+    @Override
+    public void write(byte[] a, int off, int len) throws IOException {
+      for (int at = off; at < off + len; at += CHUNK) {
+        // A blocking socket has a timeout for reads only, so a slow write is ended by closing the
+        // socket.
+        CompletableFuture<Void> written = new CompletableFuture<>();
+        var unused =
+            written
+                .orTimeout(timeoutMillis, TimeUnit.MILLISECONDS)
+                .whenComplete((done, late) -> closeIf(late != null));
+        out.write(a, at, Math.min(CHUNK, off + len - at));
+        if (!written.complete(null)) {
+          throw new IOException("timeout");
+        }
+      }
+    }
+
+    private void closeIf(boolean late) {
+      if (late) {
+        close();
+      }
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      return in.read(into, off, len);
+    }
+
+    @Override
+    public void setReadTimeout(int millis) throws IOException {
+      socket.setSoTimeout(millis);
+    }
+
+    @Override
+    public SocketAddress localAddress() {
+      return socket.getLocalSocketAddress();
+    }
+
+    @Override
+    public SocketAddress remoteAddress() {
+      return socket.getRemoteSocketAddress();
+    }
+
+    @Override
+    public void close() {
+      try {
+        socket.close();
+      } catch (IOException e) {
+        // It is closed anyway.
+      }
+    }
+  }
+}

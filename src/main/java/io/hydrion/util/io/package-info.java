@@ -1,0 +1,8 @@
+/**
+ * The operating system: disk, network and process statistics. {@code Disk} and {@code Network} are
+ * interfaces, so that tests can inject faults.
+ */
+@NullMarked
+package io.hydrion.util.io;
+
+import org.jspecify.annotations.NullMarked;

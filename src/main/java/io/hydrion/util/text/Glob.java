@@ -1,0 +1,149 @@
+package io.hydrion.util.text;
+
+import io.hydrion.util.Bytes;
+
+/**
+ * Glob patterns as in KEYS and PSUBSCRIBE: {@code *}, {@code ?}, {@code [a-z]}, {@code [^a]}, and a
+ * backslash before literal characters.
+ */
+public final class Glob {
+  /*
+   * Backtracking is limited to the last star: on a mismatch, only that star takes one more
+   * character. That is sufficient, and makes the worst case quadratic instead of exponential. For
+   * long names that could still take seconds, so the number of steps is limited.
+   */
+
+  /** A match that needs more stars than this fails, as in Redis; the last one is not counted. */
+  private static final int STARS_MAX = 1000;
+
+  /** A match that takes more steps than this fails: about ten milliseconds. */
+  private static final long STEPS_MAX = 10_000_000;
+
+  private Glob() {}
+
+  public static boolean matches(byte[] pattern, byte[] text) {
+    return matches(pattern, 0, pattern.length, text, 0, text.length);
+  }
+
+  public static boolean matches(
+      byte[] pattern, int patternOffset, int patternLength, byte[] text, int offset, int length) {
+    return matches(pattern, patternOffset, patternLength, text, offset, length, false);
+  }
+
+  /**
+   * As above.
+   *
+   * @param ignoresCase whether the case of ASCII letters makes no difference
+   */
+  public static boolean matches(
+      byte[] pattern,
+      int patternOffset,
+      int patternLength,
+      byte[] text,
+      int offset,
+      int length,
+      boolean ignoresCase) {
+    int p = patternOffset;
+    int patternEnd = patternOffset + patternLength;
+    int t = offset;
+    int end = offset + length;
+    if (length == 0) {
+      return patternLength == 0; // in Redis, "*" does not match an empty string
+    }
+    int starPattern = -1;
+    int starText = 0;
+    int stars = 0;
+    long steps = 0;
+    while (t < end) {
+      int next = ~p;
+      if (p < patternEnd) {
+        if (pattern[p] == '*') {
+          while (p < patternEnd && pattern[p] == '*') {
+            p++;
+          }
+          if (p == patternEnd) {
+            return true;
+          }
+          if (++stars > STARS_MAX) {
+            return false;
+          }
+          starPattern = p;
+          starText = t;
+          continue;
+        }
+        next = matchOne(pattern, p, patternEnd, text[t], ignoresCase);
+        steps += Math.max(next, ~next) - p + 1;
+        if (steps > STEPS_MAX) {
+          return false;
+        }
+      }
+      if (next >= 0) {
+        p = next;
+        t++;
+      } else if (starPattern >= 0) {
+        p = starPattern;
+        t = ++starText;
+      } else {
+        return false;
+      }
+    }
+    while (p < patternEnd && pattern[p] == '*') {
+      p++;
+    }
+    return p == patternEnd;
+  }
+
+  /**
+   * The offset after the pattern's next element if it matches a character; otherwise the complement
+   * of the offset up to which it has been read.
+   */
+  private static int matchOne(byte[] pattern, int p, int end, byte c, boolean ignoresCase) {
+    switch (pattern[p]) {
+      case '?':
+        return p + 1;
+      case '[':
+        return matchClass(pattern, p + 1, end, c, ignoresCase);
+      case '\\':
+        int literal = p + 1 < end ? p + 1 : p;
+        return equal(pattern[literal], c, ignoresCase) ? literal + 1 : ~p;
+      default:
+        return equal(pattern[p], c, ignoresCase) ? p + 1 : ~p;
+    }
+  }
+
+  private static boolean equal(byte a, byte b, boolean ignoresCase) {
+    return a == b || (ignoresCase && Bytes.lower(a) == Bytes.lower(b));
+  }
+
+  private static int matchClass(byte[] pattern, int from, int end, byte c, boolean ignoresCase) {
+    int p = from;
+    boolean negated = p < end && pattern[p] == '^';
+    if (negated) {
+      p++;
+    }
+    boolean found = false;
+    int wanted = (ignoresCase ? Bytes.lower(c) : c) & 0xff;
+    while (p < end && pattern[p] != ']') {
+      if (pattern[p] == '\\' && p + 1 < end) {
+        p++;
+        found |= equal(pattern[p], c, ignoresCase);
+        p++;
+      } else if (p + 2 < end && pattern[p + 1] == '-') {
+        int low = pattern[p] & 0xff;
+        int high = pattern[p + 2] & 0xff;
+        int least = Math.min(low, high);
+        int most = Math.max(low, high);
+        found |=
+            ignoresCase
+                ? wanted >= Bytes.lower(least) && wanted <= Bytes.lower(most)
+                : wanted >= least && wanted <= most;
+        p += 3;
+      } else {
+        found |= equal(pattern[p], c, ignoresCase);
+        p++;
+      }
+    }
+    int next = Math.min(p + 1, end);
+    return found == negated ? ~next : next;
+  }
+}

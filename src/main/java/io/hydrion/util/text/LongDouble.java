@@ -1,0 +1,309 @@
+package io.hydrion.util.text;
+
+import io.hydrion.util.Bytes;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.math.MathContext;
+import java.math.RoundingMode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A number of the x87's extended format, which is C's {@code long double} on x86: a sign, a
+ * mantissa of 64 bits, an exponent of 15. Parsed, added and printed exactly as by the GNU C
+ * library: Redis stores the results of INCRBYFLOAT in decimal, so clients see every digit.
+ *
+ * @param mantissa an unsigned number
+ * @param exponent the value is mantissa · 2^exponent
+ */
+public record LongDouble(boolean negative, long mantissa, int exponent, boolean finite) {
+  /*
+   * All arithmetic is exact, on big integers, with one rounding at its end, to the nearest, ties to
+   * even. Exponents reach from -16445 (the last bit of the smallest subnormal) to 16383-63, so the
+   * integers have at most some ten thousand bits; texts are at most 5,119 digits long, as in Redis,
+   * and exponents beyond any sense are cut off before anything is computed with them.
+   */
+  private static final int MANTISSA_BITS = 64;
+  private static final int EXPONENT_MIN = -16445;
+  private static final int BITS_MAX = 16384;
+
+  /** Strings of this length or more are not numbers. */
+  private static final int TEXT_MAX = 5 * 1024;
+
+  /** An exponent so large that no mantissa of a permitted length can compensate for it. */
+  private static final int EXPONENT_CUT = 100_000;
+
+  private static final int FRACTION_DIGITS = 17;
+  private static final BigInteger FRACTION_SCALE = BigInteger.TEN.pow(FRACTION_DIGITS);
+
+  public static final LongDouble ZERO = new LongDouble(false, 0, 0, true);
+
+  /** The largest finite number. */
+  public static final LongDouble MAX = new LongDouble(false, -1, BITS_MAX - MANTISSA_BITS, true);
+
+  /**
+   * Parses a decimal or hexadecimal number or an infinity; returns null when strtold would not
+   * accept the whole range, or would report an overflow or underflow.
+   */
+  public static @Nullable LongDouble parse(byte[] a, int off, int len) {
+    if (len == 0 || len >= TEXT_MAX) {
+      return null;
+    }
+    int at = off;
+    int end = off + len;
+    boolean negative = a[at] == '-';
+    if (negative || a[at] == '+') {
+      at++;
+    }
+    if (Bytes.equalIgnoreCase(a, at, end - at, "inf")
+        || Bytes.equalIgnoreCase(a, at, end - at, "infinity")) {
+      return new LongDouble(negative, 0, 0, false);
+    }
+    boolean hex = end - at > 2 && a[at] == '0' && Bytes.lower(a[at + 1]) == 'x';
+    return parseDigits(a, hex ? at + 2 : at, end, negative, hex ? 16 : 10);
+  }
+
+  public static LongDouble of(long value) {
+    return new LongDouble(value < 0, Math.abs(value), 0, true);
+  }
+
+  /** The value of a finite number. */
+  public static LongDouble of(double value) {
+    BigDecimal exact = new BigDecimal(value);
+    BigInteger digits = exact.unscaledValue();
+    return ofDecimal(value < 0, digits.abs(), exact.precision(), -exact.scale());
+  }
+
+  private static @Nullable LongDouble parseDigits(
+      byte[] a, int from, int end, boolean negative, int radix) {
+    StringBuilder digits = new StringBuilder(end - from);
+    int seen = 0;
+    int fraction = 0;
+    boolean point = false;
+    int at = from;
+    for (; at < end; at++) {
+      int c = a[at];
+      if (c == '.' && !point) {
+        point = true;
+      } else if (Character.digit(c, radix) >= 0) {
+        seen++;
+        fraction += point ? 1 : 0;
+        if (c != '0' || !digits.isEmpty()) {
+          digits.append((char) c);
+        }
+      } else {
+        break;
+      }
+    }
+    if (seen == 0) {
+      return null;
+    }
+    int exponent = 0;
+    if (at < end) {
+      if (Bytes.lower(a[at]) != (radix == 10 ? 'e' : 'p')) {
+        return null;
+      }
+      exponent = parseExponent(a, at + 1, end);
+      if (exponent == Integer.MIN_VALUE) {
+        return null;
+      }
+    }
+    if (digits.isEmpty()) {
+      return new LongDouble(negative, 0, 0, true);
+    }
+    BigInteger whole = new BigInteger(digits.toString(), radix);
+    LongDouble value =
+        radix == 10
+            ? ofDecimal(negative, whole, digits.length(), exponent - fraction)
+            : round(negative, whole, exponent - 4 * fraction, false);
+    return value.finite && value.mantissa != 0 ? value : null;
+  }
+
+  /** The exponent, clamped if it is far too large; MIN_VALUE when there is none. */
+  private static int parseExponent(byte[] a, int from, int end) {
+    int at = from;
+    boolean negative = at < end && a[at] == '-';
+    if (at < end && (negative || a[at] == '+')) {
+      at++;
+    }
+    if (at == end) {
+      return Integer.MIN_VALUE;
+    }
+    int value = 0;
+    for (; at < end; at++) {
+      int digit = a[at] - '0';
+      if (digit < 0 || digit > 9) {
+        return Integer.MIN_VALUE;
+      }
+      value = Math.min(value * 10 + digit, EXPONENT_CUT);
+    }
+    return negative ? -value : value;
+  }
+
+  private static LongDouble ofDecimal(
+      boolean negative, BigInteger whole, int digits, int exponent) {
+    if (digits + exponent > 5000) {
+      return new LongDouble(negative, 0, 0, false);
+    }
+    if (digits + exponent < -5000) {
+      return new LongDouble(negative, 0, 0, true);
+    }
+    if (exponent >= 0) {
+      BigInteger exact = exponent == 0 ? whole : whole.multiply(BigInteger.TEN.pow(exponent));
+      return round(negative, exact, 0, false);
+    }
+    BigInteger divisor = BigInteger.TEN.pow(-exponent);
+    int shift = Math.max(0, MANTISSA_BITS + 2 - whole.bitLength() + divisor.bitLength());
+    BigInteger[] quotient = whole.shiftLeft(shift).divideAndRemainder(divisor);
+    return round(negative, quotient[0], -shift, quotient[1].signum() != 0);
+  }
+
+  /**
+   * The number nearest to bits · 2^exponent.
+   *
+   * @param more whether the value is slightly larger, by less than one unit of the last bit; then
+   *     there are at least two more bits than in a mantissa
+   */
+  private static LongDouble round(boolean negative, BigInteger bits, int exponent, boolean more) {
+    int drop = Math.max(bits.bitLength() - MANTISSA_BITS, EXPONENT_MIN - exponent);
+    BigInteger rounded = drop > 0 ? halfEven(bits, drop, more) : bits;
+    int scale = drop > 0 ? exponent + drop : exponent;
+    if (rounded.bitLength() > MANTISSA_BITS) {
+      rounded = rounded.shiftRight(1);
+      scale++;
+    }
+    if (rounded.signum() != 0 && rounded.bitLength() + scale > BITS_MAX) {
+      return new LongDouble(negative, 0, 0, false);
+    }
+    return new LongDouble(negative, rounded.longValue(), scale, true);
+  }
+
+  /** A number without its last bits, rounded to the nearest, ties to even. */
+  private static BigInteger halfEven(BigInteger bits, int drop, boolean more) {
+    BigInteger kept = bits.shiftRight(drop);
+    boolean half = bits.testBit(drop - 1);
+    boolean aboveHalf = more || bits.getLowestSetBit() < drop - 1;
+    return half && (aboveHalf || kept.testBit(0)) ? kept.add(BigInteger.ONE) : kept;
+  }
+
+  /** The sum; not finite when C yields infinity or NaN. */
+  public LongDouble plus(LongDouble other) {
+    if (!finite || !other.finite) {
+      return finite ? other : this;
+    }
+    int scale = Math.min(exponent, other.exponent);
+    BigInteger sum = signed(scale).add(other.signed(scale));
+    return round(sum.signum() < 0, sum.abs(), scale, false);
+  }
+
+  /** The number with the other sign. */
+  public LongDouble negated() {
+    return new LongDouble(!negative, mantissa, exponent, finite);
+  }
+
+  /** Whether this number is greater than another; -0 equals 0. */
+  public boolean isAbove(LongDouble other) {
+    if (!finite || !other.finite) {
+      return finite ? other.negative : !negative && (other.finite || other.negative);
+    }
+    int scale = Math.min(exponent, other.exponent);
+    return signed(scale).compareTo(other.signed(scale)) > 0;
+  }
+
+  /** The product with an integer; not finite when C yields infinity. */
+  public LongDouble times(long factor) {
+    if (!finite) {
+      return factor < 0 ? new LongDouble(!negative, 0, 0, false) : this;
+    }
+    BigInteger product = signed(exponent).multiply(BigInteger.valueOf(factor));
+    return round(product.signum() < 0, product.abs(), exponent, false);
+  }
+
+  /**
+   * The number rounded up to an integer; {@link Long#MIN_VALUE} when it does not fit into 64 bits,
+   * as on x86.
+   */
+  public long ceil() {
+    BigInteger value = bits();
+    if (!finite || value.bitLength() + exponent > Long.SIZE) {
+      return Long.MIN_VALUE;
+    }
+    if (value.signum() == 0) {
+      return 0;
+    }
+    if (exponent > 0) {
+      value = value.shiftLeft(exponent);
+      return value.bitLength() > Long.SIZE - 1
+          ? Long.MIN_VALUE
+          : negative ? -value.longValue() : value.longValue();
+    }
+    BigInteger floor = value.shiftRight(-exponent);
+    boolean exact = value.getLowestSetBit() >= -exponent;
+    BigInteger ceil = negative ? floor.negate() : exact ? floor : floor.add(BigInteger.ONE);
+    return ceil.bitLength() > Long.SIZE - 1 ? Long.MIN_VALUE : ceil.longValue();
+  }
+
+  /** The exact value of a finite number. */
+  public BigDecimal toBigDecimal() {
+    BigDecimal bits = new BigDecimal(signed(exponent));
+    BigDecimal power = new BigDecimal(BigInteger.ONE.shiftLeft(Math.abs(exponent)));
+    return exponent < 0 ? bits.divide(power) : bits.multiply(power);
+  }
+
+  /** The result of {@code %.17Lg}. */
+  public String toGeneral() {
+    if (!finite) {
+      return negative ? "-inf" : "inf";
+    }
+    BigDecimal rounded =
+        toBigDecimal()
+            .round(new MathContext(FRACTION_DIGITS, RoundingMode.HALF_EVEN))
+            .stripTrailingZeros();
+    if (rounded.signum() == 0) {
+      return negative ? "-0" : "0";
+    }
+    int power = rounded.precision() - rounded.scale() - 1;
+    if (power >= -4 && power < FRACTION_DIGITS) {
+      return rounded.toPlainString();
+    }
+    String digits = rounded.unscaledValue().abs().toString();
+    String fraction = digits.length() == 1 ? "" : "." + digits.substring(1);
+    String sign = (power < 0 ? "-" : "+") + (Math.abs(power) < 10 ? "0" : "");
+    return (negative ? "-" : "") + digits.charAt(0) + fraction + "e" + sign + Math.abs(power);
+  }
+
+  private BigInteger bits() {
+    BigInteger low = BigInteger.valueOf(mantissa & Long.MAX_VALUE);
+    return mantissa < 0 ? low.setBit(Long.SIZE - 1) : low;
+  }
+
+  private BigInteger signed(int scale) {
+    BigInteger value = bits().shiftLeft(exponent - scale);
+    return negative ? value.negate() : value;
+  }
+
+  /**
+   * The number in decimal without an exponent, rounded to 17 decimals, without trailing zeros: the
+   * result of {@code %.17Lf}, trimmed.
+   */
+  public String toFixed() {
+    assert finite;
+    if (exponent >= 0) {
+      String digits = bits().shiftLeft(exponent).toString();
+      return negative && mantissa != 0 ? "-" + digits : digits;
+    }
+    BigInteger scaled = halfEven(bits().multiply(FRACTION_SCALE), -exponent, false);
+    if (scaled.signum() == 0) {
+      return "0";
+    }
+    String digits = scaled.toString();
+    int missing = FRACTION_DIGITS + 1 - digits.length();
+    String padded = missing > 0 ? "0".repeat(missing) + digits : digits;
+    int point = padded.length() - FRACTION_DIGITS;
+    int end = padded.length();
+    while (end > point && padded.charAt(end - 1) == '0') {
+      end--;
+    }
+    String whole = (negative ? "-" : "") + padded.substring(0, point);
+    return end == point ? whole : whole + "." + padded.substring(point, end);
+  }
+}

@@ -1,0 +1,23 @@
+package io.hydrion;
+
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.config.Config;
+import io.hydrion.engine.Server;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import java.util.random.RandomGenerator;
+
+/** Starts embedded servers with parts that only tests replace. */
+public final class TestServers {
+  private TestServers() {}
+
+  public static Hydrion start(Config config, Clock clock, RandomGenerator random, Disk disk) {
+    return new Hydrion(Server.start(config, clock, random, disk, null));
+  }
+
+  public static Hydrion start(Config config, MetadataQuorum quorum) {
+    return new Hydrion(
+        Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), quorum));
+  }
+}

@@ -1,0 +1,127 @@
+package io.hydrion.algorithm.regex;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Bytes;
+import java.util.Random;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class RegexTest {
+  private static boolean matches(String expression, String text) {
+    return matches(expression, text, false);
+  }
+
+  private static boolean matches(String expression, String text, boolean ignoresCase) {
+    byte[] a = Bytes.of(expression);
+    return Regex.compile(a, 0, a.length, ignoresCase).isIn(Bytes.of(text), 0, text.length());
+  }
+
+  /** The answers are those of Redis's ARGREP. */
+  @ParameterizedTest
+  @CsvSource(
+      quoteCharacter = '"',
+      value = {
+        "b, abc, true",
+        "^b, abc, false",
+        "^(foo|bar)$, bar, true",
+        "^(foo|bar)$, foobar, false",
+        "a{2}b, xaab, true",
+        "^a{2}$, aaa, false",
+        "\"^a{1,2}$\", aa, true",
+        "[[:digit:]]+-\\d, x12-3, true",
+        "[^a-c], abc, false",
+        "[]a], ], true",
+        "\\bbar\\b, foo bar, true",
+        "\\<ar, foo bar, false",
+        "\\Qa.b\\E., a.bc, true",
+        "\\Qa.b\\E, axb, false",
+        "(?i)ab, xAB, true",
+        "a), a), true",
+        "\\x61\\x{62}, ab, true",
+        "a**, a, false"
+      })
+  void expression_matchesAsInRedis(String expression, String text, boolean expected) {
+    if (expression.equals("a**")) {
+      assertThatThrownBy(() -> matches(expression, text))
+          .hasMessage("invalid regular expression: Invalid use of repetition operators");
+    } else {
+      assertThat(matches(expression, text)).isEqualTo(expected);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      quoteCharacter = '"',
+      value = {
+        "(a, Missing ')'",
+        "[a, Missing ']'",
+        "a{1, Missing '}'",
+        "a{}, Invalid contents of {}",
+        "a{256}, Maximum repetition in {} larger than 255",
+        "[b-a], Invalid character range",
+        "[[:x:]], Unknown character class name",
+        "[[.a.]], Unknown collating element",
+        "a\\, Trailing backslash",
+        "(?x), Invalid regexp",
+        "\\2(a), Invalid back reference"
+      })
+  void expression_refusedAsInRedis(String expression, String reason) {
+    assertThatThrownBy(() -> matches(expression, ""))
+        .isInstanceOf(RegexException.class)
+        .hasMessage("invalid regular expression: " + reason);
+  }
+
+  /** Expressions that take other engines for ever, and such as would be huge. */
+  @Test
+  void hostileExpression_endsSoon() {
+    assertThat(matches("^(a*)*(a|aa)*$", "a".repeat(100_000) + "b")).isFalse();
+    assertThat(matches("(((){255}){255}){255}", "")).isTrue();
+    assertThatThrownBy(() -> matches("((a{255}){255}){255}", "")).hasMessageContaining("memory");
+    assertThatThrownBy(() -> matches("(".repeat(2000), "")).hasMessageContaining("memory");
+  }
+
+  /** Where syntax and meaning are the same, Java's expressions find the same. */
+  @Test
+  void randomExpression_matchesAsInJava() {
+    long seed = System.nanoTime();
+    System.out.println("RegexTest seed " + seed);
+    Random random = new Random(seed);
+    for (int i = 0; i < TestEffort.times(20_000); i++) {
+      String expression = expression(random, 0);
+      boolean ignoresCase = random.nextBoolean();
+      Pattern java = Pattern.compile(expression, ignoresCase ? Pattern.CASE_INSENSITIVE : 0);
+      for (int j = 0; j < 5; j++) {
+        String text = text(random);
+        assertThat(matches(expression, text, ignoresCase))
+            .as("%s in %s", expression, text)
+            .isEqualTo(java.matcher(text).find());
+      }
+    }
+  }
+
+  private static String expression(Random random, int depth) {
+    StringBuilder out = new StringBuilder();
+    for (int i = 1 + random.nextInt(4); i > 0; i--) {
+      String[] atoms = {"a", "b", "B", "[ab]", "[^a]", ".", "\\d", "\\w", "\\S", "c", "1", "a"};
+      boolean isGroup = depth < 3 && random.nextInt(5) == 0;
+      out.append(isGroup ? "(" + expression(random, depth + 1) + ")" : atoms[random.nextInt(12)]);
+      String[] operators = {"", "", "", "*", "+", "?", "{2}", "{1,3}", "{2,}", "|"};
+      String operator = operators[random.nextInt(operators.length)];
+      out.append(operator.equals("|") && i == 1 ? "" : operator);
+    }
+    return random.nextInt(8) == 0 ? "^" + out + "c" : out.toString();
+  }
+
+  private static String text(Random random) {
+    StringBuilder out = new StringBuilder();
+    for (int i = random.nextInt(9); i > 0; i--) {
+      out.append("aabbcABC1 ".charAt(random.nextInt(10)));
+    }
+    return out.toString();
+  }
+}

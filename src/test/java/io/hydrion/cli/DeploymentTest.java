@@ -1,0 +1,104 @@
+package io.hydrion.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import io.hydrion.config.Config;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** The files for Docker and Kubernetes start servers that find each other. */
+class DeploymentTest {
+  private static final YAMLMapper YAML = new YAMLMapper();
+
+  private static List<String> texts(JsonNode list) {
+    List<String> texts = new ArrayList<>();
+    list.forEach(item -> texts.add(item.asText()));
+    return texts;
+  }
+
+  private static Config load(List<String> arguments, Map<String, String> environment) {
+    return Config.load(arguments, environment, new ByteArrayInputStream(new byte[0]));
+  }
+
+  private static void assertFindsOthers(Config config, String service) {
+    assertThat(config.flag("cluster-enabled")).isTrue();
+    assertThat(config.text("cluster-seeds")).isEqualTo(service + ":" + config.port());
+    assertThat(config.flag("protected-mode")).isFalse();
+    assertThat(config.bind()).contains("*");
+  }
+
+  @Test
+  void composeFile_hasOneServiceThatScales() throws IOException {
+    JsonNode services = YAML.readTree(Path.of("docker-compose.yml").toFile()).get("services");
+    assertThat(services.size()).isEqualTo(1);
+    String name = services.fieldNames().next();
+    JsonNode service = services.get(name);
+
+    Map<String, String> environment = new HashMap<>();
+    service
+        .get("environment")
+        .properties()
+        .forEach(
+            each -> // ${NAME:-default}
+            environment.put(
+                    each.getKey(), each.getValue().asText().replaceAll("\\$\\{\\w+:-(.*)}", "$1")));
+    List<String> arguments = texts(service.get("command"));
+    for (JsonNode mount : service.get("volumes")) {
+      String[] parts = mount.asText().split(":", -1);
+      arguments.replaceAll(argument -> argument.equals(parts[1]) ? parts[0] : argument);
+    }
+
+    assertFindsOthers(load(arguments, environment), name);
+    for (JsonNode port : service.get("ports")) {
+      assertThat(port.asText()).as("a range, or there could be one container").matches(".*-.*:.*");
+    }
+    assertThat(service.has("container_name")).isFalse();
+    for (String program : List.of("node", "healthcheck")) {
+      assertThat(Files.isExecutable(Path.of("docker", program))).isTrue();
+      assertThat(Files.readString(Path.of("Dockerfile"))).contains("docker/" + program);
+    }
+  }
+
+  @Test
+  void kubernetesFile_startsServersThatFindEachOther() throws IOException {
+    Map<String, JsonNode> byKind = new HashMap<>();
+    List<String> services = new ArrayList<>();
+    try (MappingIterator<JsonNode> documents =
+        YAML.readerFor(JsonNode.class).readValues(Path.of("conf/kubernetes.yaml").toFile())) {
+      documents.forEachRemaining(
+          document -> {
+            byKind.put(document.get("kind").asText(), document);
+            if (document.at("/spec/clusterIP").asText().equals("None")) {
+              services.add(document.at("/metadata/name").asText());
+            }
+          });
+    }
+    JsonNode set = byKind.get("StatefulSet");
+    String name = set.at("/spec/serviceName").asText();
+    assertThat(services).containsExactly(name);
+    JsonNode container = set.at("/spec/template/spec/containers/0");
+    List<String> arguments = texts(container.get("args"));
+    assertThat(arguments.removeFirst()).isEqualTo("server");
+    int dir = arguments.indexOf("--dir");
+    assertThat(arguments.remove(dir + 1))
+        .isEqualTo(container.at("/volumeMounts/0/mountPath").asText());
+    arguments.remove(dir);
+    Map<String, String> environment = new HashMap<>();
+    container.get("env").forEach(each -> environment.put(each.get("name").asText(), "x"));
+
+    Config config = load(arguments, environment);
+
+    assertFindsOthers(config, name);
+    assertThat(config.text("cluster-secret")).isEqualTo("x");
+  }
+}

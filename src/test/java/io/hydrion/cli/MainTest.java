@@ -1,0 +1,317 @@
+package io.hydrion.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The program, in a process of its own. */
+class MainTest {
+  private static final int WAIT_SECONDS_MAX = 60;
+
+  @TempDir Path directory;
+  private Process process;
+
+  @AfterEach
+  void kill() throws Exception {
+    if (process != null) {
+      process.destroyForcibly().waitFor();
+    }
+  }
+
+  private void launch(String... args) throws IOException {
+    List<String> command = new ArrayList<>();
+    command.add(ProcessHandle.current().info().command().orElse("java"));
+    command.addAll(
+        List.of(
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
+            "-Xmx128m",
+            "--enable-native-access=ALL-UNNAMED",
+            "--sun-misc-unsafe-memory-access=allow",
+            "-cp",
+            System.getProperty("java.class.path"),
+            Main.class.getName()));
+    command.addAll(List.of(args));
+    process =
+        new ProcessBuilder(command)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(directory.resolve("out").toFile())
+            .start();
+  }
+
+  private String output() throws IOException {
+    return Files.readString(directory.resolve("out"), StandardCharsets.ISO_8859_1);
+  }
+
+  private int exitStatus() throws Exception {
+    assertThat(process.waitFor(WAIT_SECONDS_MAX, TimeUnit.SECONDS)).as(output()).isTrue();
+    return process.exitValue();
+  }
+
+  private static int freePort() throws IOException {
+    try (ServerSocket probe = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      return probe.getLocalPort();
+    }
+  }
+
+  private void launchServer(int port, String... more) throws IOException {
+    List<String> args =
+        new ArrayList<>(List.of("server", "--port", Integer.toString(port), "--bind", "127.0.0.1"));
+    args.addAll(List.of(more));
+    launch(args.toArray(String[]::new));
+    await()
+        .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
+        .ignoreExceptionsInstanceOf(IOException.class)
+        .untilAsserted(
+            () -> {
+              assertThat(process.isAlive()).as(output()).isTrue();
+              assertThat(ask(port, "PING")).isEqualTo("+PONG\r\n");
+              assertThat(output()).contains("Ready to accept connections"); // and signals
+            });
+  }
+
+  /** What comes back to a command before QUIT's reply or the end. */
+  private static String ask(int port, String command) throws IOException {
+    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
+      socket.setSoTimeout(20_000);
+      socket.getOutputStream().write((command + "\r\n").getBytes(StandardCharsets.US_ASCII));
+      socket.shutdownOutput();
+      try (InputStream in = socket.getInputStream()) {
+        return new String(in.readAllBytes(), StandardCharsets.US_ASCII);
+      }
+    }
+  }
+
+  @Test
+  void sigterm_endsTheServerWithStatus0_andItsFiles() throws Exception {
+    int port = freePort();
+    launchServer(port, "--pidfile", "pid", "--unixsocket", "socket");
+    assertThat(directory.resolve("pid")).hasContent(process.pid() + "\n");
+    assertThat(directory.resolve("socket")).exists();
+    process.destroy();
+    assertThat(exitStatus()).as(output()).isZero();
+    assertThat(output()).contains("Received SIGTERM").contains("bye bye");
+    assertThat(directory.resolve("pid")).doesNotExist();
+    assertThat(directory.resolve("socket")).doesNotExist();
+  }
+
+  @Test
+  void secondSigint_endsTheServerAtOnce() throws Exception {
+    int port = freePort();
+    launchServer(port, "--save", "3600 1", "--rdb-key-save-delay", "60000000");
+    assertThat(ask(port, "SET key value")).isEqualTo("+OK\r\n");
+    signal("INT");
+    awaitOutput("Received SIGINT scheduling shutdown...");
+    await()
+        .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
+        .untilAsserted(() -> assertThat(temporaryFiles()).hasSize(1));
+    signal("INT");
+    assertThat(exitStatus()).as(output()).isEqualTo(1);
+    assertThat(output()).contains("You insist... exiting now.");
+    assertThat(directory.resolve("dump.rdb")).doesNotExist();
+    assertThat(temporaryFiles()).isEmpty();
+  }
+
+  private String[] temporaryFiles() {
+    return directory.toFile().list((folder, name) -> name.startsWith("temp-"));
+  }
+
+  private void signal(String name) throws Exception {
+    String pid = Long.toString(process.pid());
+    assertThat(new ProcessBuilder("kill", "-" + name, pid).start().waitFor()).isZero();
+  }
+
+  private void awaitOutput(String text) {
+    await().atMost(Duration.ofSeconds(WAIT_SECONDS_MAX)).until(() -> output().contains(text));
+  }
+
+  @Test
+  void sigterm_whileTheFirstLogIsWritten_endsNothing() throws Exception {
+    int port = freePort();
+    launchServer(port, "--save", "", "--rdb-key-save-delay", "60000000");
+    ask(port, "SET key value");
+    assertThat(ask(port, "CONFIG SET appendonly yes")).isEqualTo("+OK\r\n");
+    signal("TERM");
+    awaitOutput("Writing initial AOF, can't exit.");
+    awaitOutput("Errors trying to shut down the server. Check the logs for more information.");
+    assertThat(ask(port, "GET key")).isEqualTo("$5\r\nvalue\r\n");
+    assertThat(ask(port, "SHUTDOWN FORCE")).isEmpty();
+    assertThat(exitStatus()).as(output()).isZero();
+    assertThat(output()).contains("Writing initial AOF. Exit anyway.");
+  }
+
+  @Test
+  void sighup_isIgnored_andSigintDoesWhatTheSettingsSay() throws Exception {
+    int port = freePort();
+    launchServer(port, "--save", "3600 1", "--shutdown-on-sigint", "nosave");
+    ask(port, "SET key value");
+    signal("HUP");
+    assertThat(ask(port, "GET key")).isEqualTo("$5\r\nvalue\r\n");
+    signal("INT");
+    assertThat(exitStatus()).as(output()).isZero();
+    assertThat(output()).doesNotContain("shutdown-on-sigint");
+    assertThat(directory.resolve("dump.rdb")).doesNotExist();
+  }
+
+  @Test
+  void sigterm_doesWhatTheSettingsSay() throws Exception {
+    int port = freePort();
+    launchServer(port, "--save", "");
+    ask(port, "SET key value");
+    ask(port, "CONFIG SET shutdown-on-sigterm save");
+    signal("TERM");
+    assertThat(exitStatus()).as(output()).isZero();
+    assertThat(directory.resolve("dump.rdb")).exists();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"TERM", "INT", "SHUTDOWN"})
+  void stop_whileLoading_endsTheServer_andKeepsTheFile(String how) throws Exception {
+    Path file = directory.resolve("dump.rdb");
+    saveKeys(file);
+    byte[] before = Files.readAllBytes(file);
+    int port = freePort();
+    launch(
+        ("server --bind 127.0.0.1 --pidfile pid --key-load-delay 20000"
+                + " --loading-process-events-interval-bytes 1024 --port "
+                + port)
+            .split(" "));
+    awaitOutput("Loading ");
+    await()
+        .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
+        .until(() -> ask(port, "INFO").matches("(?s).*\\bloading_rdb_used_mem:[1-9].*"));
+    if (how.equals("SHUTDOWN")) {
+      assertThat(ask(port, "SHUTDOWN")).isEmpty();
+    } else {
+      signal(how);
+    }
+    assertThat(exitStatus()).as(output()).isZero();
+    assertThat(output())
+        .contains("User requested shutdown...", "bye bye")
+        .doesNotContain("Ready to accept connections");
+    assertThat(output().contains("Received shutdown signal during loading, scheduling shutdown."))
+        .isEqualTo(!how.equals("SHUTDOWN"));
+    assertThat(file).hasBinaryContent(before);
+    assertThat(directory.resolve("pid")).doesNotExist();
+  }
+
+  /** Writes a database file of so many keys that loading them with a delay takes minutes. */
+  private static void saveKeys(Path file) {
+    Config config = Config.builder().port(0).dir(file.getParent()).build();
+    try (Hydrion server = Hydrion.start(config)) {
+      for (int i = 0; i < 5000; i++) {
+        server.client().set("key" + i, "some value " + i);
+      }
+      server.client().call("SAVE");
+    }
+  }
+
+  /** What memstore has besides: a program with a port, a configuration file, and a journal. */
+  @Test
+  void memstore_cliConfigFileAndJournal_serveAndKeepTransactions() throws Exception {
+    int port = freePort();
+    int httpPort = freePort();
+    Files.writeString(
+        directory.resolve("memstore.yaml"),
+        "appendonly: yes\nhttp-port: " + httpPort + "\nport: " + port + "\nbind: 127.0.0.1\n");
+    String set = "{\"cmd_type\":\"SET\",\"key\":\"a\",\"value\":\"1\"}";
+    String get = "{\"cmd_type\":\"GET\",\"key\":\"a\"}";
+    for (String command : List.of(set, get)) {
+      launch("server", "memstore.yaml");
+      awaitOutput("HTTP port: " + httpPort);
+      assertThat(execute(httpPort, command)).isEqualTo("{\"results\":[\"1\"]}");
+      process.destroyForcibly().waitFor();
+    }
+  }
+
+  private static String execute(int httpPort, String command) throws Exception {
+    URI uri = URI.create("http://127.0.0.1:" + httpPort + "/v1/execute");
+    try (HttpClient client = HttpClient.newHttpClient()) {
+      HttpRequest request =
+          HttpRequest.newBuilder(uri)
+              .POST(BodyPublishers.ofString("{\"commands\":[" + command + "]}"))
+              .build();
+      return client.send(request, BodyHandlers.ofString()).body();
+    }
+  }
+
+  @Test
+  void shutdownCommand_endsTheServerWithStatus0() throws Exception {
+    int port = freePort();
+    launchServer(port);
+    assertThat(ask(port, "SHUTDOWN NOSAVE")).isEmpty();
+    assertThat(exitStatus()).as(output()).isZero();
+  }
+
+  @Test
+  void portInUse_isStatus1() throws Exception {
+    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String port = Integer.toString(taken.getLocalPort());
+      launch("server", "--port", port, "--bind", "127.0.0.1");
+      assertThat(exitStatus()).as(output()).isEqualTo(1);
+      assertThat(output())
+          .contains("Could not create server TCP listening socket 127.0.0.1:" + port + ": bind:")
+          .contains("Failed listening on port " + port + " (TCP), aborting.");
+    }
+  }
+
+  @Test
+  void httpPortInUse_isStatus1IfConfigured() throws Exception {
+    try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String port = Integer.toString(taken.getLocalPort());
+      launch("server", "--port", "" + freePort(), "--bind", "127.0.0.1", "--http-port", port);
+      assertThat(exitStatus()).as(output()).isEqualTo(1);
+      assertThat(output())
+          .contains("Failed listening on port " + port + " (HTTP): Address already in use");
+    }
+  }
+
+  @Test
+  void badDirective_isStatus1() throws Exception {
+    launch("server", "--nosuch", "1");
+    assertThat(exitStatus()).isEqualTo(1);
+    assertThat(output()).contains("nosuch");
+  }
+
+  @Test
+  void unknownCommand_isStatus1() throws Exception {
+    launch("srever");
+    assertThat(exitStatus()).isEqualTo(1);
+    assertThat(output()).contains("unknown command 'srever'");
+  }
+
+  @Test
+  void versionAndHelp_arePrintedWithStatus0() throws Exception {
+    launch("--version");
+    assertThat(exitStatus()).isZero();
+    assertThat(output()).startsWith("Hydrion server v=");
+    launch("server", "--help");
+    assertThat(exitStatus()).isZero();
+    assertThat(output()).startsWith("Usage: hydrion server");
+  }
+}

@@ -1,0 +1,175 @@
+package io.hydrion.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Config;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import redis.clients.jedis.Jedis;
+
+/** Event streams live where their slots live, and any node serves them. */
+class ClusterEventsTest extends TwoNodes {
+  private static final HttpClient HTTP =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+  @Override
+  Config.Builder configure(Config.Builder config) {
+    return config.httpPort(0).set("events-durability", "everysec");
+  }
+
+  private static HttpRequest.Builder request(Hydrion node, String path) {
+    return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + node.httpPort() + path));
+  }
+
+  private static String send(HttpRequest.Builder request) {
+    return HTTP.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString()).join().body();
+  }
+
+  private static String append(Hydrion node, String stream, int version) {
+    String json =
+        "{\"eventId\":\"%s%d\",\"expectedVersion\":%d}".formatted(stream, version, version);
+    return send(
+        request(node, "/streams/" + stream).POST(HttpRequest.BodyPublishers.ofString(json)));
+  }
+
+  private static String eventId(String line) {
+    return line.replaceAll(".*\"eventId\":\"(\\w*)\".*", "$1");
+  }
+
+  private static List<String> read(Hydrion node, String path) {
+    return send(request(node, path)).lines().map(ClusterEventsTest::eventId).toList();
+  }
+
+  private static void move(String key, Hydrion from, Hydrion to) {
+    startMove(key, from, to);
+    await().atMost(PATIENCE).until(() -> call(from, "CLUSTER MOVES").contains("moves_done:1"));
+  }
+
+  @Test
+  void anyNode_servesAllStreams_andMergesThem() {
+    append(first, "a", 0);
+    append(second, "a", 1);
+    append(first, "a", 2);
+    append(second, "b", 0);
+
+    assertThat(append(first, "a", 7)).contains("\"currentVersion\":3");
+    assertThat(read(first, "/streams/a?from=1")).containsExactly("a1", "a2");
+    assertThat(read(first, "/all"))
+        .isEqualTo(read(second, "/all"))
+        .containsExactlyInAnyOrder("a0", "b0", "a1", "a2")
+        .endsWith("a1", "a2");
+    assertThat(read(first, "/all?count=1")).containsExactlyInAnyOrder("a0", "b0");
+    assertThat(read(first, "/all?from=1&count=1")).containsExactly("a1");
+  }
+
+  @Test
+  void stream_movesThereAndBack_withItsIdsDeletionsAndSnapshot() {
+    append(first, "a", 0);
+    append(first, "b", 0);
+    call(first, "EVENT.APPEND {b}gone x");
+    call(first, "EVENT.DELETE {b}gone");
+    call(first, "EVENT.SNAPSHOT SAVE b 0 old");
+    assertThat(call(first, "CLUSTER SETSLOT " + slot("b") + " MIGRATING " + id(second)))
+        .contains("has event streams");
+
+    move("b", first, second);
+    assertThat(append(second, "b", 0)).as("a duplicate").contains("\"version\":0");
+    assertThat(call(second, "EVENT.SNAPSHOT LOAD b")).contains("old");
+    append(first, "b", 1);
+    call(second, "EVENT.SNAPSHOT SAVE b 1 new");
+    assertThat(read(first, "/all")).containsExactly("a0", "b0", "b1");
+
+    move("b", second, first);
+    assertThat(read(second, "/all")).containsExactlyInAnyOrder("a0", "b0", "b1");
+    assertThat(send(request(second, "/streams/b/snapshot"))).contains("\"version\":1");
+    assertThat(call(first, "EVENT.INFO {b}gone")).contains("events, 0", "next-version, 1");
+  }
+
+  @Test
+  @Timeout(120)
+  void writerAndSubscriber_missNothingWhileTheStreamMoves() throws Exception {
+    try (Stream<String> lines =
+            HTTP.send(
+                    request(first, "/subscribe/streams/b").build(),
+                    HttpResponse.BodyHandlers.ofLines())
+                .body();
+        Jedis client = connect(first)) {
+      CompletableFuture<Void> moves =
+          CompletableFuture.runAsync(
+              () -> {
+                move("b", first, second);
+                move("b", second, first);
+              },
+              Thread::startVirtualThread);
+      List<String> ids = new ArrayList<>();
+      for (int i = 0; !moves.isDone(); i += 2) {
+        assertThat(append(second, "b", i)).contains("\"version\":" + i);
+        assertThat(call(client, "EVENT.APPEND b x")).endsWith(", " + (i + 1) + "]");
+        ids.addAll(List.of("b" + i, ""));
+      }
+      moves.join();
+
+      assertThat(
+              lines
+                  .filter(line -> line.startsWith("data:"))
+                  .limit(ids.size())
+                  .map(ClusterEventsTest::eventId)
+                  .toList())
+          .isEqualTo(ids);
+    }
+  }
+
+  @Test
+  void inSync_holdsForAppendsOverHttp() {
+    addSilentReplica(second);
+    call(first, "CONFIG SET cluster-acks in-sync");
+
+    assertThat(append(first, "a", 0)).contains("UNCONFIRMED");
+  }
+
+  @Test
+  void replica_passesAppendsOn_andHasMovedStreamsWhenItTakesOver() throws Exception {
+    Hydrion replica = join();
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    call(first, "CONFIG SET cluster-acks in-sync");
+    await().atMost(PATIENCE).until(() -> call(second, "INFO replication").contains("state=online"));
+    assertThat(append(replica, "b", 0)).contains("\"version\":0");
+    move("b", first, second);
+
+    assertThat(call(replica, "CLUSTER FAILOVER")).isEqualTo("OK");
+
+    assertThat(read(first, "/streams/b")).containsExactly("b0");
+  }
+
+  @Test
+  void replicaThatBecomesANewPrimary_dropsItsKeys_andContinuesStreams() throws Exception {
+    call(first, "MSET b old {b}gone old");
+    call(first, "EVENT.APPEND b x");
+    Hydrion spare = join();
+    call(first, "CONFIG SET repl-diskless-sync-delay 0");
+    call(spare, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> call(spare, "ROLE").contains("connected"));
+    addSilentReplica(first);
+    authority.propose(new TopologyChange.Reassign(id(spare), null)).join();
+    await().atMost(PATIENCE).until(() -> !call(spare, "INFO keyspace").contains("db0"));
+
+    call(first, "SET b new");
+    call(first, "DEL {b}gone");
+    call(first, "EVENT.APPEND b x");
+    String request = "CLUSTER MIGRATESLOTS SLOTSRANGE 0 8191 NODE " + id(spare);
+    await().atMost(PATIENCE).until(() -> call(first, request).contains("do not belong"));
+    assertThat(call(spare, "MGET b {b}gone")).isEqualTo("[new, null]");
+    assertThat(call(spare, "EVENT.INFO b")).contains("events, 2", "next-version, 2");
+  }
+}

@@ -1,0 +1,162 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.call;
+import static io.hydrion.cluster.TwoNodes.id;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Nodes with real sockets and files leave a cluster, and come back. */
+class ClusterMembershipTest {
+  @TempDir private Path directory;
+  private final List<Hydrion> servers = new ArrayList<>();
+
+  @AfterEach
+  void closeAll() {
+    servers.reversed().forEach(Hydrion::close);
+  }
+
+  private Hydrion start(String name, String seeds) throws IOException {
+    servers.add(
+        Hydrion.start(
+            Config.builder()
+                .port(0)
+                .bind("127.0.0.1")
+                .set("dir", Files.createDirectories(directory.resolve(name)).toString())
+                .set("save", "")
+                .set("cluster-enabled", "yes")
+                .set("cluster-node-timeout", "4000")
+                .set("cluster-seeds", seeds)
+                .set("repl-diskless-sync-delay", "0")
+                .build()));
+    return servers.getLast();
+  }
+
+  private static String seed(Hydrion server) {
+    return "127.0.0.1:" + server.port() + "@" + server.clusterPort();
+  }
+
+  private static void ok(Hydrion server, String command) {
+    assertThat(call(server, command)).as(command).isEqualTo("OK");
+  }
+
+  private static void awaitReply(Hydrion server, String command, String... parts) {
+    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
+  }
+
+  private static void awaitCluster(Hydrion... nodes) {
+    for (Hydrion node : nodes) {
+      awaitReply(node, "CLUSTER INFO", "cluster_known_nodes:" + nodes.length);
+      for (Hydrion other : nodes) {
+        awaitReply(node, "CLUSTER NODES", id(other) + " " + seed(other));
+      }
+    }
+  }
+
+  private static void meet(Hydrion from, Hydrion to) {
+    // MEET gives up after some seconds, which a busy machine may need.
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () -> {
+              ok(from, "CLUSTER MEET 127.0.0.1 " + to.port() + " " + to.clusterPort());
+              assertThat(call(from, "CLUSTER NODES")).contains(id(to));
+            });
+    awaitCluster(from, to);
+  }
+
+  private static void assertAlone(Hydrion server) {
+    assertThat(call(server, "CLUSTER NODES"))
+        .hasLineCount(1)
+        .startsWith(id(server))
+        .contains("myself,master")
+        .endsWith("connected\n");
+  }
+
+  @Test
+  void replicaThatIsReset_isAloneDespiteItsSeeds_untilItIsAddedAgain() throws IOException {
+    Hydrion primary = start("a", "");
+    ok(primary, "CLUSTER ADDSLOTSRANGE 0 16383");
+    Hydrion replica = start("b", seed(primary));
+    String id = id(replica);
+    awaitCluster(primary, replica);
+    ok(replica, "CLUSTER REPLICATE " + id(primary));
+    awaitReply(replica, "INFO replication", "master_link_status:up");
+    awaitReply(primary, "SET a 1", "OK");
+    for (Hydrion node : servers) {
+      await()
+          .atMost(PATIENCE)
+          .until(() -> call(node, "CLUSTER SHARDS").matches("(.*replication-offset, [1-9].*){2}"));
+    }
+    awaitReply(primary, "CLUSTER LINKS", "to, node, " + id, "from, node, " + id);
+
+    ok(primary, "CLUSTER FORGET " + id);
+    ok(replica, "CLUSTER RESET");
+    assertAlone(replica);
+    assertThat(id(replica)).isEqualTo(id);
+    assertThat(replica.store().size()).isZero();
+
+    replica.close();
+    replica = start("b", seed(primary));
+    awaitCluster(replica);
+    meet(replica, primary);
+    awaitReply(replica, "GET a", "1");
+  }
+
+  @Test
+  void onlyVoter_handsTheClusterOver_beforeAHardReset() throws IOException {
+    Hydrion voter = start("a", "");
+    Hydrion other = start("b", "127.0.0.1:1@1");
+    meet(voter, other);
+    ok(other, "CLUSTER ADDSLOTS 2");
+    ok(voter, "CLUSTER ADDSLOTS 1");
+    String old = id(voter);
+
+    ok(voter, "CLUSTER RESET HARD");
+    assertAlone(voter);
+    assertThat(id(voter)).isNotEqualTo(old);
+    awaitCluster(other);
+    ok(other, "CLUSTER ADDSLOTS 1");
+
+    ok(other, "CLUSTER RESET");
+    assertAlone(other);
+    meet(other, voter);
+  }
+
+  @Test
+  void removedNode_rejoinsAtItsStart_onlyIfItLeftBecauseItStopped() throws IOException {
+    Hydrion seed = start("a", "");
+    Hydrion node = start("b", seed(seed));
+    awaitCluster(seed, node);
+    ok(node, "CONFIG SET cluster-leave-on-stop yes");
+    assertThat(node.requestStop(Set.of())).isTrue();
+    node.close();
+    awaitCluster(seed);
+    node = start("b", seed(seed));
+    awaitCluster(seed, node);
+
+    ok(node, "CLUSTER LEAVE");
+    node.close();
+    node = start("b", seed(seed));
+    assertAlone(node);
+    meet(seed, node);
+
+    String id = id(node);
+    node.close();
+    ok(seed, "CLUSTER FORGET " + id);
+    awaitCluster(start("b", seed(seed)));
+    awaitCluster(seed);
+  }
+}

@@ -1,0 +1,235 @@
+package io.hydrion.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import java.io.IOException;
+import java.net.ServerSocket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Pipeline;
+import redis.clients.jedis.Protocol;
+import redis.clients.jedis.resps.ScanResult;
+
+/** A client without cluster support talks to the first node, which has key b but not key a. */
+class ClusterProxyTest extends TwoNodes {
+  private static final String LIBRARY =
+      "#!lua name=lib\nredis.register_function('f', function() return 7 end)";
+
+  /** Moves the slot of a, and runs a task again and again meanwhile. */
+  private void move(Hydrion from, Hydrion to, Runnable task) {
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofMillis(1))
+        .untilAsserted(() -> startMove("a", from, to));
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofNanos(1))
+        .until(
+            () -> {
+              task.run();
+              return authority.topology().slots(id(to)).get(slot("a"));
+            });
+  }
+
+  private static List<Object> increment(Jedis client, String key) {
+    var transaction = client.multi();
+    transaction.incr(key);
+    return transaction.exec();
+  }
+
+  @Test
+  void pipelinesAndTransactions_keepTheirOrderWhileTheSlotMoves() throws IOException {
+    List<Hydrion> owners = List.of(second, join(), first);
+    long[] count = {0};
+    try (Jedis client = connect(first)) {
+      for (int i = 0; i < 6; i++) {
+        move(
+            owners.get(i % 3),
+            owners.get((i + 1) % 3),
+            () -> {
+              Pipeline pipeline = client.pipelined();
+              List<Long> expected = LongStream.range(0, 3000).mapToObj(k -> ++count[0]).toList();
+              expected.forEach(k -> pipeline.incr("a"));
+              assertThat(pipeline.syncAndReturnAll()).isEqualTo(expected);
+              assertThat(increment(client, "a")).containsExactly(++count[0]);
+            });
+      }
+    }
+  }
+
+  @Test
+  void commandOnSeveralNodes_isNotOvertaken() {
+    try (Jedis client = connect(first)) {
+      for (String[] words : new String[][] {{"DEL", "a", "b"}, {"FLUSHALL", "SYNC"}}) {
+        Pipeline pipeline = client.pipelined();
+        pipeline.set("a", "old");
+        pipeline.sendCommand(
+            Protocol.Command.valueOf(words[0]), Arrays.copyOfRange(words, 1, words.length));
+        pipeline.set("b", "new");
+        pipeline.sync();
+        assertThat(client.mget("a", "b")).containsExactly(null, "new");
+      }
+      call(client, "MULTI");
+      assertThat(call(client, "FLUSHALL")).startsWith("CROSSSLOT");
+    }
+  }
+
+  @Test
+  void watch_worksOnAnotherNode() {
+    try (Jedis client = connect(first)) {
+      client.watch("a");
+      assertThat(increment(client, "a")).containsExactly(1L);
+
+      client.watch("a");
+      call(second, "SET a 5");
+      assertThat(increment(client, "a")).isNull();
+
+      client.watch("a");
+      call(second, "SET a 5");
+      assertThat(client.multi().exec()).isNull();
+
+      client.watch("a");
+      call(second, "SET a 7");
+      client.unwatch();
+      client.watch("{a}other");
+      assertThat(increment(client, "a")).containsExactly(8L);
+
+      for (String keys : List.of("ab", "ba")) {
+        List.of("WATCH " + keys.charAt(0), "MULTI", "INCR " + keys.charAt(1))
+            .forEach(line -> call(client, line));
+        assertThat(call(client, "EXEC")).startsWith("CROSSSLOT");
+      }
+      assertThat(increment(client, "b")).containsExactly(1L);
+    }
+  }
+
+  @Test
+  void watch_failsWhenItsSlotMoves() {
+    try (Jedis client = connect(first)) {
+      client.watch("a");
+      move(second, first, () -> {});
+      assertThat(increment(client, "a")).isNull();
+
+      client.watch("a");
+      move(first, second, () -> {});
+      assertThat(increment(client, "a")).isNull();
+      assertThat(client.get("a")).isNull();
+    }
+  }
+
+  @Test
+  void scriptsAndFunctions_reachAllNodes() throws IOException {
+    try (Jedis client = connect(first);
+        Jedis other = connect(second)) {
+      String sha = client.scriptLoad("return 1");
+      assertThat(client.evalsha(sha, 1, "a")).isEqualTo(1L);
+      client.scriptFlush();
+      client.eval("return 1", 1, "b");
+      assertThat(client.scriptExists(sha)).isFalse();
+
+      assertThat(client.functionLoad(LIBRARY)).isEqualTo("lib");
+      assertThat(client.fcall("f", List.of("a"), List.of())).isEqualTo(7L);
+      assertThat(other.functionLoad(LIBRARY)).as("as cluster clients do").isEqualTo("lib");
+      move(second, join(), () -> {});
+      assertThat(client.fcall("f", List.of("a"), List.of())).isEqualTo(7L);
+      client.functionDelete("lib");
+      assertThat(call(client, "FCALL f 1 a")).isEqualTo("ERR Function not found");
+    }
+  }
+
+  @Test
+  void waitAndRandomKey_askTheOtherNodes() {
+    try (Jedis client = connect(first)) {
+      client.set("a", "1");
+      assertThat(client.randomKey()).isEqualTo("a");
+      assertThat(client.waitReplicas(1, 1)).isZero();
+      assertThat(call(second, "INFO commandstats")).contains("cmdstat_wait:calls=1,");
+    }
+  }
+
+  @Test
+  void messageOfAForwardedTransaction_reachesAllNodes() {
+    try (Jedis client = connect(first);
+        Jedis subscriber = connect(first)) {
+      call(subscriber, "SUBSCRIBE news");
+      List.of("MULTI", "SET a 1", "PUBLISH news x", "EXEC").forEach(line -> call(client, line));
+      assertThat(subscriber.getConnection().getMultiBulkReply())
+          .containsExactly("message", "news", "x");
+    }
+  }
+
+  @Test
+  void scan_findsASlotThatMovesMeanwhile() {
+    List<String> keys = IntStream.range(0, 300).mapToObj(i -> (i < 150 ? "{a}" : "") + i).toList();
+    try (Jedis client = connect(first)) {
+      keys.forEach(key -> client.set(key, "1"));
+      for (boolean moves : List.of(true, false)) {
+        List<String> found = new ArrayList<>();
+        boolean isMoveDue = moves;
+        String cursor = "0";
+        do {
+          ScanResult<String> page = client.scan(cursor);
+          found.addAll(page.getResult());
+          cursor = page.getCursor();
+          assertThat(Long.parseLong(cursor)).isLessThan(1L << 53);
+          if (isMoveDue && found.contains("{a}0")) {
+            isMoveDue = false;
+            move(second, first, () -> {});
+          }
+        } while (!cursor.equals("0"));
+        assertThat(moves ? found.stream().distinct().toList() : found)
+            .containsExactlyInAnyOrderElementsOf(keys);
+      }
+    }
+  }
+
+  @Test
+  void replica_forwardsTransactions() throws IOException {
+    try (Jedis client = connect(join())) {
+      client.clusterReplicate(id(first));
+      assertThat(increment(client, "b")).containsExactly(1L);
+    }
+  }
+
+  @Test
+  void clientUnblock_endsAWaitOnAnotherNode() {
+    try (Jedis client = connect(first)) {
+      String unblock = "CLIENT UNBLOCK " + client.clientId();
+      for (String reason : List.of("TIMEOUT", "ERROR")) {
+        var reply = CompletableFuture.supplyAsync(() -> call(client, "BLPOP a 0"));
+        await().atMost(PATIENCE).until(() -> call(first, unblock + " " + reason).equals("1"));
+        assertThat(reply.join()).startsWith(reason.equals("ERROR") ? "UNBLOCKED" : "null");
+        assertThat(call(first, unblock)).isEqualTo("0");
+      }
+      var replicas = CompletableFuture.supplyAsync(() -> call(client, "WAIT 5 0"));
+      await().atMost(PATIENCE).until(() -> call(first, unblock).equals("0") && replicas.isDone());
+      assertThat(replicas.join()).isEqualTo("0");
+    }
+  }
+
+  @Test
+  void proxyPort_leavesTheMainPortToClusterClients() throws IOException {
+    int port;
+    try (ServerSocket free = new ServerSocket(0)) {
+      port = free.getLocalPort();
+    }
+    Hydrion third = join(Map.of("cluster-proxy-port", Integer.toString(port)));
+    try (Jedis plain = new Jedis("127.0.0.1", port, 60_000)) {
+      plain.set("a", "1");
+      plain.set("b", "2");
+      assertThat(plain.keys("*")).containsExactlyInAnyOrder("a", "b");
+    }
+    assertThat(call(third, "DBSIZE")).isEqualTo("0");
+    assertThat(call(third, "GET a")).startsWith("MOVED");
+  }
+}

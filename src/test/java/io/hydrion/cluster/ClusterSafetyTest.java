@@ -1,0 +1,246 @@
+package io.hydrion.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Protocol;
+
+/** Rights, acknowledgements and keys when more than one node is involved. */
+class ClusterSafetyTest extends TwoNodes {
+  @Test
+  void scriptThatIsPassedOn_hasTheRightsOfItsClient() {
+    call(first, "ACL SETUSER reader on >pw ~a +eval +get +replconf (~{a}own +set)");
+    try (Jedis reader = connect(first);
+        Jedis admin = connect(first)) {
+      reader.auth("reader", "pw");
+      for (int i = 0; i < 3; i++) {
+        admin.set("a", "" + i);
+        assertThat(call(reader, "EVAL return(redis.call('get','a')) 1 a")).isEqualTo("" + i);
+        assertThat(call(reader, "EVAL return(redis.call('set','{a}own',1)) 1 a")).isEqualTo("OK");
+        assertThat(call(reader, "EVAL redis.call('del','a') 1 a"))
+            .contains("User reader has no permissions");
+        assertThat(call(reader, "EVAL redis.call('get','{a}other') 1 a"))
+            .contains("No permissions to access a key");
+      }
+      assertThat(call(reader, "REPLCONF cluster-node root +@all DEFAULT")).startsWith("NOPERM");
+    }
+  }
+
+  @Test
+  void replica_doesNotCopyAnotherNodeAtTheAddressOfItsPrimary() throws IOException {
+    Hydrion replica = join();
+    call(first, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> replica.store().size() == 1);
+
+    Hydrion empty = join();
+    authority
+        .propose(
+            new TopologyChange.Join(
+                id(first), new NodeInfo("127.0.0.1", empty.port(), 1, "", "", 1)))
+        .join();
+
+    await().atMost(PATIENCE).until(() -> call(empty, "INFO errorstats").contains("errorstat_ERR"));
+    assertThat(call(empty, "INFO stats")).contains("sync_full:0");
+    assertThat(replica.store().size()).isOne();
+  }
+
+  @Test
+  void misdirectedMigration_losesNoKey() throws IOException {
+    call(first, "SET b 1");
+    assertThat(call(first, "MIGRATE 127.0.0.1 " + second.port() + " b 0 60000 REPLACE"))
+        .contains("MOVED");
+    assertThat(call(join(), "CLUSTER SETSLOT " + slot("b") + " NODE " + id(second)))
+        .startsWith("ERR Send SETSLOT");
+    assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void leavingPrimary_handsItsShardToAReplica_andCanBeReset() throws IOException {
+    Hydrion replica = join();
+    call(first, "CONFIG SET cluster-replicas 0");
+    call(first, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> call(first, "INFO replication").contains("state=online"));
+
+    assertThat(call(first, "CLUSTER LEAVE")).isEqualTo("OK");
+    assertThat(authority.topology().slots(id(replica)).cardinality()).isEqualTo(8192);
+    assertThat(authority.propose(new TopologyChange.Forget(id(first))))
+        .as("a repeated FORGET")
+        .isCompleted();
+    assertThat(call(first, "CLUSTER RESET")).isEqualTo("OK");
+    assertThat(call(first, "ROLE")).contains("master");
+    assertThat(first.store().size()).isZero();
+    assertThat(authority.topology().nodes()).hasSize(2);
+    assertThat(call(second, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void keysOfAHalfMovedSlot_canMoveBack() {
+    call(first, "SET b 1");
+    call(second, "CLUSTER SETSLOT " + slot("b") + " IMPORTING " + id(first));
+    assertThat(call(first, "MIGRATE 127.0.0.1 " + second.port() + " b 0 60000")).isEqualTo("OK");
+    assertThat(call(second, "MIGRATE 127.0.0.1 " + first.port() + " b 0 60000")).isEqualTo("OK");
+    call(second, "CLUSTER SETSLOT " + slot("b") + " STABLE");
+    assertThat(call(first, "GET b")).isEqualTo("1");
+  }
+
+  @Test
+  void replica_needsNoMasterauth() throws IOException {
+    Hydrion replica = join();
+    String primary = id(first);
+    call(first, "SET b 1");
+    call(first, "CONFIG SET requirepass pw");
+    try (Jedis admin = connect(replica)) {
+      admin.auth("pw");
+      admin.clusterReplicate(primary);
+    }
+    await().atMost(PATIENCE).until(() -> replica.store().size() == 1);
+  }
+
+  @Test
+  void noFailover_isAnnounced() {
+    call(first, "CONFIG SET cluster-replica-no-failover yes");
+    assertThat(call(second, "CLUSTER NODES")).containsOnlyOnce("master,nofailover");
+  }
+
+  @Test
+  void nodes_needNoDefaultUser() {
+    call(first, "ACL SETUSER app on >pw ~* +@all");
+    call(first, "ACL SETUSER default off");
+    try (Jedis app = connect(first)) {
+      assertThatThrownBy(() -> app.auth("cluster node", "s3cret"))
+          .hasMessageStartingWith("WRONGPASS");
+      app.auth("app", "pw");
+      assertThat(app.set("a", "1")).isEqualTo("OK");
+    }
+    assertThat(call(second, "GET a")).startsWith("NOAUTH");
+  }
+
+  @Test
+  void commandThatIsPassedOn_waitsAsItsClientWants() {
+    addSilentReplica(second);
+    try (Jedis client = connect(first)) {
+      call(client, "CLIENT ACKS IN-SYNC");
+      assertThat(call(client, "SET a 1")).startsWith("UNCONFIRMED");
+      assertThat(call(client, "DEL a b")).startsWith("UNCONFIRMED");
+      call(client, "CLIENT ACKS DEFAULT");
+      assertThat(call(client, "SET a 1")).isEqualTo("OK");
+    }
+  }
+
+  @Test
+  void commandsThatChangeAConnection_areNotPassedOn() {
+    assertThat(call(first, "EVENT.SUBSCRIBE a")).startsWith("MOVED");
+    try (Jedis client = connect(first)) {
+      List.of("MULTI", "GET a", "CLIENT REPLY OFF").forEach(command -> call(client, command));
+      assertThat(call(client, "EXEC")).startsWith("MOVED");
+    }
+  }
+
+  @Test
+  void waitForANodeThatHasAnotherAddressNow_ends() {
+    try (Jedis client = connect(first)) {
+      client.getConnection().sendCommand(Protocol.Command.BLPOP, "a", "0");
+      client.getConnection().getMany(0);
+      await()
+          .atMost(PATIENCE)
+          .until(() -> call(second, "INFO clients").contains("blocked_clients:1"));
+      authority
+          .propose(
+              new TopologyChange.Join(
+                  id(second), new NodeInfo("127.0.0.2", second.port(), 1, "", "", 1)))
+          .join();
+      assertThatThrownBy(() -> client.getConnection().getOne())
+          .hasMessageStartingWith("CLUSTERDOWN");
+    }
+  }
+
+  @Test
+  void usersAndSettings_reachAllNodes_alsoThoseThatJoinLater() throws IOException {
+    call(first, "ACL SETUSER app on >pw ~a\"b &news (%R~c +get)");
+    call(second, "ACL SETUSER app +set");
+    call(first, "ACL SETUSER gone on");
+    assertThat(call(second, "ACL DELUSER gone gone nobody")).isEqualTo("1");
+    assertThat(call(first, "ACL SETUSER app off +nothing")).startsWith("ERR Error in ACL SETUSER");
+    assertThat(call(first, "CONFIG SET cluster-replicas 2 maxclients 77")).isEqualTo("OK");
+
+    for (Hydrion node : List.of(second, join())) {
+      assertThat(call(node, "ACL LIST"))
+          .isEqualTo(call(first, "ACL LIST"))
+          .contains("user app on", "~a\"b", "+set", "(%R~c")
+          .doesNotContain("gone");
+      assertThat(call(node, "CONFIG GET cluster-replicas")).isEqualTo("[cluster-replicas, 2]");
+      assertThat(call(node, "CONFIG GET maxclients")).doesNotContain(" 77]");
+    }
+  }
+
+  @Test
+  void concurrentChangesOfAUser_areAllKept() {
+    IntStream.range(0, 8)
+        .mapToObj(
+            i ->
+                CompletableFuture.supplyAsync(
+                    () -> call(i % 2 == 0 ? first : second, "ACL SETUSER app ~key" + i),
+                    Thread::startVirtualThread))
+        .toList()
+        .forEach(reply -> assertThat(reply.join()).isEqualTo("OK"));
+    assertThat(call(second, "ACL LIST").split("~key")).hasSize(9);
+  }
+
+  private static BitSet slots(String key) {
+    BitSet slots = new BitSet();
+    slots.set(slot(key));
+    return slots;
+  }
+
+  private static String count(Hydrion node, String key) {
+    return call(node, "CLUSTER COUNTKEYSINSLOT " + slot(key));
+  }
+
+  /** A node that has crashed finds the hand-over in the topology only. */
+  @Test
+  void keysOfASlotThatWasHandedOver_areDeleted_butNoOthers() {
+    call(first, "SET b 1");
+    call(first, "SET c 1");
+    authority.propose(new TopologyChange.Assign(slots("c"), id(second), true)).join();
+    authority.propose(new TopologyChange.Receive(slots("b"), id(second))).join();
+    authority.propose(new TopologyChange.HandOver(slots("b"), id(first), id(second), true)).join();
+
+    await().atMost(PATIENCE).until(() -> count(first, "b").equals("0"));
+    assertThat(count(first, "c")).as("the only copy").isEqualTo("1");
+  }
+
+  @Test
+  void keysOfAnInterruptedArrival_areDeleted_andTheSlotCannotFollow() {
+    call(first, "SET b 1");
+    authority.propose(new TopologyChange.Assign(slots("b"), id(second), true)).join();
+    authority.propose(new TopologyChange.Receive(slots("b"), id(first))).join();
+
+    await().atMost(PATIENCE).until(() -> count(first, "b").equals("0"));
+    assertThat(
+            authority.propose(new TopologyChange.HandOver(slots("b"), id(second), id(first), true)))
+        .isCompletedExceptionally();
+  }
+
+  @Test
+  void slot_staysWhileAReplicaOfTheNewNodeLacksIt() {
+    call(first, "SET b 1");
+    addSilentReplica(second);
+    startMove("b", first, second);
+
+    await().atMost(PATIENCE).until(() -> call(first, "CLUSTER MOVES").contains("moves_failed:1"));
+    assertThat(count(first, "b")).isEqualTo("1");
+  }
+}

@@ -1,0 +1,125 @@
+package io.hydrion.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Config;
+import io.hydrion.util.Slots;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.util.SafeEncoder;
+
+/** For tests of two nodes: the first has the slot of "b", the second that of "a". */
+abstract class TwoNodes {
+  static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  final LocalQuorum authority = new LocalQuorum();
+  private final List<Hydrion> servers = new ArrayList<>();
+  @TempDir Path directory;
+  Hydrion first;
+  Hydrion second;
+
+  Config.Builder configure(Config.Builder config) {
+    return config;
+  }
+
+  Hydrion join() throws IOException {
+    return join(Map.of());
+  }
+
+  Hydrion join(Map<String, String> directives) throws IOException {
+    Config.Builder config =
+        Config.builder()
+            .port(0)
+            .bind("127.0.0.1")
+            .set("dir", Files.createTempDirectory(directory, "node").toString())
+            .set("save", "")
+            .set("cluster-enabled", "yes")
+            .set("cluster-secret", "s3cret")
+            .set("cluster-rebalance", "no");
+    directives.forEach(configure(config)::set);
+    servers.add(TestServers.start(config.build(), authority));
+    return servers.getLast();
+  }
+
+  @BeforeEach
+  void start() throws IOException {
+    first = join();
+    second = join();
+    call(first, "CLUSTER ADDSLOTSRANGE 0 8191");
+    call(second, "CLUSTER ADDSLOTSRANGE 8192 16383");
+  }
+
+  @AfterEach
+  void stop() {
+    servers.forEach(Hydrion::close);
+  }
+
+  static Jedis connect(Hydrion server) {
+    return new Jedis("127.0.0.1", server.port(), 60_000);
+  }
+
+  /** The reply or the error, as text. */
+  static String call(Jedis client, String command) {
+    String[] words = command.split(" ");
+    try {
+      return String.valueOf(
+          SafeEncoder.encodeObject(
+              client.sendCommand(
+                  () -> words[0].getBytes(UTF_8), Arrays.copyOfRange(words, 1, words.length))));
+    } catch (JedisDataException e) {
+      return e.getMessage();
+    }
+  }
+
+  static String call(Hydrion server, String command) {
+    try (Jedis client = connect(server)) {
+      return call(client, command);
+    }
+  }
+
+  static String id(Hydrion server) {
+    return call(server, "CLUSTER MYID");
+  }
+
+  static int slot(String key) {
+    return Slots.of(key.getBytes(UTF_8), 0, key.length());
+  }
+
+  static void startMove(String key, Hydrion from, Hydrion to) {
+    assertThat(
+            call(
+                from,
+                "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s"
+                    .formatted(slot(key), slot(key), id(to))))
+        .isEqualTo("OK");
+  }
+
+  /** Gives a primary a replica that counts as in sync, but confirms nothing. */
+  void addSilentReplica(Hydrion primary) {
+    String id = "f".repeat(40);
+    call(primary, "CONFIG SET min-replicas-sync-timeout 20");
+    authority
+        .propose(new TopologyChange.Join(id, new NodeInfo("127.0.0.1", 1, 2, "", "", 0)))
+        .join();
+    authority.propose(new TopologyChange.Replicate(id, id(primary))).join();
+    authority.propose(new TopologyChange.InSync(id(primary), Set.of(id))).join();
+  }
+}

@@ -1,0 +1,175 @@
+package io.hydrion.cluster.agent;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Nodes with real sockets and files, but without data. */
+class ClusterAgentTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(60);
+
+  @TempDir private Path directory;
+  private final List<ClusterAgent> nodes = new ArrayList<>();
+  private final Map<ClusterAgent, Settings> settings = new HashMap<>();
+  private final AtomicLong ports = new AtomicLong(1);
+
+  @AfterEach
+  void closeAll() {
+    try (var closing = Executors.newThreadPerTaskExecutor(Thread::new)) {
+      nodes.stream()
+          .map(node -> CompletableFuture.runAsync(node::close, closing))
+          .toList()
+          .forEach(CompletableFuture::join);
+    }
+  }
+
+  private ClusterAgent start(String name, String seeds) throws IOException {
+    Settings own =
+        new Settings(
+            Config.builder()
+                .set("cluster-seeds", seeds)
+                .bind("127.0.0.1")
+                .set("cluster-node-timeout", "4000")
+                .build());
+    // All replicas are in sync: there is no data.
+    ClusterAgent[] self = new ClusterAgent[1];
+    ClusterAgent node =
+        new ClusterAgent(
+            new NodeInfo("127.0.0.1", (int) ports.getAndIncrement(), 0, "", "", 1),
+            0,
+            own,
+            isLocal -> "s3cret",
+            Clock.system(),
+            new SplittableRandom(ports.get() * 31 + name.hashCode()),
+            new FileDisk(),
+            directory.resolve(name),
+            () -> new ClusterAgent.Progress(0, false, allReplicas(self[0])));
+    self[0] = node;
+    nodes.add(node);
+    settings.put(node, own);
+    return node;
+  }
+
+  private static Set<String> allReplicas(ClusterAgent of) {
+    return of == null
+        ? Set.of()
+        : of.topology().replicas(of.id()).stream()
+            .map(node -> node.info().host() + ":" + node.info().port())
+            .collect(Collectors.toSet());
+  }
+
+  private void seedAll() {
+    String seeds =
+        nodes.stream().map(node -> "127.0.0.1:1@" + node.port()).collect(Collectors.joining(" "));
+    settings.values().forEach(own -> own.update("cluster-seeds", seeds));
+  }
+
+  /** All six have joined, and the first of them has learnt it. */
+  private void awaitSix() {
+    await().atMost(PATIENCE).until(() -> nodes.get(0).topology().nodes().size() == 6);
+  }
+
+  private void startSix() throws IOException {
+    for (int i = 0; i < 6; i++) {
+      start("n" + i, "127.0.0.1:1@1");
+    }
+    seedAll();
+  }
+
+  /** Whether exactly one node would serve each slot just now. */
+  private boolean isServed() {
+    BitSet served = new BitSet();
+    int claims = 0;
+    for (ClusterAgent node : nodes) {
+      if (node.hasMajority()) {
+        BitSet slots = node.topology().slots(node.id());
+        served.or(slots);
+        claims += slots.cardinality();
+      }
+    }
+    return claims == Slots.COUNT && served.cardinality() == Slots.COUNT;
+  }
+
+  private void awaitServed() {
+    await().atMost(PATIENCE).until(this::isServed);
+  }
+
+  private boolean haveReplicas() {
+    Topology topology = nodes.get(0).topology();
+    return topology.nodes().stream()
+        .filter(node -> !topology.slots(node.id()).isEmpty())
+        .allMatch(node -> topology.replicas(node.id()).stream().anyMatch(Node::isInSync));
+  }
+
+  @Test
+  void sixFreshNodes_serveAllSlots_andReplaceAPrimaryThatEnds() throws Exception {
+    startSix();
+    awaitServed();
+    awaitSix();
+    await().atMost(PATIENCE).until(this::haveReplicas);
+    Topology topology = nodes.get(0).topology();
+    assertThat(topology.nodes()).hasSize(6);
+    assertThat(topology.nodes().stream().filter(Node::isPrimary)).hasSize(3);
+
+    String owner = topology.owner(0).id();
+    ClusterAgent primary =
+        nodes.stream().filter(node -> node.id().equals(owner)).findFirst().orElseThrow();
+    nodes.remove(primary);
+    primary.reachOnly(address -> false);
+    awaitServed();
+
+    assertThat(primary.hasMajority()).isFalse();
+    primary.close();
+  }
+
+  @Test
+  void allNodes_comeBackWithOtherAddresses() throws Exception {
+    startSix();
+    awaitServed();
+    await().atMost(PATIENCE).until(() -> owners().size() == 3);
+    Set<String> before = owners();
+    closeAll();
+    nodes.clear();
+    settings.clear();
+    startSix(); // the same directories, other ports
+
+    awaitServed();
+    awaitSix();
+    assertThat(nodes.get(0).topology().nodes()).hasSize(6);
+    assertThat(owners()).hasSameSizeAs(before);
+  }
+
+  /** The ids of the nodes that serve slots. */
+  private Set<String> owners() {
+    Topology topology = nodes.get(0).topology();
+    return topology.nodes().stream()
+        .map(Node::id)
+        .filter(topology::hasSlots)
+        .collect(Collectors.toSet());
+  }
+}

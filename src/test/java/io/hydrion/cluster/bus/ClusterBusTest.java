@@ -1,0 +1,164 @@
+package io.hydrion.cluster.bus;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.cluster.Certificates;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.topology.MetadataQuorum.Link;
+import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.hydrion.testing.LogLines;
+import io.hydrion.testing.ManualClock;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ClusterBusTest {
+  private static final long TIMEOUT_MILLIS = 20_000;
+
+  @TempDir private Path directory;
+  private final List<ClusterBus> open = new ArrayList<>();
+  private final ManualClock clock = new ManualClock();
+  private final AtomicInteger answered = new AtomicInteger();
+
+  @AfterEach
+  void closeAll() {
+    open.forEach(ClusterBus::close);
+  }
+
+  private ClusterBus bus(String secret, ClusterTls tls) throws IOException {
+    ClusterBus bus = new ClusterBus("node" + open.size(), isLocal -> secret, tls, clock);
+    open.add(bus);
+    bus.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+    bus.serve(
+        Kind.HELLO,
+        question -> {
+          answered.incrementAndGet();
+          return CompletableFuture.completedFuture(("to " + text(question)).getBytes(UTF_8));
+        });
+    return bus;
+  }
+
+  private static String text(byte[] bytes) {
+    return new String(bytes, UTF_8);
+  }
+
+  private static CompletableFuture<byte[]> ask(
+      ClusterBus from, ClusterBus to, Kind kind, String question) {
+    return from.ask("127.0.0.1:" + to.port(), kind, question.getBytes(UTF_8), TIMEOUT_MILLIS);
+  }
+
+  @Test
+  void questions_areAnsweredByWhoKnowsTheSecret() throws Exception {
+    ClusterBus a = bus("secret", null);
+    ClusterBus b = bus("secret", null);
+    List<CompletableFuture<byte[]>> answers = new ArrayList<>();
+    for (int i = 0; i < 100; i++) {
+      answers.add(ask(a, b, Kind.HELLO, "you " + i));
+    }
+    for (int i = 0; i < 100; i++) {
+      assertThat(text(answers.get(i).get())).isEqualTo("to you " + i);
+    }
+    assertThat(text(ask(b, a, Kind.HELLO, "me").get())).isEqualTo("to me");
+  }
+
+  @Test
+  void othersSecret_isRefused() throws Exception {
+    for (String other : new String[] {"", "Secret", "secret "}) {
+      assertThatThrownBy(ask(bus(other, null), bus("secret", null), Kind.HELLO, "you")::get)
+          .isInstanceOf(ExecutionException.class)
+          .hasCauseInstanceOf(IOException.class);
+    }
+    assertThat(answered).hasValue(0);
+  }
+
+  @Test
+  void wrongSecret_isLoggedAtBothEnds_onceAMinute() throws Exception {
+    ClusterBus a = bus("one", null);
+    ClusterBus b = bus("another", null);
+    try (LogLines log = new LogLines(ClusterBus.class.getName())) {
+      for (int minute = 1; minute <= 2; minute++) {
+        for (int i = 0; i < 5; i++) {
+          assertThatThrownBy(ask(a, b, Kind.HELLO, "")::get).hasCauseInstanceOf(IOException.class);
+        }
+        assertThat(log.lines())
+            .filteredOn(line -> line.contains("cluster-secret"))
+            .hasSize(2 * minute);
+        clock.advanceMillis(60_000);
+      }
+    }
+  }
+
+  @Test
+  void links_areListedWhileTheyAreOpen() throws Exception {
+    ClusterBus a = bus("secret", null);
+    ClusterBus b = bus("secret", null);
+    ask(a, b, Kind.HELLO, "").get();
+
+    assertThat(a.links()).containsExactly(new Link("node1", true, clock.millis(), 0));
+    assertThat(b.links())
+        .singleElement()
+        .returns("node0", Link::node)
+        .returns(false, Link::isOutgoing);
+    a.close();
+    await().atMost(Duration.ofMillis(TIMEOUT_MILLIS)).until(() -> b.links().isEmpty());
+  }
+
+  @Test
+  void bytesWithoutProof_endTheConnection() throws Exception {
+    ClusterBus bus = bus("secret", null);
+    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), bus.port())) {
+      socket.setSoTimeout((int) TIMEOUT_MILLIS);
+      assertThat(socket.getInputStream().readNBytes(32)).hasSize(32);
+      socket.getOutputStream().write(new byte[64]);
+
+      assertThat(socket.getInputStream().read()).isEqualTo(-1);
+    }
+  }
+
+  @Test
+  void questionThatNobodyAnswers_fails() throws Exception {
+    ClusterBus a = bus("secret", null);
+    ClusterBus b = bus("secret", null);
+    b.serve(Kind.VOTE, question -> CompletableFuture.failedFuture(new IOException("no votes")));
+
+    assertThatThrownBy(ask(a, b, Kind.VOTE, "")::get).hasMessageContaining("no votes");
+    assertThatThrownBy(ask(a, b, Kind.REPORT, "")::get).hasMessageContaining("not served");
+    b.close();
+    assertThatThrownBy(ask(a, b, Kind.HELLO, "")::get).hasCauseInstanceOf(IOException.class);
+  }
+
+  @Test
+  void tls_needsACertificateOfTheSameAuthority() throws Exception {
+    ClusterTls ours = tls("ours");
+    ClusterTls others = tls("others");
+
+    assertThat(text(ask(bus("s", ours), bus("s", ours), Kind.HELLO, "you").get()))
+        .isEqualTo("to you");
+    assertThatThrownBy(ask(bus("s", others), bus("s", ours), Kind.HELLO, "you")::get)
+        .hasCauseInstanceOf(IOException.class);
+    assertThatThrownBy(ask(bus("s", null), bus("s", ours), Kind.HELLO, "you")::get)
+        .hasCauseInstanceOf(IOException.class);
+  }
+
+  /** A certificate that is its own authority. */
+  private ClusterTls tls(String name) throws Exception {
+    Config.Builder config = Config.builder();
+    new Certificates(directory).directives(name).forEach(config::set);
+    return ClusterTls.of(new Settings(config.build()));
+  }
+}

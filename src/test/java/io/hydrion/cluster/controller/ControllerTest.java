@@ -1,0 +1,274 @@
+package io.hydrion.cluster.controller;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+/** What the leader decides when nodes come and go, one lease after the other. */
+class ControllerTest {
+  private static final long LEASE = 1_000_000_000;
+
+  private final Controller controller =
+      new Controller(new Controller.Rules(LEASE, 1, true, true, true), 0);
+  private final List<String> alive = new ArrayList<>();
+  private final Set<String> following = new HashSet<>();
+  private final Map<String, NodeInfo> infos = new HashMap<>();
+  private Topology topology = Topology.EMPTY;
+  private long now;
+
+  private void start(int first, int end) {
+    for (int i = first; i < end; i++) {
+      alive.add("node" + i);
+    }
+  }
+
+  /** Lets all nodes report, and does what is decided, for some leases. */
+  private void run(int leases) throws Exception {
+    for (int i = 0; i < 4 * leases; i++) {
+      now += LEASE / 4;
+      for (String id : alive) {
+        Set<String> inSync =
+            topology.replicas(id).stream()
+                .map(Node::id)
+                .filter(following::contains)
+                .collect(Collectors.toSet());
+        NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
+        controller.hear(
+            new Heartbeat(id, info, topology.epoch(), true, 100, inSync, false, false),
+            topology,
+            now,
+            now);
+      }
+      for (TopologyChange change : controller.decide(topology, now)) {
+        if (!(change instanceof TopologyChange.Promote promote)
+            || controller.mayPromote(promote.id(), false, topology, now)) {
+          topology = topology.with(change);
+        }
+      }
+    }
+  }
+
+  private long primaries() {
+    return topology.nodes().stream().filter(Node::isPrimary).count();
+  }
+
+  @Test
+  void joiningNodes_becomePrimariesAsSoonAsThereAreReplicasForThem() throws Exception {
+    start(0, 6);
+    run(10);
+    assertThat(primaries()).isEqualTo(3);
+    start(6, 7);
+    run(5);
+    assertThat(primaries()).as("the seventh is a second replica").isEqualTo(3);
+    start(7, 8);
+    run(5);
+    assertThat(primaries()).isEqualTo(4);
+    assertThat(topology.nodes())
+        .filteredOn(Node::isPrimary)
+        .allSatisfy(node -> assertThat(topology.replicas(node.id())).hasSize(1));
+  }
+
+  @Test
+  void nodeThatHasBeenForgotten_staysAway() throws Exception {
+    start(0, 3);
+    run(10);
+    String replica =
+        topology.nodes().stream().filter(node -> !node.isPrimary()).findFirst().orElseThrow().id();
+    topology = topology.with(new TopologyChange.Forget(replica));
+    run(5);
+    assertThat(topology.node(replica)).isNull();
+    topology =
+        topology.with(new TopologyChange.Join(replica, new NodeInfo(replica, 1, 2, "", "", 1)));
+    run(5);
+    assertThat(topology.node(replica)).isNotNull();
+  }
+
+  /** Forms a cluster of one primary, and returns its replica, which is in sync. */
+  private Node startPair() throws Exception {
+    start(0, 2);
+    following.addAll(alive);
+    run(5);
+    return topology.replicas(topology.owner(0).id()).getFirst();
+  }
+
+  private void wipe(Node node) {
+    alive.remove(node.id());
+    alive.add("new");
+    infos.put("new", node.info());
+  }
+
+  @Test
+  void wipedNode_isForgottenOnceItsDataIsNotNeeded_butMayReturn() throws Exception {
+    Node old = startPair();
+    wipe(old);
+    run(15);
+    assertThat(topology.node(old.id())).as("the only replica in sync").isNotNull();
+    assertThatThrownBy(() -> topology.with(new TopologyChange.Prune(old.id())))
+        .hasMessageContaining("not been replaced");
+
+    following.add("new");
+    run(2);
+    assertThat(topology.node(old.id())).isNull();
+
+    alive.add(old.id());
+    infos.put(old.id(), new NodeInfo("elsewhere", 1, 2, "", "", 1));
+    run(1);
+    assertThat(topology.node(old.id())).isNotNull();
+  }
+
+  @Test
+  void failedNode_staysWhileNobodyHasItsAddress_orItsPrimaryIsDown() throws Exception {
+    Node old = startPair();
+    following.clear();
+    alive.remove(old.id());
+    run(15);
+    alive.clear();
+    run(2);
+    wipe(old);
+    run(15);
+    assertThat(topology.node(old.id())).isNotNull();
+
+    alive.add(old.primary());
+    run(2);
+    assertThat(topology.node(old.id())).isNull();
+  }
+
+  @Test
+  void wipedPrimary_staysWhileItHasSlots() throws Exception {
+    start(0, 1);
+    run(5);
+    wipe(topology.owner(0));
+    infos.put("new", new NodeInfo("node0", 1, 2, "", "", 1, true)); // all nodes here claim data
+    run(15);
+    assertThat(topology.node("node0")).isNotNull();
+  }
+
+  @Test
+  void replicaWithNoFailover_neitherTakesOver_norIsEmptied() throws Exception {
+    Node replica = startPair();
+    Node primary = topology.owner(0);
+    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 2, "", "", 1, true));
+    alive.remove(primary.id());
+    run(10);
+    assertThat(topology.hasSlots(primary.id())).isTrue();
+    Heartbeat empty =
+        new Heartbeat(
+            primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
+    assertThat(controller.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
+
+    infos.clear();
+    run(2);
+    assertThat(topology.hasSlots(replica.id())).isTrue();
+  }
+
+  @Test
+  void removedVoter_staysUntilTheOthersHaveAMajority() throws Exception {
+    start(0, 3);
+    run(5);
+    Set<String> voters = Set.copyOf(alive);
+    String leader = topology.owner(0).id();
+    String removed = topology.replicas(leader).getFirst().id();
+    alive.retainAll(Set.of(leader, removed));
+    topology = topology.with(new TopologyChange.Forget(removed));
+    run(2);
+
+    voters = controller.voters(topology, voters, leader, now);
+    assertThat(voters).containsExactlyInAnyOrder(leader, removed);
+    assertThat(controller.voters(topology, voters, leader, now)).containsExactly(leader);
+  }
+
+  @Test
+  void replicaThatMayLackWrites_takesOverOnlyWhenNothingElseHelps() throws Exception {
+    start(0, 2);
+    run(10);
+    Node primary = topology.nodes().stream().filter(Node::isPrimary).findFirst().orElseThrow();
+    assertThat(topology.replicas(primary.id())).noneMatch(Node::isInSync);
+    alive.remove(primary.id());
+    run(2);
+    assertThat(topology.hasSlots(primary.id())).isTrue();
+    run(4);
+    assertThat(topology.hasSlots(primary.id())).isFalse();
+  }
+
+  @Test
+  void primaryThatRestartsEmpty_underANewLeader_leavesItsSlotsToItsReplica() throws Exception {
+    start(0, 2);
+    following.addAll(alive);
+    run(10);
+    Node primary = topology.owner(0);
+    Node replica = topology.replicas(primary.id()).getFirst();
+    Controller next = new Controller(new Controller.Rules(LEASE, 1, true, true, false), now);
+    Heartbeat empty =
+        new Heartbeat(
+            primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
+
+    assertThat(next.hear(empty, topology, now, now)).as("before the replica reports").isZero();
+    assertThat(next.decide(topology, now)).isEmpty();
+    next.hear(
+        new Heartbeat(
+            replica.id(), replica.info(), topology.epoch(), true, 100, Set.of(), false, false),
+        topology,
+        now,
+        now);
+
+    assertThat(next.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
+    assertThat(next.decide(topology, now))
+        .containsExactly(new TopologyChange.Promote(replica.id(), false));
+  }
+
+  @Test
+  void surplusReplicas_formANewShard_butTheOneInSyncStays() throws Exception {
+    controller.setRules(new Controller.Rules(LEASE, 3, true, true, true));
+    start(0, 4);
+    following.add("node3");
+    run(10);
+    assertThat(primaries()).isEqualTo(1);
+    for (String needed : List.of("node0", "node3")) {
+      assertThatThrownBy(() -> topology.with(new TopologyChange.Reassign(needed, null)))
+          .hasMessageContaining("not a spare");
+    }
+
+    controller.setRules(new Controller.Rules(LEASE, 1, true, true, true));
+    run(5);
+    assertThat(primaries()).isEqualTo(2);
+    assertThat(topology.replicas("node0")).map(Node::id).containsExactly("node3");
+  }
+
+  @Test
+  void drainedNode_getsTimeToLeave_beforeItBecomesAReplica() throws Exception {
+    controller.setRules(new Controller.Rules(LEASE, 0, true, true, true));
+    start(0, 2);
+    run(5);
+    infos.put("node1", new NodeInfo("node1", 1, 2, "", "", 0));
+    topology = topology.with(new TopologyChange.Assign(topology.slots("node1"), "node0", false));
+    run(10);
+    assertThat(topology.replicas("node0")).isEmpty();
+    run(30);
+    assertThat(topology.replicas("node0")).hasSize(1);
+  }
+
+  @Test
+  void voterThatHasLeft_losesItsVoteBeforeAnyMember() throws Exception {
+    start(0, 3);
+    run(5);
+    for (String gone : List.of("node1", "node2")) {
+      Topology smaller = topology.with(new TopologyChange.Forget(gone));
+      assertThat(controller.voters(smaller, new LinkedHashSet<>(alive), "node0", now))
+          .hasSize(2)
+          .doesNotContain(gone);
+    }
+  }
+}

@@ -1,0 +1,27 @@
+package io.hydrion.engine;
+
+import io.hydrion.execution.CommandExecutor;
+import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.persistence.lifecycle.SnapshotService;
+
+/** The parts of an engine that tests drive directly. */
+public final class EngineParts {
+  private EngineParts() {}
+
+  public static CommandExecutor executor(Engine engine) {
+    return engine.execution;
+  }
+
+  public static Eviction eviction(Engine engine) {
+    return engine.sources.eviction();
+  }
+
+  public static SnapshotService snapshots(Engine engine) {
+    return engine.persistence.snapshots();
+  }
+
+  public static ActiveExpiry expiry(Engine engine) {
+    return engine.expiry;
+  }
+}

@@ -1,0 +1,39 @@
+package io.hydrion.event.store;
+
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+/** Random work on a store, whose disk fails, loses power, or whose process is killed. */
+class EventStoreModelTest {
+  private static final int RUNS = Integer.getInteger("hydrion.event.runs", 100);
+  private static final long SEED = Long.getLong("hydrion.event.seed", 1);
+  private static final int LIVES = 4;
+
+  @Test
+  void randomWork_isAsTheModelSays() {
+    run(false, false);
+  }
+
+  @Test
+  void powerCutsAndKills_loseNothingThatWasPromised() {
+    run(true, false);
+  }
+
+  @Test
+  void failingDisk_losesNothingThatWasPromised() {
+    run(true, true);
+  }
+
+  private static void run(boolean hasCuts, boolean hasFaults) {
+    for (long seed = SEED; seed < SEED + RUNS; seed++) {
+      RandomWork work = new RandomWork(seed);
+      try {
+        for (int life = 1; life <= LIVES; life++) {
+          work.live(hasCuts, hasFaults && life < LIVES);
+        }
+      } catch (IOException | RuntimeException | AssertionError e) {
+        throw new AssertionError("seed " + seed + ", " + work, e);
+      }
+    }
+  }
+}

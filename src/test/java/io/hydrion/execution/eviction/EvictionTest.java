@@ -1,0 +1,154 @@
+package io.hydrion.execution.eviction;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.hydrion.engine.Commands;
+import io.hydrion.engine.Engine;
+import io.hydrion.engine.EngineParts;
+import io.hydrion.execution.Worker;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.store.Shard;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestClient;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** What is evicted, and for how long one call does so. */
+class EvictionTest {
+  private final ManualClock clock = new ManualClock();
+  private final Engine engine =
+      new Engine(
+          new Settings(Config.builder().set("shards", "1").build()),
+          Commands::all,
+          Map.of(),
+          clock,
+          new SplittableRandom(1));
+  private final TestClient client = new TestClient(engine);
+  private final Worker worker = engine.backend().newWorker();
+
+  @AfterEach
+  void stop() {
+    engine.close();
+  }
+
+  private void limitToOneByteLess() {
+    client.call(
+        "CONFIG", "SET", "maxmemory", Long.toString(engine.environment().budget().used() - 1));
+  }
+
+  @Test
+  void keyThatWasPersistedSinceItWasLookedAt_isNotEvictedByAVolatilePolicy() {
+    client.call("CONFIG", "SET", "maxmemory-policy", "volatile-ttl");
+    for (int i = 0; i < 20; i++) {
+      client.call("SET", "k" + i, "x".repeat(1000), "EX", "1000");
+    }
+    limitToOneByteLess();
+    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
+    assertThat(client.call("DBSIZE")).isEqualTo(19L);
+    client.call("CONFIG", "SET", "maxmemory", "0");
+    for (int i = 0; i < 20; i++) {
+      client.call("PERSIST", "k" + i);
+    }
+    limitToOneByteLess();
+    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isFalse();
+    assertThat(client.call("DBSIZE")).isEqualTo(19L);
+  }
+
+  @Test
+  void timeLimit_growsWithTheTenacity() {
+    assertThat(Eviction.timeLimitNs(0)).isZero();
+    assertThat(Eviction.timeLimitNs(10)).isEqualTo(500_000);
+    assertThat(Eviction.timeLimitNs(11)).isEqualTo(575_000);
+    assertThat(Eviction.timeLimitNs(100)).isEqualTo(Long.MAX_VALUE);
+  }
+
+  @Test
+  void idleTime_isThatOfTheEviction() {
+    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory-samples", "64");
+    client.call("SET", "old", "x".repeat(1000));
+    clock.advanceMillis(100_000); // the worker's own clock still shows the beginning
+    client.call("SET", "new", "x".repeat(1000));
+    limitToOneByteLess();
+    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
+    assertThat(client.call("EXISTS", "old")).isEqualTo(0L);
+    assertThat(client.call("EXISTS", "new")).isEqualTo(1L);
+  }
+
+  private static void fill(TestClient with, String prefix, int keys) {
+    for (int i = 0; i < keys; i++) {
+      assertThat(with.call("SET", prefix + i, "x".repeat(1000))).isEqualTo("OK");
+    }
+  }
+
+  @Test
+  void transientMemory_displacesFewKeys_andResidentMemoryCountsInFull() {
+    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "20mb");
+    engine.environment().budget().register(Part.QUERIES, () -> 100 << 20);
+    engine.environment().budget().refresh();
+    fill(client, "k", 22_000);
+    assertThat(engine.environment().keyspace().memory()).isBetween(18L << 20, 20L << 20);
+    assertThat(client.call("MEMORY", "STATS").toString())
+        .contains("budget.queries, " + (100 << 20));
+    engine.environment().budget().register(Part.BACKLOG, () -> 10 << 20);
+    engine.environment().budget().refresh();
+    assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
+    assertThat(engine.environment().keyspace().memory()).isBetween(8L << 20, 10L << 20);
+  }
+
+  @Test
+  void coldKeysUnderOneHashTag_goBeforeHotKeysElsewhere() {
+    try (Engine sharded = TestClient.newEngine(clock)) {
+      TestClient other = new TestClient(sharded);
+      fill(other, "{cold}", 10_000);
+      clock.advanceMillis(100_000);
+      fill(other, "hot", 200);
+      other.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "11mb");
+      fill(other, "{cold}new", 4000);
+      assertThat(EngineParts.eviction(sharded).evictedKeys()).isGreaterThan(2000);
+      assertThat((List<?>) other.call("KEYS", "hot*")).hasSizeGreaterThan(190);
+    }
+  }
+
+  @Test
+  void shardThatIsHeld_doesNotStopEvictionInOthers() throws Exception {
+    try (Engine sharded = TestClient.newEngine(clock)) {
+      TestClient other = new TestClient(sharded);
+      other.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "5mb");
+      fill(other, "k", 4000);
+      Shard held = sharded.environment().keyspace().shard(0);
+      held.lock();
+      try {
+        CompletableFuture.runAsync(() -> fill(other, "{a}", 3000)).get(60, TimeUnit.SECONDS);
+      } finally {
+        held.unlock();
+      }
+      assertThat(EngineParts.eviction(sharded).evictedKeys()).isGreaterThan(1000);
+    }
+  }
+
+  @Test
+  void scripts_mayWriteToAFullCache() {
+    client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "2mb");
+    fill(client, "k", 3000);
+    String[][] calls = new String[200][];
+    for (int i = 0; i < calls.length; i++) {
+      calls[i] =
+          new String[] {
+            "EVAL",
+            (i % 2 == 0 ? "" : "#!lua\n") + "return redis.call('SET', KEYS[1], ARGV[1])",
+            "1",
+            "s" + i,
+            "x".repeat(20_000)
+          };
+    }
+    assertThat(client.pipeline(calls)).hasSize(calls.length).containsOnly("OK");
+    assertThat(engine.environment().keyspace().memory()).isLessThan(2_200_000);
+  }
+}

@@ -1,0 +1,80 @@
+package io.hydrion.persistence.lifecycle;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.engine.Engine;
+import io.hydrion.persistence.snapshot.Snapshot;
+import io.hydrion.store.Keyspace;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.RandomCommands;
+import io.hydrion.testing.SnapshotFiles;
+import io.hydrion.testing.TestClient;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Snapshots that are made at the same time: each has the keys of its own moment. */
+class SeveralSnapshotsTest {
+  private static final int ROUNDS = 6;
+  private static final int COMMANDS = 400;
+
+  @TempDir Path directory;
+
+  private final ManualClock clock = new ManualClock();
+  private final Engine engine = TestClient.newEngine(clock);
+
+  @Test
+  void eachHasTheKeysOfItsMoment() {
+    SnapshotFiles files = new SnapshotFiles(engine, directory);
+    long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+    System.out.println("SeveralSnapshotsTest seed " + seed);
+    SplittableRandom random = new SplittableRandom(seed);
+    RandomCommands commands = new RandomCommands(random.split(), true);
+    TestClient client = new TestClient(engine);
+    for (int round = 0; round < ROUNDS; round++) {
+      List<Path> atOnce = new ArrayList<>();
+      List<CompletableFuture<Path>> meanwhile = new ArrayList<>();
+      for (int i = 0; i < Keyspace.SNAPSHOTS_MAX - 1; i++) {
+        change(client, commands, COMMANDS);
+        String name = round + "-" + i;
+        atOnce.add(files.write(files.begin(), name + "-at-once"));
+        Snapshot slow = files.begin();
+        slow.delayKeys(() -> 200);
+        meanwhile.add(CompletableFuture.supplyAsync(() -> files.write(slow, name)));
+        change(client, commands, random.nextInt(COMMANDS / 4));
+      }
+      change(client, commands, COMMANDS);
+      for (int i = 0; i < meanwhile.size(); i++) {
+        assertThat(files.digest(meanwhile.get(i).join()))
+            .as("round %d, snapshot %d, seed %d", round, i, seed)
+            .isEqualTo(files.digest(atOnce.get(i)));
+      }
+    }
+    engine.close();
+  }
+
+  private static void change(TestClient client, RandomCommands commands, int count) {
+    for (int i = 0; i < count; i++) {
+      client.call(i % 6 == 0 ? commands.of(RandomCommands.ARRAY_FORMS) : commands.next());
+    }
+  }
+
+  @Test
+  void moreThanThereIsRoomFor_areRefused() {
+    SnapshotFiles files = new SnapshotFiles(engine, directory);
+    List<Snapshot> all = new ArrayList<>();
+    for (int i = 0; i < Keyspace.SNAPSHOTS_MAX; i++) {
+      all.add(files.begin());
+    }
+    assertThat(Snapshot.begin(engine.environment().keyspace(), true, SnapshotFiles.USAGE, () -> {}))
+        .isNull();
+    all.get(2).drop();
+    Snapshot next = files.begin();
+    next.drop();
+    engine.close();
+  }
+}

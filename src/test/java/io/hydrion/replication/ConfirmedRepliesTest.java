@@ -1,0 +1,219 @@
+package io.hydrion.replication;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.session.PendingReplies;
+import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.LogLines;
+import io.hydrion.testing.RawSocket;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** With min-replicas-sync, a reply to a write means that replicas have it. */
+class ConfirmedRepliesTest {
+  private static final int WAIT_MILLIS = 20_000;
+  private static final Duration PATIENCE = Duration.ofMillis(WAIT_MILLIS);
+  private static final String ERROR = "-" + PendingReplies.ERROR + "\r\n";
+
+  @TempDir Path directory;
+
+  private Hydrion server;
+
+  @AfterEach
+  void stop() {
+    server.close();
+  }
+
+  private void start(String... settings) {
+    server = Hydrion.start(KeptServers.config(directory, settings));
+  }
+
+  private static String field(RawSocket client, String name) throws IOException {
+    String all = client.call("INFO", "replication");
+    int at = all.indexOf("\r\n" + name + ":") + name.length() + 3;
+    return all.substring(at, all.indexOf('\r', at));
+  }
+
+  @Test
+  void writes_waitForReplica_readsDoNot() throws IOException {
+    start("min-replicas-sync", "1");
+    try (FakeReplica replica = FakeReplica.connected(server.port());
+        RawSocket client = new RawSocket(server.port());
+        RawSocket blocked = new RawSocket(server.port());
+        RawSocket other = new RawSocket(server.port())) {
+      client.send("SET", "a", "1");
+      client.send("MULTI");
+      client.send("INCR", "a");
+      client.send("EXEC");
+      client.send("EVAL", "return redis.call('INCR', KEYS[1])", "1", "a");
+      client.send("GET", "a");
+      await().atMost(PATIENCE).until(() -> other.call("GET", "a").equals("$1\r\n3\r\n"));
+      blocked.send("BLPOP", "list", "0");
+      await().atMost(PATIENCE).until(() -> other.call("CLIENT", "LIST").contains("cmd=blpop"));
+      client.send("RPUSH", "list", "b");
+      await().atMost(PATIENCE).until(() -> !other.call("CLIENT", "LIST").contains("flags=b"));
+      assertThat(client.reply(0)).isNull();
+      assertThat(blocked.reply(0)).isNull();
+
+      replica.acknowledge(field(other, "master_repl_offset"));
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("+OK\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("+OK\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("+QUEUED\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("*1\r\n:2\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo(":3\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("$1\r\n3\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo(":1\r\n");
+      assertThat(blocked.reply(WAIT_MILLIS)).isEqualTo("*2\r\n$4\r\nlist\r\n$1\r\nb\r\n");
+    }
+  }
+
+  @Test
+  void writesThatNobodyConfirms_areErrors_readsAreNot() throws IOException {
+    start("min-replicas-sync", "1", "min-replicas-sync-timeout", "1");
+    try (RawSocket client = new RawSocket(server.port())) {
+      client.send("SET", "a", "1");
+      client.send("GET", "a");
+      client.send("INCR", "a");
+      client.send("INCR", "a");
+      client.send("GET", "a");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo(ERROR);
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("$1\r\n1\r\n");
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo(ERROR);
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo(ERROR);
+      assertThat(client.reply(WAIT_MILLIS)).isEqualTo("$1\r\n3\r\n");
+
+      client.send("INCR", "a");
+      client.send("QUIT");
+      assertThat(client.rest()).isEqualTo(ERROR + "+OK\r\n");
+    }
+  }
+
+  /** Far more replies wait than a connection may hold: its commands pause. */
+  @Test
+  void manyWrites_allGetTheirReply() throws IOException {
+    start("min-replicas-sync", "1");
+    int count = 5000;
+    try (FakeReplica replica = FakeReplica.connected(server.port());
+        RawSocket client = new RawSocket(server.port());
+        RawSocket other = new RawSocket(server.port())) {
+      CompletableFuture<Void> writing =
+          CompletableFuture.runAsync(
+              () -> {
+                for (int i = 0; i < count; i++) { // each is a read of its own, or nearly so
+                  client.send("INCR", "a");
+                }
+              });
+      for (int i = 1; i <= count; i++) {
+        String reply = client.reply(1);
+        while (reply == null) {
+          replica.acknowledge(field(other, "master_repl_offset"));
+          reply = client.reply(1);
+        }
+        assertThat(reply).isEqualTo(":" + i + "\r\n");
+      }
+      writing.join();
+    }
+  }
+
+  @Test
+  void callersInTheProcess_waitToo() throws Exception {
+    start("min-replicas-sync", "1");
+    byte[] key = {'k'};
+    try (FakeReplica replica = FakeReplica.connected(server.port());
+        RawSocket other = new RawSocket(server.port())) {
+      CompletableFuture<String> command =
+          CompletableFuture.supplyAsync(
+              () -> KeptServers.run(server.client(), "SET", "a", "1"), Thread::startVirtualThread);
+      CompletableFuture<Void> direct =
+          CompletableFuture.runAsync(
+              () -> server.store().set(key, key), Thread::startVirtualThread);
+      await().atMost(PATIENCE).until(() -> other.call("EXISTS", "a", "k").equals(":2\r\n"));
+      assertThat(command).isNotDone();
+      assertThat(direct).isNotDone();
+      replica.acknowledge(field(other, "master_repl_offset"));
+      assertThat(command.get()).isEqualTo("OK");
+      assertThat(direct.get()).isNull();
+    }
+    set("min-replicas-sync-timeout", "1");
+    assertThatThrownBy(() -> server.store().set(key, key))
+        .isInstanceOf(UncheckedIOException.class)
+        .hasMessageContaining("UNCONFIRMED");
+    assertThat(KeptServers.run(server.client(), "SET", "a", "1")).startsWith("-UNCONFIRMED");
+  }
+
+  /** Replicas may still confirm something when the threads of other clients have ended. */
+  @Test
+  void closing_whileClientsWait_isNoFailure() throws Exception {
+    try (LogLines log = new LogLines("io.hydrion.execution.CommandExecutor")) {
+      for (int round = 0; round < 10; round++) {
+        start("io-threads", "4");
+        List<RawSocket> clients = new ArrayList<>();
+        try (FakeReplica replica = FakeReplica.connected(server.port())) {
+          for (int i = 0; i < 8; i++) {
+            RawSocket client = new RawSocket(server.port());
+            clients.add(client);
+            assertThat(client.call("SET", "a", "1")).isEqualTo("+OK\r\n");
+            client.send("WAIT", "1", "0");
+          }
+          CompletableFuture<Void> closing = CompletableFuture.runAsync(server::close);
+          replica.acknowledge("1000000000");
+          closing.join();
+        }
+        for (RawSocket client : clients) {
+          client.close();
+        }
+      }
+      assertThat(log.lines()).isEmpty();
+    }
+  }
+
+  private void set(String setting, String value) throws IOException {
+    try (RawSocket client = new RawSocket(server.port())) {
+      assertThat(client.call("CONFIG", "SET", setting, value)).isEqualTo("+OK\r\n");
+    }
+  }
+
+  /** Whatever has been acknowledged is in the replica's log, as far as a kill -9 is concerned. */
+  @ParameterizedTest
+  @ValueSource(strings = {"everysec", "always"})
+  void killedReplica_hasWhatWasAcknowledged(String policy) throws IOException {
+    start("min-replicas-sync", "1");
+    Path own = Files.createDirectories(directory.resolve("own"));
+    Path killed = directory.resolve("killed");
+    String[] settings = {"appendonly", "yes", "appendfsync", policy};
+    String[] asReplica = {"replicaof", "127.0.0.1 " + server.port()};
+    try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
+        RawSocket there = new RawSocket(replica.port());
+        RawSocket client = new RawSocket(server.port())) {
+      await().atMost(PATIENCE).until(() -> field(there, "master_link_status").equals("up"));
+      assertThat(client.call("SET", "a", "1")).isEqualTo("+OK\r\n");
+      assertThat(client.call("WAITAOF", "0", "1", "" + WAIT_MILLIS)).endsWith(":1\r\n");
+      for (int i = 0; i < 200; i++) {
+        assertThat(client.call("INCR", "a")).startsWith(":");
+      }
+      try (Stream<Path> all = Files.walk(own)) {
+        for (Path path : all.toList()) {
+          Files.copy(path, killed.resolve(own.relativize(path)));
+        }
+      }
+    }
+    try (Hydrion replica = Hydrion.start(KeptServers.config(killed, settings))) {
+      assertThat(KeptServers.run(replica.client(), "GET", "a")).isEqualTo("201");
+    }
+  }
+}

@@ -1,0 +1,43 @@
+package io.hydrion.replication;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.engine.Engine;
+import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestClient;
+import io.hydrion.util.io.FileDisk;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** For how long a primary keeps what its replicas may lack. */
+class ReplicationHistoryTest {
+  private static final String ID = "0123456789012345678901234567890123456789";
+  private static final long TTL_MILLIS = 3_600_000; // repl-backlog-ttl
+
+  @TempDir Path directory;
+
+  @Test
+  void restoredStream_isKeptUntilReplicasHaveBeenAwayForLong() {
+    ManualClock clock = new ManualClock();
+    try (Engine engine = TestClient.newEngine(clock)) {
+      ReplicationHistory history = engine.backend().replication().history();
+      Replicas replicas = engine.backend().replication().replicas();
+      BacklogFile none = new BacklogFile(new FileDisk(), directory.resolve("none"));
+      history.restore(new RdbFileWriter.Replication(0, ID, 5), true, none);
+      replicas.check(true);
+      assertThat(history.openFor(ID, 5)).isNotNull();
+
+      clock.advanceMillis(TTL_MILLIS);
+      replicas.check(true);
+      assertThat(history.isKept()).isTrue();
+
+      String id = history.ids().id();
+      clock.advanceMillis(1);
+      replicas.check(true);
+      assertThat(history.isKept()).isFalse();
+      assertThat(history.ids().id()).isNotEqualTo(id);
+    }
+  }
+}

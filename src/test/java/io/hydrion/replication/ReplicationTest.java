@@ -1,0 +1,684 @@
+package io.hydrion.replication;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.persistence.lifecycle.ReplayedLogTest;
+import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.RandomCommands;
+import io.hydrion.testing.RawReply;
+import io.hydrion.testing.RawSocket;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestEffort;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.TreeSet;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.awaitility.core.ConditionFactory;
+import org.awaitility.core.ConditionTimeoutException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Primaries and replicas of several makes have the same keys after random commands of all types,
+ * transactions and scripts, whatever happens to their connections.
+ */
+public class ReplicationTest {
+  private static final int COMMANDS = TestEffort.times(200);
+  private static final Duration PATIENCE = Duration.ofSeconds(20);
+  private static final String OWN = "hydrion";
+  private static final int DATABASES = 16;
+
+  /**
+   * Redis creates the key of a BITFIELD that fails, and does not tell its replicas. Valkey reads no
+   * hexadecimal weights.
+   */
+  private static final List<String> NOT_ALIKE = List.of("FAIL", "0x10");
+
+  @TempDir Path directory;
+
+  private final long seed = Long.getLong("hydrion.test.seed", System.nanoTime());
+  private final SplittableRandom random = new SplittableRandom(seed);
+  private final List<AutoCloseable> servers = new ArrayList<>();
+
+  /** Redis 7.0 prints scores with more digits, so its digests of sorted sets differ. */
+  private boolean hasOtherDigests;
+
+  @BeforeEach
+  void tellSeed() {
+    System.out.println("ReplicationTest seed " + seed);
+  }
+
+  @AfterEach
+  void stop() throws Exception {
+    for (AutoCloseable server : servers.reversed()) {
+      server.close();
+    }
+  }
+
+  /** Starts a server of a make on a free port, which is returned. */
+  private int start(String make, String... settings) throws Exception {
+    Path own = Files.createDirectories(directory.resolve(make + servers.size()));
+    if (make.equals(OWN)) {
+      Hydrion server = Hydrion.start(KeptServers.config(own, settings));
+      servers.add(server);
+      return server.port();
+    }
+    assumeTrue(RealRedis.isInstalled(make), make + " is not installed");
+
+    int port = RealRedis.freePort();
+    List<String> arguments = new ArrayList<>();
+    arguments.addAll(List.of("--port", "" + port, "--bind", "127.0.0.1", "--save", ""));
+    arguments.addAll(List.of("--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0"));
+    arguments.addAll(List.of("--hz", "100", "--shutdown-timeout", "0"));
+    for (int i = 0; i < settings.length; i += 2) {
+      arguments.addAll(List.of("--" + settings[i], settings[i + 1]));
+    }
+    RealRedis server = RealRedis.startProgram(make, own, port, arguments.toArray(String[]::new));
+    servers.add(server);
+    hasOtherDigests |= !make.equals(RealRedis.VALKEY) && !server.isReference();
+    return port;
+  }
+
+  private void change(RawSocket client, int commands) throws IOException {
+    RandomCommands known = new RandomCommands(random.split(), true);
+    for (int i = 0; i < commands; i++) {
+      String[] words = random.nextBoolean() ? known.next() : known.of(ReplayedLogTest.FORMS);
+      if (Collections.disjoint(List.of(words), NOT_ALIKE)) {
+        assertThat(client.call(random.nextInt(10) == 0 ? inScript(words) : words))
+            .isNotEqualTo(RawSocket.CLOSED);
+      }
+    }
+    client.call("EXEC");
+  }
+
+  /** A script that changes two keys besides. */
+  private static String[] inScript(String[] words) {
+    List<String> call = new ArrayList<>();
+    call.add("EVAL");
+    call.add(
+        "redis.call('INCR', '{a}one') redis.pcall(unpack(ARGV)) return redis.call('INCR', 'two')");
+    call.add("0");
+    call.addAll(List.of(words));
+    return call.toArray(String[]::new);
+  }
+
+  /** Waits for a condition, and looks often. */
+  public static ConditionFactory soon() {
+    return await().atMost(PATIENCE).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(10));
+  }
+
+  private static String digest(RawSocket server) throws IOException {
+    return server.call("DEBUG", "DIGEST");
+  }
+
+  private void awaitSame(RawSocket one, RawSocket other) throws IOException {
+    try {
+      soon()
+          .until(
+              () ->
+                  hasOtherDigests
+                      ? difference(one, other).isEmpty()
+                      : digest(one).equals(digest(other)));
+    } catch (ConditionTimeoutException e) {
+      throw new AssertionError("seed " + seed + difference(one, other), e);
+    }
+  }
+
+  /** The keys that are not the same on both servers. */
+  private static String difference(RawSocket one, RawSocket other) throws IOException {
+    StringBuilder all = new StringBuilder();
+    for (int db = 0; db < DATABASES; db++) {
+      one.call("SELECT", "" + db);
+      other.call("SELECT", "" + db);
+      TreeSet<String> keys = new TreeSet<>(RawReply.elements(one.call("KEYS", "*")));
+      keys.addAll(RawReply.elements(other.call("KEYS", "*")));
+      for (String bulk : keys) {
+        String key = bulk.substring(bulk.indexOf('\n') + 1, bulk.length() - 2);
+        String is = contents(one, key);
+        String was = contents(other, key);
+        if (!is.equals(was)) {
+          all.append("\n").append(db).append(' ').append(key).append(RawReply.contrast(is, was));
+        }
+      }
+    }
+    return all.toString();
+  }
+
+  private static String contents(RawSocket server, String key) throws IOException {
+    String type = server.call("TYPE", key);
+    String value =
+        type.startsWith("+zset") ? scores(server, key) : server.call("DEBUG", "DIGEST-VALUE", key);
+    return value + server.call("PEXPIRETIME", key) + type;
+  }
+
+  private static String scores(RawSocket server, String key) throws IOException {
+    List<String> all =
+        new ArrayList<>(RawReply.elements(server.call("ZRANGE", key, "0", "-1", "WITHSCORES")));
+    for (int i = 1; i < all.size(); i += 2) {
+      String score = all.get(i).substring(all.get(i).indexOf('\n')).replace("inf", "Infinity");
+      all.set(i, Double.toString(Double.parseDouble(score) + 0.0)); // -0 is 0
+    }
+    return all.toString();
+  }
+
+  static String info(RawSocket server, String field) throws IOException {
+    return info(server, "replication", field);
+  }
+
+  static String info(RawSocket server, String section, String field) throws IOException {
+    String all = server.call("INFO", section);
+    int at = all.indexOf("\r\n" + field + ":") + field.length() + 3;
+    return all.substring(at, all.indexOf('\r', at));
+  }
+
+  static void awaitLink(RawSocket replica) {
+    soon().until(() -> info(replica, "master_link_status").equals("up"));
+  }
+
+  static void follow(RawSocket replica, int primaryPort) throws IOException {
+    assertThat(replica.call("REPLICAOF", "127.0.0.1", "" + primaryPort)).startsWith("+OK");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "hydrion, hydrion",
+    "redis-server, hydrion",
+    "valkey-server, hydrion",
+    "system-redis, hydrion",
+    "hydrion, system-redis",
+    "hydrion, redis-server",
+    "hydrion, valkey-server"
+  })
+  void replica_hasTheSameKeys(String primaryMake, String replicaMake) throws Exception {
+    int primaryPort = start(primaryMake);
+    int replicaPort = start(replicaMake);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort);
+        RawSocket client = new RawSocket(primaryPort)) {
+      change(client, COMMANDS);
+      follow(replica, primaryPort);
+      change(client, COMMANDS);
+      awaitLink(replica);
+      awaitSame(primary, replica);
+      for (int i = 0; i < TestEffort.times(1); i++) {
+        change(client, COMMANDS / 4);
+        assertThat(primary.call("CLIENT", "KILL", "TYPE", "replica")).isEqualTo(":1\r\n");
+        change(client, COMMANDS / 4);
+        soon().until(() -> info(primary, "connected_slaves").equals("1"));
+        awaitLink(replica);
+      }
+      awaitSame(primary, replica);
+      assertThat(replica.call("SET", "a", "1")).startsWith("-READONLY");
+      assertThat(replica.call("HELLO")).contains("\r\nrole\r\n$7\r\nreplica\r\n");
+
+      assertThat(replica.call("REPLICAOF", "NO", "ONE")).startsWith("+OK");
+      assertThat(replica.call("SET", "a", "1")).startsWith("+OK");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "hydrion, hydrion, hydrion",
+    "system-redis, hydrion, valkey-server",
+    "hydrion, redis-server, hydrion"
+  })
+  void chainedReplica_followsThroughTheMiddle(
+      String primaryMake, String middleMake, String lastMake) throws Exception {
+    int primaryPort = start(primaryMake);
+    int middlePort = start(middleMake, "appendonly", "yes");
+    int lastPort = start(lastMake);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket middle = new RawSocket(middlePort);
+        RawSocket last = new RawSocket(lastPort)) {
+      follow(middle, primaryPort);
+      awaitLink(middle);
+      follow(last, middlePort);
+      change(primary, COMMANDS);
+      awaitLink(last);
+      change(primary, COMMANDS);
+      awaitSame(primary, last);
+
+      // The middle takes over: the last server goes on with it, and needs no copy.
+      long copies = Long.parseLong(info(middle, "stats", "sync_full"));
+      assertThat(middle.call("REPLICAOF", "NO", "ONE")).startsWith("+OK");
+      change(middle, COMMANDS);
+      awaitLink(last);
+      awaitSame(middle, last);
+      assertThat(info(middle, "stats", "sync_full")).isEqualTo(Long.toString(copies));
+      assertThat(info(last, "master_replid")).isEqualTo(info(middle, "master_replid"));
+
+      // So does the old primary, unless it has gone on alone.
+      follow(primary, middlePort);
+      awaitLink(primary);
+      awaitSame(middle, primary);
+    }
+  }
+
+  @Test
+  void replicaThatWasAwayForLong_getsWhatItLacks() throws Exception {
+    int primaryPort = start(OWN, "repl-backlog-size", "16kb");
+    int replicaPort = start(OWN);
+    String large = "x".repeat(1 << 20);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      follow(replica, RealRedis.freePort()); // where nobody is
+      soon().until(() -> info(primary, "connected_slaves").equals("0"));
+      for (int i = 0; i < 8; i++) {
+        assertThat(primary.call("SET", "" + i, large)).startsWith("+OK");
+        change(primary, COMMANDS / 20);
+      }
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      awaitSame(primary, replica);
+      assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"hydrion", "redis-server"})
+  void keysOfAWritableReplica_expireThere(String make) throws Exception {
+    int primaryPort = start(OWN);
+    int replicaPort = start(make, "replica-read-only", "no");
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      primary.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+      primary.call("SET", "theirs", "1", "PX", "1");
+      soon().until(() -> replica.call("DBSIZE").equals(":1\r\n"));
+      replica.call("SET", "own", "1", "PX", "1");
+      replica.call("EVAL", "redis.call('SET', KEYS[1], '1', 'PX', '50')", "1", "scripted");
+      replica.call("HSET", "hash", "a", "1");
+      replica.call("PEXPIRE", "hash", "1");
+      replica.call("SET", "lasting", "1");
+      soon().until(() -> replica.call("DBSIZE").equals(":2\r\n"));
+      assertThat(replica.call("EXISTS", "theirs", "lasting")).isEqualTo(":1\r\n");
+    }
+  }
+
+  @Test
+  void transaction_isSeenAsAWhole() throws Exception {
+    int primaryPort = start(OWN);
+    int replicaPort = start(OWN);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(replicaPort)) {
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      for (int i = 0; i < COMMANDS; i++) {
+        primary.send("MULTI");
+        primary.send("INCR", "one");
+        primary.send("INCR", "other");
+        primary.send("EXEC");
+        String seen = replica.call("MGET", "one", "other");
+        List<String> values = RawReply.elements(seen);
+        assertThat(values.get(0)).as(seen).isEqualTo(values.get(1));
+      }
+    }
+  }
+
+  /** How a server keeps its keys. */
+  private static String[] kept(String how) throws IOException {
+    return how.equals("snapshot")
+        ? new String[] {"port", "" + RealRedis.freePort(), "save", "3600 1"}
+        : new String[] {"port", "" + RealRedis.freePort(), "appendonly", "yes", "log-format", how};
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"snapshot", "aof", "wal"})
+  void restartedReplica_needsNoNewCopy(String how) throws Exception {
+    int primaryPort = start(OWN);
+    Path own = Files.createDirectories(directory.resolve("restarted"));
+    String[] settings = kept(how);
+    try (RawSocket primary = new RawSocket(primaryPort)) {
+      try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings));
+          RawSocket client = new RawSocket(replica.port())) {
+        follow(client, primaryPort);
+        awaitLink(client);
+        change(primary, COMMANDS);
+        assertThat(primary.call("SELECT", "5")).startsWith("+OK");
+        assertThat(primary.call("SET", "before", "1")).startsWith("+OK");
+        awaitSame(primary, client);
+      }
+      assertThat(primary.call("SET", "after", "1")).startsWith("+OK"); // the stream has selected 5
+      change(primary, COMMANDS);
+      String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort};
+      try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
+          RawSocket client = new RawSocket(replica.port())) {
+        awaitLink(client);
+        awaitSame(primary, client);
+        assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"snapshot", "aof", "wal"})
+  void restartedPrimary_copiesNothing(String how) throws Exception {
+    int replicaPort = start(OWN);
+    Path own = Files.createDirectories(directory.resolve("restarted"));
+    String[] settings = kept(how);
+    try (RawSocket replica = new RawSocket(replicaPort)) {
+      for (int round = 0; round < 3; round++) {
+        try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings));
+            RawSocket client = new RawSocket(primary.port())) {
+          follow(replica, primary.port());
+          awaitLink(replica);
+          client.call("INCR", "brief"); // has expired meanwhile, here and there
+          change(client, COMMANDS);
+          awaitSame(client, replica);
+          assertThat(info(client, "stats", "sync_full")).isEqualTo(round == 0 ? "1" : "0");
+          client.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+          client.call("SET", "brief", "100", "PX", "1");
+          assertThat(client.call("WAIT", "1", "20000")).isEqualTo(":1\r\n");
+        }
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"snapshot", "aof", "wal"})
+  void restartedPrimary_sendsWhatReplicaLacks(String how) throws Exception {
+    int replicaPort = start(OWN);
+    Path own = Files.createDirectories(directory.resolve("restarted"));
+    String[] settings = kept(how);
+    String[] more = {"repl-backlog-size", "64mb"};
+    try (RawSocket replica = new RawSocket(replicaPort)) {
+      try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings, more));
+          RawSocket client = new RawSocket(primary.port())) {
+        follow(replica, primary.port());
+        awaitLink(replica);
+        follow(replica, RealRedis.freePort()); // where nobody is
+        change(client, COMMANDS);
+      }
+      try (Hydrion primary = Hydrion.start(KeptServers.config(own, settings, more));
+          RawSocket client = new RawSocket(primary.port())) {
+        change(client, COMMANDS);
+        follow(replica, primary.port());
+        awaitLink(replica);
+        awaitSame(client, replica);
+        assertThat(info(client, "stats", "sync_full")).isEqualTo("0");
+      }
+    }
+  }
+
+  /** The log is begun anew with each copy, also when the next one follows at once. */
+  @Test
+  void replicaThatLeavesItsPrimary_keepsItsLog() throws Exception {
+    int[] primaries = {start(OWN), start(OWN)};
+    int replicaPort = start(OWN, "appendonly", "yes");
+    try (RawSocket replica = new RawSocket(replicaPort)) {
+      String stream = info(replica, "replication", "master_replid");
+      for (int round = 0; round < TestEffort.times(8); round++) {
+        String old = stream;
+        follow(replica, primaries[round % 2]);
+        await()
+            .pollDelay(Duration.ZERO)
+            .pollInterval(Duration.ofNanos(100_000))
+            .until(() -> !info(replica, "replication", "master_replid").equals(old));
+        stream = info(replica, "replication", "master_replid");
+      }
+      awaitLink(replica);
+      assertThat(info(replica, "persistence", "aof_enabled")).isEqualTo("1");
+    }
+  }
+
+  /** Copies the files of a running server: what is left when it is killed. */
+  private static void copy(Path from, Path to) throws IOException {
+    try (Stream<Path> all = Files.walk(from)) {
+      for (Path path : all.toList()) {
+        Files.copy(path, to.resolve(from.relativize(path)));
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  void killedReplica_getsWhatItLacks(String how) throws Exception {
+    int primaryPort = start(OWN);
+    Path own = Files.createDirectories(directory.resolve("own"));
+    Path killed = directory.resolve("killed");
+    String[] settings = kept(how);
+    String[] asReplica = {"replicaof", "127.0.0.1 " + primaryPort, "appendfsync", "always"};
+    try (RawSocket primary = new RawSocket(primaryPort)) {
+      for (int round = 0; round < 2; round++) { // the second log begins with the place of the first
+        try (Hydrion replica = Hydrion.start(KeptServers.config(own, settings, asReplica));
+            RawSocket client = new RawSocket(replica.port())) {
+          awaitLink(client);
+          change(primary, COMMANDS);
+          awaitSame(primary, client);
+          primary.call("SELECT", "5");
+          primary.call("INCR", "once");
+          assertThat(primary.call("WAITAOF", "0", "1", "20000")).endsWith(":1\r\n");
+          if (round == 1) {
+            copy(own, killed);
+          }
+        }
+      }
+      primary.call("INCR", "once"); // the stream has selected 5
+      try (Hydrion replica = Hydrion.start(KeptServers.config(killed, settings, asReplica));
+          RawSocket client = new RawSocket(replica.port())) {
+        awaitLink(client);
+        awaitSame(primary, client);
+        assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"hydrion", "redis-server", "valkey-server"})
+  void failover_swapsTheRoles(String make) throws Exception {
+    int firstPort = start(OWN);
+    int otherPort = start(make);
+    try (RawSocket first = new RawSocket(firstPort);
+        RawSocket other = new RawSocket(otherPort)) {
+      assertThat(first.call("FAILOVER")).startsWith("-ERR FAILOVER requires connected replicas.");
+      follow(other, firstPort);
+      awaitLink(other);
+      change(first, COMMANDS);
+
+      assertThat(first.call("FAILOVER", "TO", "127.0.0.1", "" + otherPort)).startsWith("+OK");
+      soon().until(() -> info(other, "role").equals("master"));
+      awaitLink(first);
+      assertThat(first.call("SET", "a", "1")).startsWith("-READONLY");
+      change(other, COMMANDS);
+      awaitSame(other, first);
+
+      soon().until(() -> other.call("FAILOVER").startsWith("+OK"));
+      soon().until(() -> info(first, "role").equals("master"));
+      awaitLink(other);
+      change(first, COMMANDS);
+      awaitSame(first, other);
+      assertThat(info(first, "stats", "sync_full")).isEqualTo("1");
+    }
+  }
+
+  /** The steps of the README, while a client counts: it moves on when Redis refuses a write. */
+  @Test
+  void movingFromRedisUnderLoad_losesNothing() throws Exception {
+    int oldPort = start("redis-server");
+    int newPort = start(OWN);
+    try (RawSocket old = new RawSocket(oldPort);
+        RawSocket next = new RawSocket(newPort);
+        RawSocket client = new RawSocket(oldPort)) {
+      FutureTask<Long> counting =
+          new FutureTask<>(
+              () -> {
+                long count = 0;
+                while (client.call("INCR", "count").startsWith(":")) {
+                  count++;
+                }
+                return count;
+              });
+      Thread.startVirtualThread(counting);
+      follow(next, oldPort);
+      awaitLink(next);
+      soon().until(() -> old.call("FAILOVER").startsWith("+OK"));
+      long count = counting.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      soon().until(() -> info(next, "role").equals("master"));
+      assertThat(next.call("INCR", "count")).isEqualTo(":" + (count + 1) + "\r\n");
+      awaitSame(next, old);
+    }
+  }
+
+  @Test
+  void restartedReplica_leavesExpiryToItsPrimary() throws Exception {
+    int primaryPort = start(OWN);
+    Path own = Files.createDirectories(directory.resolve("restarted"));
+    Config config =
+        KeptServers.config(own, kept("snapshot"), "replicaof", "127.0.0.1 " + primaryPort);
+    try (RawSocket primary = new RawSocket(primaryPort)) {
+      try (Hydrion replica = Hydrion.start(config);
+          RawSocket client = new RawSocket(replica.port())) {
+        awaitLink(client);
+        primary.call("DEBUG", "SET-ACTIVE-EXPIRE", "0");
+        primary.call("HSETEX", "hash", "PX", "1", "FIELDS", "1", "a", "1");
+        assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+      }
+      try (Hydrion replica = Hydrion.start(config);
+          RawSocket client = new RawSocket(replica.port())) {
+        assertThat(client.call("DBSIZE")).isEqualTo(":1\r\n");
+      }
+    }
+  }
+
+  @Test
+  void changesForAnAbsentReplica_areKeptForALimitedTime() throws Exception {
+    int primaryPort = start(OWN, "repl-backlog-size", "16kb");
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket absent = new RawSocket(start(OWN));
+        RawSocket present = new RawSocket(start(OWN))) {
+      follow(absent, primaryPort);
+      follow(present, primaryPort);
+      assertThat(primary.call("WAIT", "2", "0")).isEqualTo(":2\r\n");
+      follow(absent, RealRedis.freePort()); // where nobody is
+      soon().until(() -> info(primary, "connected_slaves").equals("1"));
+      primary.call("SET", "a", "x".repeat(100_000));
+      assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+      assertThat(Long.parseLong(info(primary, "repl_backlog_histlen"))).isGreaterThan(100_000);
+
+      primary.call("CONFIG", "SET", "repl-backlog-ttl", "1");
+      soon().until(() -> info(primary, "repl_backlog_histlen").equals("16384"));
+    }
+  }
+
+  /** Increments keys in turn, in one pipeline. */
+  private static void count(RawSocket client, List<String> keys, int rounds) throws IOException {
+    ByteArrayOutputStream pipeline = new ByteArrayOutputStream();
+    pipeline.write(RawSocket.encode("CLIENT", "REPLY", "OFF"));
+    for (int i = 0; i < rounds * keys.size(); i++) {
+      pipeline.write(RawSocket.encode("INCR", keys.get(i % keys.size())));
+    }
+    client.send(pipeline.toByteArray());
+    assertThat(client.call("CLIENT", "REPLY", "ON")).startsWith("+OK");
+  }
+
+  private static void assertUsesSeveralThreads() {
+    assertThat(Thread.getAllStackTraces().keySet())
+        .extracting(Thread::getName)
+        .contains("hydrion-replica-1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"aof", "wal"})
+  void replicaThatIsBehind_logsAndPassesOnWhatItAppliesInParallel(String format) throws Exception {
+    int primaryPort = start(OWN);
+    int middlePort = start(OWN, "io-threads", "3", "appendonly", "yes", "log-format", format);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket middle = new RawSocket(middlePort);
+        RawSocket last = new RawSocket(start(OWN, "io-threads", "1"))) {
+      follow(middle, primaryPort);
+      awaitLink(middle);
+      follow(last, middlePort);
+      awaitLink(last);
+      soon().until(() -> info(middle, "persistence", "aof_rewrite_in_progress").equals("0"));
+      middle.call("CLIENT", "PAUSE", "600000", "WRITE");
+      for (int i = 0; i < 10; i++) {
+        change(primary, COMMANDS);
+        count(primary, List.of("n0", "n1", "n2", "n3", "n4", "n5"), 200);
+      }
+      middle.call("CLIENT", "UNPAUSE");
+
+      assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+      assertUsesSeveralThreads();
+      awaitSame(primary, middle);
+      awaitSame(primary, last);
+      assertThat(middle.call("DEBUG", "LOADAOF")).startsWith("+OK");
+      awaitSame(primary, middle);
+      assertThat(info(primary, "stats", "sync_full")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void replicaThatIsBehind_showsOnlyPrefixesOfTheStream() throws Exception {
+    int rounds = 30_000;
+    List<String> keys = List.of("a", "b", "c", "d", "e", "f", "g", "h");
+    String[] read = Stream.concat(Stream.of("MGET"), keys.stream()).toArray(String[]::new);
+    int primaryPort = start(OWN);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(start(OWN, "io-threads", "3"))) {
+      count(primary, keys, 1);
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      replica.call("CLIENT", "PAUSE", "600000", "WRITE");
+      count(primary, keys, rounds - 1);
+      replica.call("CLIENT", "UNPAUSE");
+
+      soon()
+          .pollInterval(Duration.ofMillis(1))
+          .until(
+              () -> {
+                List<Integer> counts =
+                    RawReply.elements(replica.call(read)).stream()
+                        .map(bulk -> Integer.valueOf(bulk.substring(bulk.indexOf('\n')).strip()))
+                        .toList();
+                assertThat(counts).isSortedAccordingTo(Comparator.reverseOrder());
+                assertThat(counts.getFirst() - counts.getLast()).isLessThanOrEqualTo(1);
+                return counts.getLast() == rounds;
+              });
+      assertUsesSeveralThreads();
+    }
+  }
+
+  @Test
+  void replicaWithTooFewDatabases_neitherMisplacesNorConfirmsAWrite() throws Exception {
+    int primaryPort = start(OWN);
+    try (RawSocket primary = new RawSocket(primaryPort);
+        RawSocket replica = new RawSocket(start(OWN, "databases", "2"))) {
+      primary.call("SET", "a", "0");
+      follow(replica, primaryPort);
+      awaitLink(replica);
+      primary.call("SELECT", "5");
+      primary.call("SET", "a", "5");
+
+      soon().until(() -> !info(primary, "stats", "sync_full").equals("1"));
+      assertThat(primary.call("WAIT", "1", "1")).isEqualTo(":0\r\n");
+      assertThat(replica.call("GET", "a")).isEqualTo("$1\r\n0\r\n");
+
+      primary.call("DEL", "a");
+      primary.call("SELECT", "1");
+      primary.call("SET", "a", "1");
+      awaitSame(primary, replica);
+    }
+  }
+}

@@ -1,0 +1,96 @@
+package io.hydrion.replication;
+
+import static io.hydrion.replication.ReplicationTest.awaitLink;
+import static io.hydrion.replication.ReplicationTest.follow;
+import static io.hydrion.replication.ReplicationTest.info;
+import static io.hydrion.replication.ReplicationTest.soon;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.KeptServers;
+import io.hydrion.testing.RawSocket;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A primary and its replica change roles while the replica is behind. */
+class RoleChangeTest {
+  private static final String OK = "+OK\r\n";
+  private static final int WAIT_MILLIS = 20_000;
+
+  private Hydrion first;
+  private Hydrion second;
+  private RawSocket primary;
+  private RawSocket replica;
+
+  @BeforeEach
+  void start(@TempDir Path one, @TempDir Path other) throws IOException {
+    first = Hydrion.start(KeptServers.config(one));
+    second = Hydrion.start(KeptServers.config(other, "busy-reply-threshold", "100"));
+    primary = new RawSocket(first.port());
+    replica = new RawSocket(second.port());
+    follow(replica, first.port());
+    awaitLink(replica);
+    assertThat(primary.call("WAIT", "1", "0")).isEqualTo(":1\r\n");
+  }
+
+  @AfterEach
+  void stop() throws IOException {
+    primary.close();
+    replica.close();
+    second.close();
+    first.close();
+  }
+
+  private void fallBehind() throws IOException {
+    assertThat(replica.call("CLIENT", "PAUSE", "1000000", "WRITE")).isEqualTo(OK);
+    assertThat(primary.call("INCR", "a")).isEqualTo(":1\r\n");
+  }
+
+  @Test
+  void failover_holdsWritesUntilTheReplicaHasEverything() throws IOException {
+    fallBehind();
+    assertThat(primary.call("FAILOVER")).isEqualTo(OK);
+    assertThat(primary.call("REPLICAOF", "NO", "ONE"))
+        .isEqualTo("-ERR REPLICAOF not allowed while failing over.\r\n");
+    assertThat(primary.call("SYNC")).isEqualTo("-NOMASTERLINK Can't SYNC while failing over\r\n");
+    assertThat(primary.call("CLIENT", "UNPAUSE")).isEqualTo(OK);
+    primary.send("INCR", "a");
+    assertThat(replica.call("EXISTS", "a")).isEqualTo(":0\r\n");
+
+    assertThat(replica.call("CLIENT", "UNPAUSE")).isEqualTo(OK);
+    assertThat(primary.reply(WAIT_MILLIS)).startsWith("-READONLY");
+    assertThat(replica.call("INCR", "a")).isEqualTo(":2\r\n");
+    assertThat(info(replica, "stats", "sync_full")).isEqualTo("0");
+  }
+
+  @Test
+  void forcedFailover_leavesOnePrimary() throws IOException {
+    fallBehind();
+    assertThat(
+            primary.call(
+                "FAILOVER", "TO", "127.0.0.1", "" + second.port(), "FORCE", "TIMEOUT", "1"))
+        .isEqualTo(OK);
+    soon().until(() -> info(replica, "role").equals("master"));
+    awaitLink(primary);
+    assertThat(primary.call("EXISTS", "a")).isEqualTo(":0\r\n");
+  }
+
+  @Test
+  void promotionInATransaction_doesNotWaitForItsOwnLocks() throws IOException {
+    replica.call("MULTI");
+    replica.call("GET", "a");
+    replica.call("DEBUG", "SLEEP", "0.05"); // meanwhile a change arrives, and waits for the key
+    replica.call("REPLICAOF", "NO", "ONE");
+    replica.send("EXEC");
+    String reply = null;
+    for (int i = 0; reply == null && i < WAIT_MILLIS; i++) {
+      primary.send("INCR", "a");
+      reply = replica.reply(1);
+    }
+    assertThat(reply).endsWith(OK);
+  }
+}

@@ -1,0 +1,204 @@
+package io.hydrion.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** What strange and malicious clients get: an error in JSON, and no more than their share. */
+@Timeout(120)
+class HostileClientTest {
+  private static void assertServes(HttpServerFixture http) {
+    assertThat(http.get("/ping")).isEqualTo("200 {\"result\":\"PONG\"}");
+  }
+
+  @Test
+  void wrongBodies_are400() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      List<String> bodies =
+          List.of(
+              "",
+              "x",
+              "{}",
+              "[]",
+              "[[]]",
+              "[",
+              "[\"GET\"",
+              "[\"GET\",]",
+              "[null]",
+              "[\"GET\",{}]",
+              "[\"GET\",[\"a\"]]",
+              "[\"PING\"]x",
+              "[\"\\x\"]",
+              "[\"\\u12\"]",
+              "[\"a\nb\"]",
+              "[01]",
+              "[1.]",
+              "[1e]",
+              "[-]",
+              "[tru]",
+              "\u0000",
+              "[\"PING\"]\u0000",
+              "[".repeat(100_000));
+      for (String path : List.of("/", "/pipeline", "/multi-exec", "/v1/execute")) {
+        for (String body : bodies) {
+          if (!(path.contains("i") && body.equals("[]"))) { // an empty pipeline
+            assertThat(http.post(path, body))
+                .as("%s %s", path, body)
+                .startsWith("400 {\"error\":\"ERR ");
+          }
+        }
+      }
+      for (String command : List.of("1", "{\"cmd_type\":\"SET\",\"key\":\"a\",\"value\":[1]}")) {
+        assertThat(http.post("/v1/execute", "{\"commands\":[" + command + "]}")).startsWith("400 ");
+      }
+      String deep = "{\"commands\":" + "[".repeat(50_000) + "]".repeat(50_000) + "}";
+      assertThat(http.post("/v1/execute", deep)).startsWith("400 ");
+      assertServes(http);
+    }
+  }
+
+  @Test
+  void hugeBodies_are413_declaredOrNot() {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "100000")) {
+      byte[] body = new byte[1_000_000];
+      String refused = "413 {\"error\":\"ERR the body exceeds http-max-body-size\"}";
+      var declared = http.request("/set/a").POST(BodyPublishers.ofByteArray(body));
+      assertThat(HttpServerFixture.text(http.send(declared))).isEqualTo(refused);
+      var chunked =
+          http.request("/cache/a")
+              .PUT(BodyPublishers.ofInputStream(() -> new java.io.ByteArrayInputStream(body)));
+      assertThat(HttpServerFixture.text(http.send(chunked))).isEqualTo(refused);
+      assertServes(http);
+    }
+  }
+
+  @Test
+  void hugeReplies_areRefused() {
+    try (HttpServerFixture http = new HttpServerFixture("http-max-body-size", "1000000")) {
+      http.server.client().set("a", "x".repeat(100_000));
+      String pipeline = "[" + "[\"GET\",\"a\"],".repeat(50) + "[\"PING\"]]";
+      String refused = "400 {\"error\":\"ERR the replies exceed http-max-body-size\"}";
+      assertThat(http.post("/pipeline", pipeline)).isEqualTo(refused);
+      http.server.client().set("a", "x".repeat(2_000_000));
+      assertThat(http.get("/get/a")).isEqualTo(refused);
+      assertServes(http);
+    }
+  }
+
+  @Test
+  void malformedRequests_areAnsweredInJson() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String end = " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+      assertThat(http.exchange("GET /set/a/%4" + end))
+          .contains(" 400 ")
+          .contains("{\"error\":\"ERR ");
+      for (String path : List.of("/ping?_token=%zz", "/all?from=%", "/streams/a?count=%")) {
+        assertThat(http.exchange("GET " + path + end)).contains(" 400 ", "{\"error\":\"ERR ");
+      }
+      assertThat(http.exchange("GET /" + "x".repeat(100_000) + end))
+          .contains(" 414 ")
+          .contains("{\"error\":\"ERR ");
+      assertThat(http.exchange("GET /ping HTTP/1.1\r\nA: " + "x".repeat(100_000) + "\r\n\r\n"))
+          .contains(" 431 ")
+          .contains("{\"error\":\"ERR ");
+      assertThat(http.exchange("\u0000\u0001\u0002 nonsense\r\n\r\n"))
+          .contains(" 400 ")
+          .contains("{\"error\":\"ERR ");
+      assertThat(http.exchange("GET /ping HTTP/1.1\r\nConnection: close\r\n\r\n"))
+          .contains(" 400 ");
+      assertServes(http);
+    }
+  }
+
+  /** A header or a body that never ends does not hold a connection for ever. */
+  @Test
+  void slowClients_areClosed() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("http-timeout", "1")) {
+      assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: loc")).isEmpty();
+      assertThat(http.exchange("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n["))
+          .isEmpty();
+      assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n"))
+          .endsWith("{\"result\":\"PONG\"}");
+      assertThat(http.get("/blpop/none/2.5")).isEqualTo("200 {\"result\":null}"); // it waits itself
+    }
+  }
+
+  /** It may still read; but no command waits for it, as it may as well have gone. */
+  @Test
+  void clientThatSendsNoMore_getsItsResponses() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String end = " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+      assertThat(sendAndEnd(http, "GET /incr/a" + end + "GET /incr/a" + end))
+          .contains("{\"result\":1}")
+          .endsWith("{\"result\":2}");
+      assertThat(sendAndEnd(http, "GET /get/a" + end + "GET /blpop/list/0" + end))
+          .endsWith("{\"result\":\"2\"}");
+      assertThat(sendAndEnd(http, "GET /subscribe/streams/a" + end)).doesNotContain("data");
+      assertThat(sendAndEnd(http, "GET /get/a HTTP/1.1\r\nHost: loc")).isEmpty();
+      http.server.client().set("a", "x".repeat(5_000_000));
+      assertThat(sendAndEnd(http, "GET /get/a" + end)).hasSizeGreaterThan(5_000_000);
+    }
+  }
+
+  private static String sendAndEnd(HttpServerFixture http, String requests) throws IOException {
+    try (Socket socket = http.connect()) {
+      socket.getOutputStream().write(Bytes.of(requests));
+      socket.shutdownOutput();
+      return Bytes.string(socket.getInputStream().readAllBytes());
+    }
+  }
+
+  @Test
+  void connectionsBeyondMaxclients_areRefused() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("maxclients", "3")) {
+      http.http.close();
+      try (Socket first = http.connect();
+          Socket second = http.connect();
+          Socket third = http.connect()) {
+        assertThat(List.of(first, second, third)).allMatch(Socket::isConnected);
+        await().until(() -> http.server.client() != null);
+        assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n"))
+            .startsWith("HTTP/1.1 503 ")
+            .endsWith("{\"error\":\"ERR max number of clients reached\"}");
+      }
+    }
+  }
+
+  @Test
+  void bodiesOfManySmallValues_areRefused() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String objects = "{\"commands\":[],\"z\":[" + "{},".repeat(200_000) + "{}]}";
+      assertThat(http.post("/streams/a", objects)).startsWith("400 ");
+      assertThat(http.post("/v1/execute", objects)).startsWith("400 ");
+      assertThat(http.post("/pipeline", "[" + "[1],".repeat(1_000_000) + "[1]]"))
+          .startsWith("413 ");
+    }
+  }
+
+  @Test
+  void pipelinedRequests_waitUntilTheClientReads() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("maxmemory-clients", "8mb")) {
+      http.server.client().set("a", "x".repeat(1 << 20));
+      try (Socket socket = http.getWithoutReading("/cache/a", 40)) {
+        String last =
+            "POST /set/b HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+                + "Content-Length: 2\r\n\r\nok";
+        socket.getOutputStream().write(Bytes.of(last));
+        await()
+            .atMost(Duration.ofMinutes(1))
+            .until(() -> http.info("mem_clients_normal") >= 1 << 20);
+        assertThat(http.server.client().get("b")).isNull();
+        assertThat(socket.getInputStream().readAllBytes().length).isGreaterThan(40 << 20);
+        assertThat(http.server.client().get("b")).isEqualTo("ok");
+      }
+    }
+  }
+}

@@ -1,0 +1,118 @@
+package io.hydrion.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Who may use the HTTP port. */
+@Timeout(60)
+class HttpAuthenticatorTest {
+  private static String basic(String credentials) {
+    byte[] bytes = credentials.getBytes(StandardCharsets.UTF_8);
+    return "Basic " + Base64.getEncoder().encodeToString(bytes);
+  }
+
+  @Test
+  void password_comesAsBearerToken_basicOrParameter() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("CONFIG", "SET", "requirepass", "pässword");
+      String refused = "401 {\"error\":\"WRONGPASS invalid or missing auth token\"}";
+      assertThat(http.get("/ping")).isEqualTo(refused);
+      assertThat(http.get("/metrics")).isEqualTo(refused);
+      assertThat(http.get("/ping?_token=wrong")).isEqualTo(refused);
+      assertThat(http.get("/ping", "Authorization", "Bearer wrong")).isEqualTo(refused);
+      assertThat(http.get("/ping", "Authorization", basic("other:pässword"))).isEqualTo(refused);
+      assertThat(http.get("/ping", "Authorization", "Basic !")).isEqualTo(refused);
+      assertThat(http.get("/ping", "Authorization", "Digest x")).isEqualTo(refused);
+      String pong = "200 {\"result\":\"PONG\"}";
+      assertThat(http.get("/ping?_token=p%C3%A4ssword")).isEqualTo(pong);
+      assertThat(http.get("/ping", "Authorization", basic("default:pässword"))).isEqualTo(pong);
+      assertThat(http.get("/ping", "Authorization", basic(":pässword"))).isEqualTo(pong);
+      String get = "GET /ping HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n";
+      String utf8 = Bytes.string(Bytes.utf8("pässword"));
+      for (String token : List.of(utf8, "pässword")) {
+        assertThat(http.exchange(get + "Authorization: Bearer " + token + "\r\n\r\n"))
+            .startsWith("HTTP/1.1 200 ");
+      }
+      assertThat(http.get("/health")).isEqualTo("200 {\"status\":\"ok\"}");
+      assertThat(http.get("/ready")).isEqualTo("200 {\"status\":\"ready\"}");
+      http.server.settings().set("requirepass", "new");
+      assertThat(http.get("/ping", "Authorization", "Bearer new")).isEqualTo(pong);
+    }
+  }
+
+  @Test
+  void limitedUser_mayDoThroughHttpWhatItsRulesAllow() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "reader", "on", ">pw", "~a*", "+get", "+info");
+      String reader = basic("reader:pw");
+      assertThat(http.get("/get/a", "Authorization", reader)).isEqualTo("200 {\"result\":null}");
+      assertThat(http.get("/get/b", "Authorization", reader)).contains("NOPERM No permissions");
+      assertThat(http.get("/set/a/1", "Authorization", reader)).contains("NOPERM User reader");
+      assertThat(http.get("/streams/s", "Authorization", reader)).startsWith("403 ");
+      assertThat(http.get("/all", "Authorization", reader)).startsWith("403 ");
+      assertThat(http.get("/get/b")).isEqualTo("200 {\"result\":null}");
+      http.server.client().call("ACL", "SETUSER", "reader", "-info");
+      assertThat(http.get("/metrics", "Authorization", reader)).startsWith("403 ");
+      assertThat(http.get("/get/a", "Authorization", basic("reader:x"))).startsWith("401 ");
+      assertThat(http.server.client().call("ACL", "LOG", "1").toString()).isNotEqualTo("[]");
+    }
+  }
+
+  @Test
+  void pagesOfOtherOrigins_areRefusedUnlessAllowed() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String page = "https://example.com";
+      assertThat(http.get("/ping", "Origin", page)).startsWith("403 {\"error\":\"DENIED ");
+      assertThat(http.get("/ping", "Sec-Fetch-Site", "cross-site")).startsWith("403 ");
+      assertThat(http.get("/ping", "Sec-Fetch-Site", "none")).startsWith("200 ");
+      String own = "http://127.0.0.1:" + http.server.httpPort();
+      assertThat(http.get("/ping", "Origin", own)).startsWith("200 ");
+      assertThat(http.server.settings().set("http-cors-origin", "https://a.org " + page)).isNull();
+      HttpResponse<String> allowed = http.send(http.request("/ping").header("Origin", page));
+      assertThat(allowed.statusCode()).isEqualTo(200);
+      assertThat(allowed.headers().firstValue("access-control-allow-origin")).contains(page);
+      HttpResponse<String> question =
+          http.send(
+              http.request("/")
+                  .method("OPTIONS", BodyPublishers.noBody())
+                  .header("Origin", page)
+                  .header("Access-Control-Request-Headers", "authorization,content-type"));
+      assertThat(question.statusCode()).isEqualTo(204);
+      assertThat(question.headers().firstValue("access-control-allow-headers"))
+          .contains("authorization,content-type");
+      assertThat(http.get("/ping", "Origin", "https://other.org")).startsWith("403 ");
+    }
+  }
+
+  /** A page may make its own host name point to the user's machine. */
+  @Test
+  void protectedMode_refusesOtherHostNames() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String request = "GET /ping HTTP/1.1\r\nConnection: close\r\nHost: ";
+      assertThat(http.exchange(request + "example.com\r\n\r\n"))
+          .startsWith("HTTP/1.1 403 ")
+          .contains("{\"error\":\"DENIED ");
+      assertThat(http.exchange(request + "localhost:80\r\n\r\n")).startsWith("HTTP/1.1 200 ");
+      http.server.settings().set("protected-mode", "no");
+      assertThat(http.exchange(request + "example.com\r\n\r\n")).startsWith("HTTP/1.1 200 ");
+    }
+  }
+
+  @Test
+  void transactionWithAForbiddenCommand_is403() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      http.server.client().call("ACL", "SETUSER", "x", "on", ">p", "~*", "+@all", "-set");
+      String set = "{\"commands\":[{\"cmd_type\":\"SET\",\"key\":\"a\",\"value\":\"1\"}]}";
+      assertThat(http.post("/v1/execute", set, "Authorization", basic("x:p"))).startsWith("403 ");
+    }
+  }
+}

@@ -1,0 +1,59 @@
+package io.hydrion.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Where the HTTP port is. */
+@Timeout(60)
+class HttpGatewayTest {
+  private static boolean accepts(String host, int port) {
+    try (Socket socket = new Socket(host, port)) {
+      return socket.isConnected();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  @Test
+  void embeddedServer_hasItOnlyWhenAsked() {
+    try (Hydrion server = Hydrion.start(Config.builder().port(0).bind("127.0.0.1").build())) {
+      assertThat(server.httpPort()).isZero();
+    }
+  }
+
+  @Test
+  void takenPort_isAFailure() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      int taken = http.server.httpPort();
+      Config config = Config.builder().port(0).httpPort(taken).bind("127.0.0.1").build();
+      assertThatThrownBy(() -> Hydrion.start(config))
+          .isInstanceOf(UncheckedIOException.class)
+          .hasMessageContaining("Failed listening on port " + taken + " (HTTP)");
+    }
+  }
+
+  /** Even when the command comes by the port that moves. */
+  @Test
+  void changedAddresses_applyToHttpToo() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      int port = http.server.httpPort();
+      assertThat(accepts("127.0.0.2", port)).isFalse();
+      try {
+        http.post("/", "[\"CONFIG\",\"SET\",\"bind\",\"127.0.0.2\"]");
+      } catch (UncheckedIOException e) {
+        assertThat(e).hasMessageNotContaining("refused"); // it may close before the answer
+      }
+      await().until(() -> accepts("127.0.0.2", port) && !accepts("127.0.0.1", port));
+      assertThat(http.server.httpPort()).isEqualTo(port);
+    }
+  }
+}

@@ -1,0 +1,114 @@
+package io.hydrion.server.http;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.util.Bytes;
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.stream.Stream;
+
+/** An embedded server with HTTP, and a client for it. */
+public final class HttpServerFixture implements AutoCloseable {
+  public final Hydrion server;
+  private final Path directory;
+  public final HttpClient http =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+  /**
+   * @param directives name, value, name, value
+   */
+  public HttpServerFixture(String... directives) {
+    try {
+      directory = Files.createTempDirectory("hydrion-http");
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    Config.Builder config = Config.builder().port(0).bind("127.0.0.1").httpPort(0);
+    config.set("dir", directory.toString());
+    for (int i = 0; i < directives.length; i += 2) {
+      config.set(directives[i], directives[i + 1].split(" "));
+    }
+    server = Hydrion.start(config.build());
+  }
+
+  public HttpRequest.Builder request(String path) {
+    return HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + server.httpPort() + path))
+        .timeout(Duration.ofSeconds(20));
+  }
+
+  public HttpResponse<String> send(HttpRequest.Builder request) {
+    try {
+      return http.send(request.build(), BodyHandlers.ofString());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    } catch (InterruptedException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  /** Posts a body; returns the status, a blank and the body of the response. */
+  public String post(String path, String body, String... headers) {
+    HttpRequest.Builder request = request(path).POST(BodyPublishers.ofString(body));
+    return text(send(headers.length == 0 ? request : request.headers(headers)));
+  }
+
+  /** Gets a path; returns the same. */
+  public String get(String path, String... headers) {
+    HttpRequest.Builder request = request(path);
+    return text(send(headers.length == 0 ? request : request.headers(headers)));
+  }
+
+  public Socket connect() throws IOException {
+    return new Socket("127.0.0.1", server.httpPort());
+  }
+
+  /** Sends a GET so many times on a new connection, and reads nothing. */
+  public Socket getWithoutReading(String path, int times) throws IOException {
+    Socket socket = connect();
+    String request = "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    socket.getOutputStream().write(Bytes.of(request.repeat(times)));
+    return socket;
+  }
+
+  /** A number in the reply to INFO. */
+  public long info(String field) {
+    String info = Bytes.string((byte[]) server.client().call("INFO"));
+    return Long.parseLong(info.split("\n" + field + ":")[1].split("\r")[0]);
+  }
+
+  /** Sends raw bytes; returns all that comes until the server closes the connection. */
+  String exchange(String request) throws IOException {
+    try (Socket socket = connect()) {
+      socket.getOutputStream().write(request.getBytes(StandardCharsets.ISO_8859_1));
+      return new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1);
+    }
+  }
+
+  public static String text(HttpResponse<String> response) {
+    return response.statusCode() + " " + response.body();
+  }
+
+  @Override
+  public void close() {
+    http.close();
+    server.close();
+    try (Stream<Path> files = Files.walk(directory)) {
+      files.sorted(Comparator.reverseOrder()).map(Path::toFile).forEach(File::delete);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}

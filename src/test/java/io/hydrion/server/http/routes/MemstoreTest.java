@@ -1,0 +1,207 @@
+package io.hydrion.server.http.routes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.Store;
+import io.hydrion.config.Config;
+import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.util.Bytes;
+import java.lang.management.ManagementFactory;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What memstore's users rely on, a row of its description after the other. */
+@Timeout(120)
+class MemstoreTest {
+  private static final HttpServerFixture HTTP = new HttpServerFixture();
+
+  @BeforeEach
+  void empty() {
+    HTTP.server.client().call("FLUSHALL");
+  }
+
+  @AfterAll
+  static void stop() {
+    HTTP.close();
+  }
+
+  private static String execute(String commands) {
+    return HTTP.post("/v1/execute", "{\"commands\":[" + commands + "]}");
+  }
+
+  private static String set(String key, String value) {
+    return "{\"cmd_type\":\"SET\",\"key\":\"" + key + "\",\"value\":\"" + value + "\"}";
+  }
+
+  private static String get(String key) {
+    return "{\"cmd_type\":\"GET\",\"key\":\"" + key + "\"}";
+  }
+
+  // ---- POST /v1/execute
+
+  @Test
+  void execute_returnsWhatItReadsAndWrites() {
+    assertThat(execute(set("a", "1") + "," + get("a") + "," + get("none")))
+        .isEqualTo("200 {\"results\":[\"1\",\"1\",\"\"]}");
+    assertThat(execute(get("a") + "," + set("a", "") + "," + get("a")))
+        .isEqualTo("200 {\"results\":[\"1\",\"\",\"\"]}");
+    assertThat(execute("")).isEqualTo("200 {\"results\":[]}");
+  }
+
+  @Test
+  void execute_unknownCommand_appliesNothing() {
+    String unknown = "{\"cmd_type\":\"DROP\",\"key\":\"a\"}";
+    assertThat(execute(set("a", "1") + "," + unknown))
+        .isEqualTo("400 {\"error\":\"unknown command\"}");
+    assertThat(HTTP.server.client().get("a")).isNull();
+    assertThat(execute("{\"cmd_type\":\"SET\",\"key\":\"a\"}"))
+        .isEqualTo("400 {\"error\":\"ERR value must be a string\"}");
+    assertThat(execute("{\"cmd_type\":\"GET\"}"))
+        .isEqualTo("400 {\"error\":\"ERR key must be a string\"}");
+  }
+
+  // ---- transactions
+
+  @Test
+  void transactions_thatFail_changeNothing() {
+    HTTP.server.client().call("LPUSH", "list", "x");
+    assertThat(execute(set("a", "1") + "," + get("list")))
+        .startsWith("409 {\"error\":\"WRONGTYPE ");
+    assertThat(HTTP.server.client().get("a")).isNull();
+    assertThat(execute(set("list", "1") + "," + get("list")))
+        .isEqualTo("200 {\"results\":[\"1\",\"1\"]}");
+  }
+
+  /** Writers set keys of several shards to one value; nobody may ever see two values. */
+  @Test
+  void transactions_areAtomicAndSerializable_acrossShards() throws Exception {
+    List<String> keys = List.of("a", "b", "c", "d", "e");
+    List<Callable<Void>> clients = new ArrayList<>();
+    for (int i = 0; i < 8; i++) {
+      int client = i;
+      clients.add(
+          () -> {
+            long seed = System.nanoTime();
+            Random random = new Random(seed);
+            for (int n = 0; n < 150; n++) {
+              String value = client + "-" + n;
+              List<String> commands = new ArrayList<>();
+              boolean isWriter = random.nextBoolean();
+              keys.forEach(key -> commands.add(isWriter ? set(key, value) : get(key)));
+              Collections.shuffle(commands, random);
+              String reply = execute(String.join(",", commands));
+              String results = reply.substring(reply.indexOf('[') + 1, reply.indexOf(']'));
+              List<String> values = List.of(results.split(","));
+              assertThat(values).as("seed %d: %s", seed, reply).hasSize(keys.size());
+              assertThat(values).as("seed %d: %s", seed, reply).containsOnly(values.getFirst());
+            }
+            return null;
+          });
+    }
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (Future<Void> client : threads.invokeAll(clients)) {
+        client.get();
+      }
+    }
+  }
+
+  @Test
+  void transactions_areAppliedWhenTheReplyComes() {
+    for (int i = 0; i < 100; i++) {
+      execute(set("a", "" + i));
+      assertThat(HTTP.server.client().get("a")).isEqualTo("" + i);
+    }
+  }
+
+  // ---- sharding, journal
+
+  @Test
+  void sharding_numberOfShards_mayChangeAtARestart(@TempDir Path directory) {
+    for (int shards : new int[] {1, 64, 7}) {
+      Config config =
+          Config.builder()
+              .port(0)
+              .set("dir", directory.toString())
+              .set("appendonly", "yes")
+              .set("shards", "" + shards)
+              .build();
+      try (Hydrion server = Hydrion.start(config)) {
+        for (int i = 0; i < 200; i++) {
+          if (shards == 1) {
+            server.client().call("SET", "key" + i, "" + i);
+          }
+          assertThat(server.client().get("key" + i)).isEqualTo("" + i);
+        }
+      }
+    }
+  }
+
+  // ---- also: MainTest has the program, with its configuration file and its journal
+
+  @Test
+  void webInterface_isOnePage_thatUsesThePathsThereAre() {
+    var page = HTTP.send(HTTP.request("/"));
+    assertThat(page.statusCode()).isEqualTo(200);
+    assertThat(page.headers().firstValue("content-type")).hasValue("text/html; charset=utf-8");
+    assertThat(page.headers().firstValue("content-security-policy"))
+        .hasValueSatisfying(policy -> assertThat(policy).contains("connect-src 'self'"));
+    assertThat(page.body()).contains("<title>Hydrion</title>").doesNotContain("http:", "https:");
+    var links = Pattern.compile("href=\"([^\"]+)\"").matcher(page.body()).results().toList();
+    assertThat(links).isNotEmpty();
+    links.forEach(link -> assertThat(HTTP.get(link.group(1))).startsWith("200 "));
+  }
+
+  @Test
+  void webInterface_isShownWithoutThePassword_butShowsNothing() {
+    try (HttpServerFixture guarded = new HttpServerFixture("requirepass", "secret")) {
+      assertThat(guarded.get("/")).startsWith("200 ");
+      assertThat(guarded.post("/", "[\"DBSIZE\"]")).startsWith("401 ");
+    }
+  }
+
+  // ---- speed
+
+  /** Ten times their targets, so that a slow machine passes; benchmarks/jmh has the figures. */
+  @Test
+  void speed_inProcess_getAndSetTakeAboutTheirTargets() {
+    Store store = HTTP.server.store();
+    byte[][] keys = new byte[1000][];
+    for (int i = 0; i < keys.length; i++) {
+      keys[i] = Bytes.of("key" + i);
+    }
+    byte[] value = Bytes.of("value");
+    long getNs = Long.MAX_VALUE;
+    long setNs = Long.MAX_VALUE;
+    boolean isThere = true;
+    for (int round = 0; round < 300; round++) {
+      long begin = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+      for (byte[] key : keys) {
+        store.set(key, value);
+      }
+      long middle = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+      for (byte[] key : keys) {
+        isThere &= store.get(key) != null;
+      }
+      long end = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
+      setNs = Math.min(setNs, (middle - begin) / keys.length);
+      getNs = Math.min(getNs, (end - middle) / keys.length);
+    }
+    assertThat(isThere).isTrue();
+    assertThat(getNs).isLessThan(1000);
+    assertThat(setNs).isLessThan(2000);
+  }
+}

@@ -1,0 +1,125 @@
+package io.hydrion.server.http.routes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.HydrionClient;
+import io.hydrion.server.http.HttpServerFixture;
+import io.hydrion.util.Bytes;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.net.Socket;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Subscriptions and MONITOR as server-sent events. */
+@Timeout(60)
+class MessageStreamTest {
+  private final HttpServerFixture http = new HttpServerFixture();
+
+  /** The lines of a stream, until it is closed. */
+  private BufferedReader open(String path) throws IOException, InterruptedException {
+    HttpResponse<InputStream> response =
+        http.http.send(http.request(path).build(), BodyHandlers.ofInputStream());
+    assertThat(response.statusCode()).isEqualTo(200);
+    return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
+  }
+
+  private static void assertEvents(BufferedReader events, String... data) throws IOException {
+    for (String each : data) {
+      assertThat(events.readLine()).isEqualTo("data: " + each);
+      assertThat(events.readLine()).isEmpty();
+    }
+  }
+
+  @Test
+  void subscriber_getsMessages_untilItLeaves() throws Exception {
+    try (http) {
+      try (BufferedReader events = open("/subscribe/chat/other")) {
+        assertEvents(events, "subscribe,chat,1", "subscribe,other,2");
+        assertThat(http.get("/publish/chat/hello,%20you")).isEqualTo("200 {\"result\":1}");
+        http.post("/publish/chat", "grüße");
+        assertEvents(events, "message,chat,hello, you", "message,chat,grüße");
+        http.post("/publish/chat", "two\nlines");
+        assertThat(events.readLine()).isEqualTo("data: message,chat,two");
+        assertThat(events.readLine()).isEqualTo("data: lines");
+        http.post("/publish/chat", "x\rid: 7");
+        assertThat(events.lines().limit(3))
+            .containsExactly("", "data: message,chat,x", "data: id: 7");
+      }
+      await().until(() -> http.get("/publish/chat/x").equals("200 {\"result\":0}"));
+    }
+  }
+
+  @Test
+  void patternSubscriber_andMonitor() throws Exception {
+    try (http;
+        BufferedReader events = open("/psubscribe/ch*");
+        BufferedReader commands = open("/monitor")) {
+      assertEvents(events, "psubscribe,ch*,1");
+      assertEvents(commands, "\"OK\"");
+      http.get("/publish/chat/hello");
+      assertEvents(events, "pmessage,ch*,chat,hello");
+      assertThat(commands.readLine())
+          .startsWith("data: ")
+          .endsWith("] \"publish\" \"chat\" \"hello\"");
+    }
+  }
+
+  /** What waits for it counts no more, or keys would be evicted for it. */
+  @ParameterizedTest
+  @CsvSource({
+    "client-output-buffer-limit, pubsub 2mb 0 0, client_output_buffer_limit_disconnections",
+    "maxmemory-clients, 2mb, evicted_clients"
+  })
+  void subscriberThatDoesNotRead_isClosed(String directive, String limit, String count)
+      throws Exception {
+    try (http;
+        Socket socket = http.connect()) {
+      assertThat(http.server.settings().set(directive, limit)).isNull();
+      socket
+          .getOutputStream()
+          .write(Bytes.of("GET /subscribe/chat HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+      HydrionClient client = http.server.client();
+      await().until(() -> client.call("PUBLISH", "chat", "hello").equals(1L));
+      String message = "x".repeat(500_000);
+      int sent = 0;
+      while (client.call("PUBLISH", "chat", message).equals(1L)) {
+        assertThat(++sent).isLessThan(200);
+      }
+      String info = Bytes.string((byte[]) client.call("INFO", "stats", "memory"));
+      assertThat(info).contains(count + ":1\r\n", "mem_clients_normal:0\r\n");
+    }
+  }
+
+  @Test
+  void killedSubscriber_isDisconnected() throws Exception {
+    try (http;
+        BufferedReader events = open("/subscribe/chat")) {
+      assertEvents(events, "subscribe,chat,1");
+      assertThat(http.server.client().call("CLIENT", "KILL", "TYPE", "pubsub")).isEqualTo(1L);
+      try {
+        assertThat(events.readLine()).isNull();
+      } catch (IOException e) {
+        assertThat(e).hasMessageContaining("closed");
+      }
+    }
+  }
+
+  @Test
+  void quietSubscriber_getsHeartbeats() throws Exception {
+    http.server.client().call("CONFIG", "SET", "http-heartbeat-interval", "5");
+    try (http;
+        BufferedReader events = open("/subscribe/chat")) {
+      assertEvents(events, "subscribe,chat,1");
+      assertThat(events.lines().limit(4)).containsExactly(":", "", ":", "");
+    }
+  }
+}

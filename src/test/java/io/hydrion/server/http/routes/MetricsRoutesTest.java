@@ -1,0 +1,77 @@
+package io.hydrion.server.http.routes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.server.http.HttpServerFixture;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The metrics, as Prometheus reads them and as the dashboards of redis_exporter expect them. */
+@Timeout(60)
+class MetricsRoutesTest {
+  private static final Pattern SAMPLE =
+      Pattern.compile(
+          "(redis_\\w+?)(_sum|_count)?"
+              + "(\\{\\w+=\"[^\"\\n]*\"(,\\w+=\"[^\"\\n]*\")*\\})? -?\\d+(\\.\\d+)?(E-?\\d+)?");
+
+  /** Every metric in the two dashboards, except those that only a replica has. */
+  private static final List<String> ON_DASHBOARDS =
+      List.of(
+          "redis_blocked_clients ",
+          "redis_commands_duration_seconds_total{cmd=\"get\"} ",
+          "redis_commands_total{cmd=\"get\"} 2\n",
+          "redis_connected_clients ",
+          "redis_connected_slaves ",
+          "redis_db_keys{db=\"db0\"} 2\n",
+          "redis_db_keys_expiring{db=\"db0\"} 1\n",
+          "redis_evicted_keys_total 0\n",
+          "redis_expired_keys_total 0\n",
+          "redis_keyspace_hits_total 1\n",
+          "redis_keyspace_misses_total 1\n",
+          "redis_memory_max_bytes ",
+          "redis_memory_used_bytes ",
+          "redis_memory_used_rss_bytes ",
+          "redis_net_input_bytes_total ",
+          "redis_net_output_bytes_total ",
+          "redis_uptime_in_seconds ",
+          "redis_up 1\n");
+
+  @Test
+  void metrics_areThoseOfInfo() {
+    try (HttpServerFixture http = new HttpServerFixture("slowlog-log-slower-than", "0")) {
+      for (String path : List.of("/set/a/1", "/set/b/1/EX/100", "/get/a", "/get/none", "/nosuch")) {
+        http.get(path);
+      }
+      var response = http.send(http.request("/metrics"));
+      assertThat(response.headers().firstValue("content-type").orElse(""))
+          .startsWith("text/plain; version=0.0.4");
+      assertThat(response.body()).contains(ON_DASHBOARDS);
+      assertThat(response.body())
+          .contains("redis_instance_info{role=\"master\",redis_version=\"8.0.6\"")
+          .contains("redis_errors_total{err=\"ERR\"} 1\n")
+          .contains("redis_latency_percentiles_usec{cmd=\"get\",quantile=\"99.9\"} ")
+          .contains("redis_latency_percentiles_usec_count{cmd=\"get\"} 2\n")
+          .contains("redis_slowlog_length ");
+      assertIsWellFormed(response.body());
+    }
+  }
+
+  /** Each metric has one TYPE line, right before its samples, and no sample comes twice. */
+  private static void assertIsWellFormed(String text) {
+    Set<String> seen = new HashSet<>();
+    String current = "";
+    for (String line : text.split("\n")) {
+      if (line.startsWith("# TYPE ")) {
+        current = line.split(" ")[2];
+        assertThat(seen.add(current)).as(line).isTrue();
+      } else {
+        assertThat(line).matches(SAMPLE).startsWith(current);
+        assertThat(seen.add(line.substring(0, line.lastIndexOf(' ')) + " ")).as(line).isTrue();
+      }
+    }
+  }
+}

@@ -1,0 +1,225 @@
+package io.hydrion.server.http.routes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.server.http.HttpServerFixture;
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Commands over HTTP, as Upstash documents them. */
+@Timeout(60)
+class RedisRoutesTest {
+  private static final HttpServerFixture HTTP = new HttpServerFixture("io-threads", "2");
+
+  @BeforeEach
+  void empty() {
+    HTTP.server.client().call("FLUSHALL");
+  }
+
+  @AfterAll
+  static void stop() {
+    HTTP.close();
+  }
+
+  @Test
+  void commandInTheBody_isAnsweredWithAResultOrAnError() {
+    assertThat(HTTP.post("/", "[\"SET\", \"foo\", \"bar\", \"EX\", 100]"))
+        .isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.post("/", "[\"GET\",\"foo\"]")).isEqualTo("200 {\"result\":\"bar\"}");
+    assertThat(HTTP.post("/", "[\"TTL\",\"foo\"]")).isEqualTo("200 {\"result\":100}");
+    assertThat(HTTP.post("/", "[\"GET\",\"none\"]")).isEqualTo("200 {\"result\":null}");
+    assertThat(HTTP.post("/", "[\"MGET\",\"none\",\"foo\"]"))
+        .isEqualTo("200 {\"result\":[null,\"bar\"]}");
+    assertThat(HTTP.post("/", "[\"GET\"]"))
+        .isEqualTo("400 {\"error\":\"ERR wrong number of arguments for 'get' command\"}");
+  }
+
+  @Test
+  void commandAsPath_takesItsValueFromTheBody_andOptionsFromTheQuery() {
+    assertThat(HTTP.get("/set/foo/a%20b%2Fc")).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.get("/get/foo")).isEqualTo("200 {\"result\":\"a b/c\"}");
+    assertThat(HTTP.post("/set/foo?EX=100&_token=any", "{\"x\":\"ü\"}"))
+        .isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.get("/get/foo")).isEqualTo("200 {\"result\":\"{\\\"x\\\":\\\"ü\\\"}\"}");
+    assertThat(HTTP.get("/ttl/foo")).isEqualTo("200 {\"result\":100}");
+    assertThat(HTTP.post("/set/foo?NX", "other")).isEqualTo("200 {\"result\":null}");
+    assertThat(HTTP.get("/hset/h/%ff/1")).isEqualTo("200 {\"result\":1}");
+    assertThat(HTTP.get("/hkeys/h")).isEqualTo("200 {\"result\":[\"\ufffd\"]}");
+  }
+
+  @Test
+  void connectionCommands_areRefused_beforeAnythingRuns() {
+    for (String name : List.of("exec", "DISCARD", "Reset", "QUIT", "SYNC", "POST")) {
+      String commands = "[[\"INCR\",\"a\"],[\"" + name + "\"],[\"INCR\",\"b\"]]";
+      assertThat(HTTP.post("/multi-exec", commands)).startsWith("400 ");
+    }
+    assertThat(HTTP.post("/pipeline", "[[\"INCR\",\"a\"],[\"SYNC\"]]")).startsWith("400 ");
+    assertThat(HTTP.server.store().size()).isZero();
+  }
+
+  @Test
+  void otherMethods_areRefused() {
+    for (String path : List.of("/health", "/all", "/streams/a", "/v1/execute")) {
+      assertThat(HTTP.send(HTTP.request(path).PUT(BodyPublishers.noBody())).statusCode())
+          .isEqualTo(405);
+    }
+    for (String path : List.of("/", "/health", "/ready", "/metrics")) {
+      assertThat(HTTP.send(HTTP.request(path).HEAD()).statusCode()).isEqualTo(200);
+    }
+    assertThat(HTTP.send(HTTP.request("/subscribe/all").DELETE()).statusCode()).isEqualTo(405);
+    assertThat(HTTP.send(HTTP.request("/get/foo").DELETE()).statusCode()).isEqualTo(405);
+    assertThat(HTTP.send(HTTP.request("/get/foo").HEAD()).statusCode()).isEqualTo(200);
+    assertThat(HTTP.send(HTTP.request("/set/foo").PUT(BodyPublishers.ofString("v"))).statusCode())
+        .isEqualTo(200);
+    assertThat(HTTP.server.client().get("foo")).isEqualTo("v");
+  }
+
+  @Test
+  void pipeline_isAnsweredInOrder_andErrorsDoNotEndIt() {
+    String commands =
+        """
+        [
+          ["SET", "key1", "valuex"],
+          ["SETEX", "key2", 13, "valuez"],
+          ["INCR", "key1"],
+          ["ZADD", "myset", 11, "item1", 22, "item2"]
+        ]
+        """;
+    String replies =
+        "[{\"result\":\"OK\"},{\"result\":\"OK\"},"
+            + "{\"error\":\"ERR value is not an integer or out of range\"},{\"result\":2}]";
+    assertThat(HTTP.post("/pipeline", commands)).isEqualTo("200 " + replies);
+    HTTP.server.client().call("FLUSHALL");
+    assertThat(HTTP.post("/multi-exec", commands)).isEqualTo("200 " + replies);
+    assertThat(HTTP.post("/pipeline", "[]")).isEqualTo("200 []");
+    assertThat(HTTP.post("/multi-exec", "[]")).isEqualTo("200 []");
+  }
+
+  @Test
+  void discardedTransaction_isOneError_andChangesNothing() {
+    assertThat(HTTP.post("/multi-exec", "[[\"SET\",\"a\",1],[\"NOSUCH\"]]"))
+        .startsWith("400 {\"error\":\"ERR unknown command 'NOSUCH'");
+    assertThat(HTTP.post("/multi-exec", "[[\"SET\",\"a\",1],[\"MULTI\"]]"))
+        .startsWith("400 {\"error\":\"ERR MULTI calls can not be nested");
+    assertThat(HTTP.server.client().get("a")).isNull();
+    assertThat(HTTP.post("/multi-exec", "[[\"EXEC\"],[\"PING\"]]")).startsWith("400 ");
+  }
+
+  @Test
+  void formats_areBase64AndResp() {
+    HTTP.post("/", "[\"SET\",\"foo\",\"bar\"]");
+    String[] base64 = {"Upstash-Encoding", "base64"};
+    assertThat(HTTP.get("/get/foo", base64)).isEqualTo("200 {\"result\":\"YmFy\"}");
+    assertThat(HTTP.get("/set/foo/bar", base64)).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.get("/mget/foo/none", base64)).isEqualTo("200 {\"result\":[\"YmFy\",null]}");
+    String[] resp = {"Upstash-Response-Format", "resp2"};
+    assertThat(HTTP.get("/get/foo", resp)).isEqualTo("200 $3\r\nbar\r\n");
+    assertThat(HTTP.post("/pipeline", "[[\"PING\"],[\"GET\",\"foo\"]]", resp))
+        .isEqualTo("200 +PONG\r\n$3\r\nbar\r\n");
+    assertThat(HTTP.get("/get/foo", "Upstash-Response-Format", "xml")).startsWith("400 ");
+    assertThat(
+            HTTP.get("/get/foo", "Upstash-Response-Format", "resp2", "Upstash-Encoding", "base64"))
+        .startsWith("400 ");
+  }
+
+  @Test
+  void nestedReplies_areNestedArrays() {
+    assertThat(HTTP.post("/", "[\"EVAL\",\"return {1,{},{'a',{'b'}},{{}},false}\",0]"))
+        .isEqualTo("200 {\"result\":[1,[],[\"a\",[\"b\"]],[[]],null]}");
+    assertThat(HTTP.post("/", "[\"EVAL\",\"return {{err='MINE text'},{ok='fine'}}\",0]"))
+        .isEqualTo("200 {\"result\":[\"MINE text\",\"fine\"]}");
+    assertThat(HTTP.post("/pipeline", "[[\"HELLO\",3],[\"HGETALL\",\"none\"]]"))
+        .endsWith("{\"result\":[]}]");
+  }
+
+  @Test
+  void requests_doNotNoticeEachOther() {
+    assertThat(HTTP.post("/", "[\"SELECT\",5]")).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.post("/", "[\"MULTI\"]")).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.post("/", "[\"SET\",\"a\",1]")).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.post("/", "[\"QUIT\"]")).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.server.client().get("a")).isEqualTo("1");
+    String clients = HTTP.post("/", "[\"CLIENT\",\"LIST\"]");
+    assertThat(clients.split(" addr=127")).as(clients).hasSize(2);
+  }
+
+  @Test
+  void commandsWithoutOneReplyEach_areRefused() {
+    for (String command :
+        new String[] {"[\"SUBSCRIBE\",\"a\",\"b\"]", "[\"CLIENT\",\"REPLY\",\"OFF\"]"}) {
+      assertThat(HTTP.post("/", command)).startsWith("400 {\"error\":\"ERR subscriptions need ");
+      assertThat(HTTP.post("/pipeline", "[" + command + ",[\"PING\"]]")).startsWith("400 ");
+    }
+    assertThat(HTTP.post("/", "[\"PING\"]")).isEqualTo("200 {\"result\":\"PONG\"}");
+  }
+
+  @Test
+  void blockedCommand_waitsWithoutHoldingUpOthers() throws Exception {
+    CompletableFuture<String> waiting =
+        CompletableFuture.supplyAsync(() -> HTTP.post("/", "[\"BLPOP\",\"list\",0]"));
+    await().until(() -> HTTP.get("/info/clients").contains("blocked_clients:1"));
+    HTTP.post("/", "[\"RPUSH\",\"list\",\"x\"]");
+    assertThat(waiting.get(10, TimeUnit.SECONDS)).isEqualTo("200 {\"result\":[\"list\",\"x\"]}");
+  }
+
+  @Test
+  void clientThatLeavesWhileItWaits_takesNothing() throws Exception {
+    CompletableFuture<HttpResponse<String>> waiting;
+    try (HttpClient client = HttpClient.newHttpClient()) {
+      waiting =
+          client.sendAsync(
+              HTTP.request("/").POST(BodyPublishers.ofString("[\"BLPOP\",\"list\",0]")).build(),
+              BodyHandlers.ofString());
+      await().until(() -> HTTP.get("/info/clients").contains("blocked_clients:1"));
+      client.shutdownNow();
+    }
+    await().until(() -> HTTP.get("/info/clients").contains("blocked_clients:0"));
+    HTTP.post("/", "[\"RPUSH\",\"list\",\"x\"]");
+    assertThat(HTTP.get("/llen/list")).isEqualTo("200 {\"result\":1}");
+    assertThat(waiting).isCompletedExceptionally();
+  }
+
+  @Test
+  void replies_waitForTheLog(@TempDir Path directory) {
+    String[] directives = {
+      "dir", directory.toString(), "appendonly", "yes", "appendfsync", "always"
+    };
+    try (HttpServerFixture first = new HttpServerFixture(directives)) {
+      assertThat(first.get("/set/a/1")).isEqualTo("200 {\"result\":\"OK\"}");
+      assertThat(first.post("/pipeline", "[[\"INCR\",\"a\"],[\"INCR\",\"a\"]]"))
+          .isEqualTo("200 [{\"result\":2},{\"result\":3}]");
+    }
+    try (HttpServerFixture second = new HttpServerFixture(directives)) {
+      assertThat(second.get("/get/a")).isEqualTo("200 {\"result\":\"3\"}");
+    }
+  }
+
+  @Test
+  void http2_servesRequestsSideBySide() throws IOException, InterruptedException {
+    try (HttpClient client = HttpClient.newHttpClient()) {
+      HttpResponse<String> first =
+          client.send(HTTP.request("/ping").build(), BodyHandlers.ofString());
+      assertThat(first.version()).isEqualTo(HttpClient.Version.HTTP_2);
+      var waiting =
+          client.sendAsync(HTTP.request("/blpop/list/0").build(), BodyHandlers.ofString());
+      await().until(() -> HTTP.get("/info/clients").contains("blocked_clients:1"));
+      HttpResponse<String> push =
+          client.send(HTTP.request("/rpush/list/x").build(), BodyHandlers.ofString());
+      assertThat(push.body()).isEqualTo("{\"result\":1}");
+      assertThat(waiting.join().body()).isEqualTo("{\"result\":[\"list\",\"x\"]}");
+    }
+  }
+}

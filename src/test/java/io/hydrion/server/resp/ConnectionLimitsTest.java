@@ -1,0 +1,378 @@
+package io.hydrion.server.resp;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.WireClient;
+import java.io.IOException;
+import java.net.SocketException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What ends a connection, or keeps it from beginning. */
+class ConnectionLimitsTest {
+  private static final int VALUE = 1 << 20;
+  private final ManualClock clock = new ManualClock();
+  private Hydrion server;
+
+  private void start(String... directives) {
+    Config.Builder config = Config.builder().port(0).bind("127.0.0.1");
+    for (String line : directives) {
+      String[] words = line.split(" ", 2);
+      config.set(words[0], words[1].split(" "));
+    }
+    server = Hydrion.start(config.build(), clock, new SplittableRandom(1));
+  }
+
+  @AfterEach
+  void stop() {
+    if (server != null) {
+      server.close();
+    }
+  }
+
+  private WireClient connect() throws IOException {
+    return new WireClient(server.port());
+  }
+
+  private void storeBig() throws IOException {
+    try (WireClient wire = connect()) {
+      wire.send("*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$" + VALUE + "\r\n" + "x".repeat(VALUE) + "\r\n");
+      assertThat(wire.line()).isEqualTo("+OK");
+    }
+  }
+
+  private void set(String name, String value) {
+    assertThat(server.settings().set(name, value)).isNull();
+  }
+
+  private static String big(WireClient wire) throws IOException {
+    String header = wire.line();
+    wire.bytes(VALUE + 2);
+    return header;
+  }
+
+  @Test
+  void outputBuffer_beyondTheHardLimit_closesTheClient() throws Exception {
+    start();
+    storeBig();
+    set("client-output-buffer-limit", "normal 30mb 0 0");
+    try (WireClient reader = connect();
+        WireClient deaf = connect()) {
+      deaf.send("GET big\r\n".repeat(100));
+      for (int i = 0; i < 100; i++) {
+        reader.send("GET big\r\n");
+        assertThat(big(reader)).isEqualTo("$" + VALUE);
+      }
+      WireClient.Ending ending = deaf.ending(20_000);
+      assertThat(ending.closed()).isTrue();
+      assertThat(ending.bytes().length()).isLessThan(60 << 20);
+      assertThat(reader.ask("PING")).isEqualTo("+PONG");
+    }
+  }
+
+  /** As Redis, which has the first 16 KiB in a buffer that does not count. */
+  @Test
+  void reply_beyondTheHardLimit_isNotSent() throws Exception {
+    start("client-output-buffer-limit normal 100000 0 0");
+    storeBig();
+    assertThat(info("maxclients")).isPositive();
+    for (int length : new int[] {110_000, 117_000, VALUE}) {
+      try (WireClient wire = connect()) {
+        wire.send("GETRANGE big 0 " + (length - 1) + "\r\n");
+        if (length == 110_000) {
+          assertThat(wire.line()).isEqualTo("$110000");
+        } else {
+          assertThat(wire.ending(20_000)).isEqualTo(new WireClient.Ending("", true));
+        }
+      }
+    }
+  }
+
+  @Test
+  void watchedKeysAndSubscriptions_countTowardsTheClientsMemory() throws Exception {
+    start("maxmemory-clients 2mb");
+    for (String command : new String[] {"WATCH", "SUBSCRIBE"}) {
+      StringBuilder names = new StringBuilder(command);
+      for (int i = 0; i < 2_000; i++) {
+        names.append(" name").append(i);
+      }
+      try (WireClient small = connect();
+          WireClient large = connect()) {
+        small.send(names + "\r\n");
+        assertThat(small.line()).isIn("+OK", "*3");
+        try {
+          for (int i = 0; i < 10; i++) {
+            large.send(names.toString().replace("name", "other" + i) + "\r\n");
+          }
+          assertThat(large.isClosed()).isTrue();
+        } catch (SocketException e) {
+          assertThat(e).hasMessageContaining("reset"); // closed while it was still sending
+        }
+        assertThat(info("evicted_clients")).isPositive();
+      }
+      await().atMost(Duration.ofSeconds(20)).until(() -> info("mem_clients_normal") == 0);
+    }
+  }
+
+  @Test
+  void bind_toNothing_takesNoConnectionsAndKeepsThoseThereAre() throws Exception {
+    start();
+    int port = server.port();
+    try (WireClient wire = connect()) {
+      set("port", Integer.toString(port));
+      assertThat(wire.ask("CONFIG SET bind \"\"")).isEqualTo("+OK");
+      assertThatThrownBy(() -> new WireClient(port)).isInstanceOf(IOException.class);
+      assertThat(wire.ask("CONFIG SET bind 127.0.0.1")).isEqualTo("+OK");
+      try (WireClient other = connect()) {
+        assertThat(other.ask("PING")).isEqualTo("+PONG");
+      }
+    }
+  }
+
+  @Test
+  void outputBuffer_beyondTheSoftLimit_closesTheClientWhenItsTimeIsOver() throws Exception {
+    start("client-output-buffer-limit normal 0 1mb 10");
+    storeBig();
+    try (WireClient deaf = connect();
+        WireClient other = connect()) {
+      deaf.send("GET big\r\n".repeat(30));
+      deaf.bytes(1);
+      clock.advanceMillis(9_000);
+      assertThat(other.ask("PING")).isEqualTo("+PONG");
+      assertThat(clients()).isEqualTo(2);
+      await()
+          .atMost(Duration.ofSeconds(20))
+          .pollInterval(Duration.ofMillis(200))
+          .until(
+              () -> {
+                clock.advanceMillis(2_000); // no command of the client, nor a reply to it
+                return clients() == 1;
+              });
+      assertThat(deaf.isClosed()).isTrue();
+      assertThat(other.ask("PING")).isEqualTo("+PONG");
+    }
+  }
+
+  private int clients() {
+    return info("connected_clients") - 1;
+  }
+
+  private int info(String field) {
+    String info = new String((byte[]) server.client().call("INFO"), StandardCharsets.UTF_8);
+    for (String line : info.split("\r\n")) {
+      if (line.startsWith(field + ":")) {
+        return Integer.parseInt(line.substring(line.indexOf(':') + 1));
+      }
+    }
+    throw new AssertionError(info);
+  }
+
+  @Test
+  void outputBuffer_beforeThePassword_isSmall() throws Exception {
+    start("requirepass secret");
+    try (WireClient wire = connect()) {
+      wire.send("GET k\r\n".repeat(10));
+      for (int i = 0; i < 10; i++) {
+        assertThat(wire.line()).isEqualTo("-NOAUTH Authentication required.");
+      }
+    }
+    try (WireClient wire = connect()) {
+      try {
+        for (int i = 0; i < 1000; i++) {
+          wire.send("GET k\r\n".repeat(1000));
+        }
+      } catch (IOException e) {
+        // closed while still sending
+      }
+      assertThat(wire.isClosed()).isTrue();
+    }
+  }
+
+  @Test
+  void queryBuffer_beyondItsLimit_closesTheClient() throws Exception {
+    start("client-query-buffer-limit 2mb");
+    try (WireClient wire = connect();
+        WireClient other = connect()) {
+      wire.send("*2\r\n$3\r\nGET\r\n$1000000\r\n" + "x".repeat(1_000_000) + "\r\n");
+      assertThat(wire.line()).isEqualTo("$-1");
+      try {
+        wire.send("*2\r\n$3\r\nGET\r\n$10000000\r\n" + "x".repeat(9_000_000));
+      } catch (IOException e) {
+        // closed while still sending
+      }
+      assertThat(wire.isClosed()).isTrue();
+      assertThat(other.ask("PING")).isEqualTo("+PONG");
+    }
+  }
+
+  @Test
+  void bulkLength_followsItsSetting_forOpenConnectionsToo() throws Exception {
+    start();
+    try (WireClient wire = connect()) {
+      assertThat(wire.ask("PING")).isEqualTo("+PONG");
+      set("proto-max-bulk-len", "1mb");
+      wire.send("*2\r\n$3\r\nGET\r\n$1048577\r\n");
+      assertThat(wire.line()).isEqualTo("-ERR Protocol error: invalid bulk length");
+      assertThat(wire.isClosed()).isTrue();
+    }
+  }
+
+  @Test
+  void maxclients_refusesOneMore_untilOneLeaves() throws Exception {
+    start("maxclients 3", "io-threads 2");
+    List<WireClient> wires = new ArrayList<>();
+    for (int i = 0; i < 3; i++) {
+      wires.add(connect());
+      assertThat(wires.get(i).ask("PING")).isEqualTo("+PONG");
+    }
+    try (WireClient wire = connect()) {
+      assertThat(wire.line()).isEqualTo("-ERR max number of clients reached");
+      assertThat(wire.isClosed()).isTrue();
+    }
+    wires.removeFirst().close();
+    await()
+        .atMost(Duration.ofSeconds(20))
+        .untilAsserted(
+            () -> {
+              try (WireClient wire = connect()) {
+                assertThat(wire.ask("PING")).isEqualTo("+PONG");
+              }
+            });
+    for (WireClient wire : wires) {
+      assertThat(wire.ask("PING")).isEqualTo("+PONG");
+      wire.close();
+    }
+  }
+
+  @Test
+  void maxclients_ofManyAtOnce_admitsExactlySoMany() throws Exception {
+    start("maxclients 4", "io-threads 4");
+    assertThat(clients()).isZero(); // but for the one that asks
+    for (int round = 0; round < 30; round++) {
+      List<WireClient> wires = new ArrayList<>();
+      try {
+        for (int i = 0; i < 12; i++) {
+          wires.add(connect()); // the kernel takes these, the loops admit them meanwhile
+        }
+        int admitted = 0;
+        for (WireClient wire : wires) {
+          admitted += isAdmitted(wire) ? 1 : 0;
+        }
+        assertThat(admitted).isEqualTo(3);
+      } finally {
+        for (WireClient wire : wires) {
+          wire.close();
+        }
+      }
+      await().atMost(Duration.ofSeconds(20)).until(() -> clients() == 0);
+    }
+  }
+
+  private static boolean isAdmitted(WireClient wire) {
+    try {
+      return wire.ask("PING").equals("+PONG");
+    } catch (IOException e) {
+      return false; // refused and closed
+    }
+  }
+
+  @Test
+  void timeout_closesSilentClientsOnly() throws Exception {
+    start("timeout 100");
+    try (WireClient silent = connect();
+        WireClient talking = connect()) {
+      assertThat(silent.ask("PING")).isEqualTo("+PONG");
+      assertThat(talking.ask("PING")).isEqualTo("+PONG");
+      clock.advanceMillis(99_000);
+      assertThat(talking.ask("PING")).isEqualTo("+PONG");
+      clock.advanceMillis(2_000);
+      assertThat(silent.isClosed()).isTrue();
+      assertThat(talking.ask("PING")).isEqualTo("+PONG");
+    }
+  }
+
+  @Test
+  void unixSocket_servesClients_andGoesWithTheServer(@TempDir Path directory) throws Exception {
+    Path path = directory.resolve("hydrion.sock");
+    start("unixsocket " + path, "unixsocketperm 700");
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(path)))
+        .isEqualTo("rwx------");
+    try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
+      channel.connect(UnixDomainSocketAddress.of(path));
+      channel.write(ByteBuffer.wrap("SET k v\r\nGET k\r\n".getBytes(StandardCharsets.US_ASCII)));
+      ByteBuffer reply = ByteBuffer.allocate("+OK\r\n$1\r\nv\r\n".length());
+      while (reply.hasRemaining()) {
+        assertThat(channel.read(reply)).isPositive();
+      }
+      assertThat(new String(reply.array(), StandardCharsets.US_ASCII))
+          .isEqualTo("+OK\r\n$1\r\nv\r\n");
+    }
+    try (WireClient tcp = connect()) {
+      assertThat(tcp.ask("GET k")).isEqualTo("$1");
+    }
+    server.close();
+    assertThat(path).doesNotExist();
+  }
+
+  @Test
+  void clientMemory_beyondItsLimit_closesTheLargest() throws Exception {
+    start();
+    storeBig();
+    try (WireClient small = connect();
+        WireClient large = connect()) {
+      small.send("GET big\r\n".repeat(8));
+      large.send("GET big\r\n".repeat(40));
+      small.bytes(1);
+      await().atMost(Duration.ofSeconds(20)).until(() -> info("mem_clients_normal") > 30 * VALUE);
+      set("maxmemory-clients", "20mb");
+      WireClient.Ending ending = large.ending(20_000);
+      assertThat(ending.closed()).isTrue();
+      assertThat(ending.bytes().length()).isLessThan(40 * VALUE);
+      assertThat(small.bytes(8 * (VALUE + 12) - 1)).endsWith("x\r\n");
+      assertThat(small.ask("PING")).isEqualTo("+PONG");
+    }
+  }
+
+  @Test
+  void largeQuery_countsTowardsTheClientsMemory() throws Exception {
+    start("maxmemory-clients 4mb");
+    try (WireClient wire = connect();
+        WireClient other = connect()) {
+      try {
+        wire.send("*2\r\n$3\r\nGET\r\n$10000000\r\n" + "x".repeat(9_000_000));
+      } catch (IOException e) {
+        // closed while still sending
+      }
+      assertThat(wire.isClosed()).isTrue();
+      assertThat(other.ask("PING")).isEqualTo("+PONG");
+    }
+  }
+
+  @Test
+  void longPipeline_writtenWholeBeforeItIsRead_isAnswered() throws Exception {
+    start();
+    try (WireClient wire = connect()) {
+      int commands = 300_000;
+      wire.send("PING\r\n".repeat(commands));
+      assertThat(wire.bytes(commands * 7)).isEqualTo("+PONG\r\n".repeat(commands));
+    }
+  }
+}

@@ -1,0 +1,44 @@
+package io.hydrion.server.resp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.cluster.Certificates;
+import io.hydrion.cluster.bus.ClusterTls;
+import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class TlsDetectorTest {
+  @Test
+  void close_dropsRepliesThatWereNotFlushed(@TempDir Path directory) throws Exception {
+    Config.Builder config = Config.builder();
+    new Certificates(directory).directives("ours").forEach(config::set);
+    ClusterTls tls = ClusterTls.of(new Settings(config.build()));
+    EmbeddedChannel server = new EmbeddedChannel(new TlsDetector(tls));
+    EmbeddedChannel client = new EmbeddedChannel(tls.handler(server.alloc(), false));
+    for (int round = 0; round < 3; round++) {
+      transfer(client, server);
+      transfer(server, client);
+    }
+    server.writeAndFlush(Unpooled.copiedBuffer("logged", UTF_8));
+    server.write(Unpooled.copiedBuffer("not logged", UTF_8));
+    server.close();
+    transfer(server, client);
+    assertThat(client.inboundMessages())
+        .map(message -> ((ByteBuf) message).toString(UTF_8))
+        .containsExactly("logged");
+    client.finishAndReleaseAll();
+  }
+
+  private static void transfer(EmbeddedChannel from, EmbeddedChannel to) {
+    for (Object message; (message = from.readOutbound()) != null; ) {
+      to.writeInbound(message);
+    }
+  }
+}

@@ -1,0 +1,229 @@
+package io.hydrion.table.format;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.table.RandomTables;
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
+import io.hydrion.table.Table;
+import io.hydrion.table.TableTest;
+import io.hydrion.table.cpu.CpuEngine;
+import io.hydrion.table.cpu.Query;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import org.apache.arrow.memory.BufferAllocator;
+import org.apache.arrow.memory.RootAllocator;
+import org.apache.arrow.vector.BigIntVector;
+import org.apache.arrow.vector.FieldVector;
+import org.apache.arrow.vector.LargeVarCharVector;
+import org.apache.arrow.vector.SmallIntVector;
+import org.apache.arrow.vector.TimeStampNanoVector;
+import org.apache.arrow.vector.UInt4Vector;
+import org.apache.arrow.vector.VarCharVector;
+import org.apache.arrow.vector.VectorSchemaRoot;
+import org.apache.arrow.vector.ViewVarCharVector;
+import org.apache.arrow.vector.dictionary.Dictionary;
+import org.apache.arrow.vector.dictionary.DictionaryEncoder;
+import org.apache.arrow.vector.dictionary.DictionaryProvider.MapDictionaryProvider;
+import org.apache.arrow.vector.ipc.ArrowStreamReader;
+import org.apache.arrow.vector.ipc.ArrowStreamWriter;
+import org.apache.arrow.vector.types.pojo.DictionaryEncoding;
+import org.junit.jupiter.api.Test;
+
+/** Streams as Arrow's own library reads and writes them. */
+class ArrowTest {
+  private static byte[] write(Table table) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    ArrowWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
+    return out.toByteArray();
+  }
+
+  private static List<List<Object>> read(byte[] stream, Schema schema) throws IOException {
+    Table table = new Table(schema);
+    ArrowReader.read(stream, schema, MemoryTracker.unlimited(), table::insert);
+    return TableTest.all(table);
+  }
+
+  private static Table random(long seed, int rows) {
+    Schema.Builder schema = Schema.builder();
+    for (Type type : RandomTables.TYPES) {
+      schema.nullable("c" + type.kind(), type);
+    }
+    Table table = new Table(schema.build());
+    new RandomTables(new Random(seed)).fill(table, new ArrayList<>(), rows);
+    return table;
+  }
+
+  @Test
+  void ownStream_isReadBack() throws IOException {
+    long seed = System.nanoTime();
+    for (int rows : new int[] {0, 1, 70_000}) {
+      Table table = random(seed, rows);
+      assertThat(read(write(table), table.schema()))
+          .as("seed %d", seed)
+          .isEqualTo(TableTest.all(table));
+    }
+    Table table = random(seed, 5);
+    Schema seen = ArrowReader.readSchema(write(table));
+    assertThat(seen).isEqualTo(table.schema());
+  }
+
+  @Test
+  void ownStream_isReadByArrow() throws IOException {
+    Schema schema =
+        Schema.builder()
+            .nullable("i", Type.I32)
+            .nullable("d", Type.decimal(9, 2))
+            .nullable("t", Type.TEXT)
+            .nullable("day", Type.DATE)
+            .nullable("b", Type.BOOL)
+            .nullable("f", Type.F32)
+            .build();
+    Table table = new Table(schema);
+    table.insert(
+        new Rows(schema)
+            .addTexts(
+                Bytes.of("-7"),
+                Bytes.of("-1.50"),
+                Bytes.utf8("grün"),
+                Bytes.of("2026-12-18"),
+                Bytes.of("true"),
+                Bytes.of("0.5"))
+            .add(null, null, null, null, null, null));
+    try (BufferAllocator allocator = new RootAllocator();
+        ArrowStreamReader reader =
+            new ArrowStreamReader(new ByteArrayInputStream(write(table)), allocator)) {
+      assertThat(reader.loadNextBatch()).isTrue();
+      VectorSchemaRoot root = reader.getVectorSchemaRoot();
+      assertThat(root.getSchema().toString())
+          .isEqualTo(
+              "Schema<i: Int(32, true), d: Decimal(9, 2, 128), t: Utf8, day: Date(DAY),"
+                  + " b: Bool, f: FloatingPoint(SINGLE)>");
+      List<String> first = new ArrayList<>();
+      for (FieldVector column : root.getFieldVectors()) {
+        first.add(column.getObject(0).toString());
+        assertThat(column.getObject(1)).isNull();
+      }
+      assertThat(first).containsExactly("-7", "-1.50", "grün", "20805", "true", "0.5");
+      assertThat(reader.loadNextBatch()).isFalse();
+    }
+  }
+
+  @Test
+  void streamOfArrow_isRead() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        SmallIntVector small = new SmallIntVector("small", allocator);
+        UInt4Vector unsigned = new UInt4Vector("unsigned", allocator);
+        TimeStampNanoVector time = new TimeStampNanoVector("time", allocator);
+        LargeVarCharVector large = new LargeVarCharVector("large", allocator);
+        ViewVarCharVector view = new ViewVarCharVector("view", allocator);
+        VarCharVector words = new VarCharVector("word", allocator);
+        VarCharVector dictionary = new VarCharVector("dictionary", allocator)) {
+      small.setSafe(0, -3);
+      unsigned.setSafe(0, -1);
+      time.setSafe(0, 1_500);
+      large.setSafe(0, Bytes.of("large"));
+      view.setSafe(0, Bytes.of("longer than twelve bytes"));
+      view.setSafe(1, Bytes.of("short"));
+      words.setSafe(0, Bytes.of("two"));
+      words.setSafe(1, Bytes.of("one"));
+      dictionary.setSafe(0, Bytes.of("one"));
+      dictionary.setSafe(1, Bytes.of("two"));
+      dictionary.setValueCount(2);
+      List<FieldVector> columns = new ArrayList<>(List.of(small, unsigned, time, large, view));
+      columns.forEach(column -> column.setValueCount(2));
+      words.setValueCount(2);
+      Dictionary known = new Dictionary(dictionary, new DictionaryEncoding(4, false, null));
+      try (FieldVector encoded = (FieldVector) DictionaryEncoder.encode(words, known)) {
+        columns.add(encoded);
+        VectorSchemaRoot root = new VectorSchemaRoot(columns);
+        root.setRowCount(2);
+        try (ArrowStreamWriter writer =
+            new ArrowStreamWriter(root, new MapDictionaryProvider(known), out)) {
+          writer.writeBatch();
+        }
+      }
+    }
+    Schema schema = ArrowReader.readSchema(out.toByteArray());
+    List<List<Object>> rows = read(out.toByteArray(), schema);
+    assertThat(rows.get(0))
+        .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
+    assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");
+  }
+
+  @Test
+  void valuesOfOtherTypes_areConverted() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        BigIntVector numbers = new BigIntVector("n", allocator)) {
+      numbers.setSafe(0, 1L << 40);
+      numbers.setValueCount(1);
+      VectorSchemaRoot root = new VectorSchemaRoot(List.of(numbers));
+      try (ArrowStreamWriter writer = new ArrowStreamWriter(root, null, out)) {
+        writer.writeBatch();
+      }
+    }
+    Schema texts = Schema.builder().column("N", Type.TEXT).nullable("other", Type.I32).build();
+    assertThat(read(out.toByteArray(), texts).getFirst()).containsExactly("1099511627776", null);
+    Schema small = Schema.builder().column("n", Type.I32).build();
+    assertThatThrownBy(() -> read(out.toByteArray(), small))
+        .hasMessageContaining("out of range for I32");
+  }
+
+  @Test
+  void damagedStream_isRefusedOrHarmless() throws IOException {
+    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+    Random random = new Random(seed);
+    Table table = random(seed, 40);
+    byte[] whole = write(table);
+    for (int i = 0; i < 3000; i++) {
+      byte[] bytes = whole.clone();
+      for (int flips = random.nextInt(3); flips >= 0; flips--) {
+        bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
+      }
+      try {
+        read(bytes, table.schema());
+      } catch (TableException refused) {
+        assertThat(refused.reason()).isNotEqualTo(TableException.Reason.MEMORY);
+      } catch (RuntimeException | OutOfMemoryError e) {
+        throw new AssertionError("seed " + seed + ", change " + i, e);
+      }
+    }
+  }
+
+  @Test
+  void columnsWithoutNulls_areEncodedOneRowGroupAtATime() throws IOException {
+    Schema schema =
+        Schema.builder()
+            .column("a", Type.I64)
+            .column("b", Type.I32)
+            .column("c", Type.F64)
+            .column("d", Type.TEXT)
+            .build();
+    Table table = new Table(schema);
+    Rows rows = new Rows(schema);
+    for (long i = 0; i <= RowGroup.ROWS; i++) {
+      rows.add(i << 20, -i, i / 8.0, Bytes.utf8("é" + i % 1000));
+    }
+    table.insert(rows);
+    TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
+    ArrowReader.read(write(table), schema, MemoryTracker.unlimited(), insertion::add);
+    byte[] head = TableLog.create(new TableLog.Definition(schema));
+    byte[] part = insertion.finish();
+    TableLog.follow(part, head, 0, head.length);
+    Table copy = TableLog.read(Bytes.concat(head, part), () -> {}).table();
+    assertThat(TableTest.all(copy)).isEqualTo(TableTest.all(table));
+  }
+}

@@ -1,0 +1,99 @@
+package io.hydrion.table.format;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.table.RandomTables;
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Table;
+import io.hydrion.table.TableTest;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Random;
+import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Test;
+
+class TableCodecTest {
+  private static byte[] write(Table table) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    TableCodec.write(table, out);
+    return out.toByteArray();
+  }
+
+  private static Table read(byte[] bytes) throws IOException {
+    return TableCodec.read(new ByteArrayInputStream(bytes));
+  }
+
+  private static Table random(Random random, int rows) {
+    RandomTables source = new RandomTables(random);
+    Table table = new Table(source.schema(6));
+    List<List<Object>> model = new ArrayList<>();
+    source.fill(table, model, rows);
+    table.addColumn("late", Type.DATE, true, null);
+    source.fill(table, model, rows / 2);
+    table.retypeColumn("late", Type.TEXT);
+    table.createIndex("c0");
+    return table;
+  }
+
+  @Test
+  void table_comesBackAsItWas() throws IOException {
+    long seed = System.nanoTime();
+    for (int rows : new int[] {0, 1, 3000, RowGroup.ROWS + 5}) {
+      Table table = random(new Random(seed), rows);
+      Table copy = read(write(table));
+      assertThat(copy.schema()).as("seed %d", seed).isEqualTo(table.schema());
+      assertThat(copy.indexedColumns()).containsExactly("c0");
+      assertThat(TableTest.all(copy)).as("seed %d", seed).isEqualTo(TableTest.all(table));
+    }
+  }
+
+  /** The sum is made right again, so that the reader itself must notice, or read a table. */
+  @Test
+  void damagedBytes_areRefusedOrHarmless() throws IOException {
+    long seed = Long.getLong("hydrion.table.seed", System.nanoTime());
+    Random random = new Random(seed);
+    byte[] whole = write(random(random, 300));
+    int read = 0;
+    for (int i = 0; i < 3000; i++) {
+      byte[] bytes = whole.clone();
+      for (int flips = random.nextInt(3); flips >= 0; flips--) {
+        int at = random.nextInt(bytes.length - 8);
+        bytes[at] = (byte) (random.nextBoolean() ? random.nextInt() : bytes[at] ^ 1);
+      }
+      CRC32C sum = new CRC32C();
+      sum.update(bytes, 0, bytes.length - 8);
+      for (int b = 0; b < 8; b++) {
+        bytes[bytes.length - 8 + b] = (byte) (sum.getValue() >>> 8 * b);
+      }
+      try {
+        TableTest.all(read(bytes));
+        read++;
+      } catch (TableException refused) {
+        assertThat(refused.reason())
+            .as("seed %d", seed)
+            .isIn(TableException.Reason.FORMAT, TableException.Reason.VALUE);
+      } catch (RuntimeException | OutOfMemoryError e) {
+        throw new AssertionError("seed " + seed + ", change " + i, e);
+      }
+    }
+    assertThat(read).isPositive();
+  }
+
+  @Test
+  void cutBytes_areRefused() throws IOException {
+    byte[] whole = write(random(new Random(5), 100));
+    for (int length = 0; length < whole.length; length += 1 + length / 50) {
+      byte[] part = Arrays.copyOf(whole, length);
+      assertThatThrownBy(() -> read(part)).isInstanceOf(TableException.class);
+    }
+    whole[whole.length / 2] ^= 4;
+    assertThatThrownBy(() -> read(whole)).hasMessageContaining("damaged");
+  }
+}

@@ -1,0 +1,123 @@
+package io.hydrion.table.gpu;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.SymbolLookup;
+import java.lang.foreign.ValueLayout;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.condition.OS;
+
+/**
+ * The driver that tests of the GPU engine use: an emulator, made of the same sources as the kernels
+ * by g++, or with {@code -Dhydrion.gpu=true} the real one. Such tests need the tag {@code gpu},
+ * which gives them a JVM that has not looked for a driver yet.
+ */
+final class CudaDriver {
+  private static final Path SOURCES = Path.of("gpu");
+  private static final String NAME = "libcuda.so.1";
+  private static boolean isLoaded;
+
+  private CudaDriver() {}
+
+  /** Loads the emulator under the driver's name, so that the binding is linked against it. */
+  @SuppressWarnings("restricted")
+  static synchronized void install() {
+    boolean isX86 = System.getProperty("os.arch").equals("amd64");
+    if (isX86) {
+      System.setProperty(
+          "org.bytedeco.javacpp.platform.preloadpath",
+          SOURCES.resolve("runtime/x86_64").toAbsolutePath().toString());
+    }
+    if (isEmulated() && !isLoaded) {
+      assumeTrue(
+          OS.LINUX.isCurrentOs() && isX86 && hasCompiler(),
+          "the emulator needs g++ on Linux for x86-64");
+      System.load(build());
+      isLoaded = true;
+    }
+  }
+
+  static boolean isEmulated() {
+    return !Boolean.getBoolean("hydrion.gpu");
+  }
+
+  /** Whether this JVM can find a driver. */
+  @SuppressWarnings("restricted")
+  static boolean exists() {
+    try (Arena arena = Arena.ofConfined()) {
+      return SymbolLookup.libraryLookup(NAME, arena).find("cuInit").isPresent();
+    } catch (IllegalArgumentException e) {
+      return false;
+    }
+  }
+
+  /** Gives the emulated device less memory, or more. */
+  @SuppressWarnings("restricted")
+  static void setMemory(long bytes) throws Throwable {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment function =
+          SymbolLookup.libraryLookup(NAME, arena).findOrThrow("emulatorSetMemory");
+      Linker.nativeLinker()
+          .downcallHandle(function, FunctionDescriptor.ofVoid(ValueLayout.JAVA_LONG))
+          .invokeExact(bytes);
+    }
+  }
+
+  private static boolean hasCompiler() {
+    try {
+      return run("g++", "--version").isEmpty();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static String build() {
+    try {
+      Path folder = Files.createTempDirectory("hydrion-gpu");
+      Path to = folder.resolve("emulator.so");
+      folder.toFile().deleteOnExit(); // after the file in it: the last comes first
+      to.toFile().deleteOnExit();
+      String failure =
+          run(
+              "g++",
+              "-std=c++17",
+              "-O2",
+              "-fPIC",
+              "-shared",
+              "-Wl,-soname," + NAME,
+              "-U_FORTIFY_SOURCE", // its longjmp refuses to change stacks
+              "-Wno-unknown-pragmas",
+              "-o",
+              to.toString(),
+              SOURCES.resolve("emulator/emulator.cpp").toString());
+      if (!failure.isEmpty()) {
+        throw new AssertionError(failure);
+      }
+      return to.toString();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** What a command prints when it fails, else nothing. */
+  private static String run(String... command) throws IOException {
+    Process process = new ProcessBuilder(List.of(command)).redirectErrorStream(true).start();
+    String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    try {
+      int status = process.waitFor();
+      return status == 0 ? "" : "exit status " + status + "\n" + output;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IOException(e);
+    }
+  }
+}

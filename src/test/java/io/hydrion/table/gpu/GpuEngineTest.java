@@ -1,0 +1,427 @@
+package io.hydrion.table.gpu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.hydrion.table.Interpreter;
+import io.hydrion.table.RandomPlans;
+import io.hydrion.table.RandomTables;
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
+import io.hydrion.table.Table;
+import io.hydrion.table.TableVersion;
+import io.hydrion.table.cpu.CpuEngine;
+import io.hydrion.table.cpu.Query;
+import io.hydrion.table.cpu.Result;
+import io.hydrion.table.cpu.TableUpdates;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
+import io.hydrion.table.expression.Expression;
+import io.hydrion.table.expression.ExpressionParser;
+import io.hydrion.table.expression.Expressions;
+import io.hydrion.table.format.TableLog;
+import io.hydrion.table.gpu.GpuEngine.Choice;
+import io.hydrion.table.plan.AggregateCall;
+import io.hydrion.table.plan.AggregateCall.Kind;
+import io.hydrion.table.plan.Explain;
+import io.hydrion.table.plan.Plan;
+import io.hydrion.table.plan.Plan.Aggregate;
+import io.hydrion.table.plan.Plan.Filter;
+import io.hydrion.table.plan.Plan.JoinKind;
+import io.hydrion.table.plan.Plan.Limit;
+import io.hydrion.table.plan.Plan.Project;
+import io.hydrion.table.plan.Plan.Scan;
+import io.hydrion.table.plan.Plan.Sort;
+import io.hydrion.table.plan.PlanTest;
+import io.hydrion.table.plan.SortKey;
+import io.hydrion.testing.TestEffort;
+import io.hydrion.util.Bytes;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.function.LongUnaryOperator;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What kernels compute is what the interpreter computes. */
+@Tag("gpu")
+class GpuEngineTest {
+  private static final int RUNS = TestEffort.times(6);
+  private static final int PLANS = 25;
+
+  private static GpuEngine engine;
+
+  @BeforeAll
+  static void start() {
+    CudaDriver.install();
+    engine = new GpuEngine();
+  }
+
+  @AfterAll
+  static void stop() {
+    if (engine != null) {
+      engine.close();
+    }
+  }
+
+  // ---- each way to compute, with sizes around its limits
+
+  private static final Schema NUMBERS =
+      Schema.builder()
+          .nullable("k", Type.I64)
+          .nullable("x", Type.I64)
+          .nullable("d", Type.F64)
+          .column("id", Type.I64)
+          .build();
+
+  private static Table numbers(int rows, LongUnaryOperator key) {
+    Random random = new Random(rows);
+    Table table = new Table(NUMBERS);
+    Rows all = new Rows(NUMBERS);
+    for (long i = 0; i < rows; i++) {
+      Object x = random.nextInt(7) == 0 ? null : (Object) (random.nextLong() >> 44);
+      Object d = random.nextInt(7) == 0 ? null : (Object) (random.nextInt(1000) / 4.0);
+      Object k = i % 11 == 5 ? null : (Object) key.applyAsLong(i);
+      all.add(k, x, d, i);
+    }
+    table.insert(all);
+    while (table.maintain()) {}
+    return table;
+  }
+
+  private static Plan groups(Plan input, String... keys) {
+    List<AggregateCall> calls = new ArrayList<>(List.of(AggregateCall.count()));
+    for (AggregateCall.Kind kind : List.of(Kind.COUNT, Kind.SUM, Kind.MIN, Kind.MAX, Kind.AVG)) {
+      calls.add(AggregateCall.of(kind, input.column("x")));
+      calls.add(AggregateCall.of(kind, input.column("d")));
+    }
+    List<Expression> by = new ArrayList<>();
+    List<String> names = new ArrayList<>();
+    for (String key : keys) {
+      by.add(input.column(key));
+      names.add(key);
+    }
+    for (int i = 0; i < calls.size(); i++) {
+      names.add("a" + i);
+    }
+    return new Aggregate(input, by, calls, names);
+  }
+
+  private static void assertSame(Plan plan) {
+    Result expected = CpuEngine.execute(plan, Query.unlimited());
+    Result actual = engine.execute(plan, Query.unlimited(), Choice.GPU);
+    assertThat(actual.fields()).isEqualTo(expected.fields());
+    assertThat(PlanTest.canonical(PlanTest.rows(actual)))
+        .isEqualTo(PlanTest.canonical(PlanTest.rows(expected)));
+  }
+
+  /** Groups have 9 cells here: 455 fit into shared memory, one of them being that of NULL. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 30, 31, 32, 453, 454, 455, 4094, 4095, 4096})
+  void groups(int groups) {
+    assertSame(groups(new Scan("t", numbers(9000, i -> i % groups - 3)), "k"));
+  }
+
+  @Test
+  void groups_withSkewedKeys() {
+    assertSame(groups(new Scan("t", numbers(9000, i -> i % 100 == 0 ? i : 7)), "k"));
+  }
+
+  @Test
+  void groups_withKeysThatAreHashed() {
+    assertSame(groups(new Scan("t", numbers(9000, i -> i % 3000 * 1_000_003)), "k", "id"));
+  }
+
+  /** More groups than the hash table has room for at first. */
+  @Test
+  void groups_thatOutgrowTheirTable() {
+    Plan scan = new Scan("t", numbers(280_000, i -> i * 1_000_003));
+    assertSame(
+        new Aggregate(
+            scan, List.of(scan.column("k")), List.of(AggregateCall.count()), List.of("k", "n")));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2047, 2048, 2049, RowGroup.ROWS - 1, RowGroup.ROWS, RowGroup.ROWS + 1})
+  void rows(int rows) {
+    Plan scan = new Scan("t", numbers(rows, i -> i));
+    assertSame(groups(new Filter(scan, ExpressionParser.parse("x > 0", scan::column))));
+  }
+
+  @Test
+  void deletedRows_areLeftOut() {
+    Table table = numbers(RowGroup.ROWS + 5000, i -> i % 10);
+    Plan scan = new Scan("t", table);
+    TableUpdates.delete(table, ExpressionParser.parse("x < 100", scan::column), Query.unlimited());
+    assertSame(groups(new Scan("t", table), "k"));
+  }
+
+  @ParameterizedTest
+  @EnumSource(JoinKind.class)
+  void joins(JoinKind kind) {
+    Plan left = new Scan("t", numbers(5000, i -> i % 700));
+    Plan right = new Scan("u", numbers(500, i -> i * 2));
+    right =
+        new Project(
+            right, List.of(right.column("id"), right.column("x")), List.of("other", "value"));
+    Plan join = Plan.Join.on(left, right, kind, List.of("k"), List.of("other"));
+    assertSame(groups(join, "k"));
+    if (kind == JoinKind.INNER || kind == JoinKind.LEFT) {
+      List<AggregateCall> sum = List.of(AggregateCall.of(Kind.SUM, join.column("value")));
+      assertSame(new Aggregate(join, List.of(), sum, List.of("s")));
+    }
+  }
+
+  @Test
+  void joinWithARepeatedKey_isLeftToTheOtherEngine() {
+    Plan left = new Scan("t", numbers(100, i -> i % 7));
+    Plan right = new Project(left, List.of(left.column("k")), List.of("other"));
+    Plan join = Plan.Join.on(left, right, JoinKind.INNER, List.of("k"), List.of("other"));
+    assertThatThrownBy(() -> engine.execute(groups(join), Query.unlimited(), Choice.GPU))
+        .hasMessage("DEVICE GPU: a join that finds more than one row");
+    assertSame(groups(Plan.Join.on(left, right, JoinKind.SEMI, List.of("k"), List.of("other"))));
+  }
+
+  @Test
+  void firstRowsOfASort() {
+    for (int rows : new int[] {1, 2049, 40_000}) {
+      Plan scan = new Scan("t", numbers(rows, i -> i % 50));
+      for (int way = 0; way < 4; way++) {
+        boolean descending = way % 2 == 1;
+        boolean nullsFirst = way / 2 == 1;
+        List<SortKey> keys =
+            List.of(
+                new SortKey(scan.column("k"), descending, nullsFirst),
+                new SortKey(scan.column("x"), !descending, nullsFirst),
+                new SortKey(scan.column("id"), descending, false));
+        assertSameOrder(new Limit(new Sort(scan, keys), 3, 2000));
+      }
+    }
+  }
+
+  private static void assertSameOrder(Plan plan) {
+    assertThat(PlanTest.rows(engine.execute(plan, Query.unlimited(), Choice.GPU)))
+        .isEqualTo(PlanTest.rows(CpuEngine.execute(plan, Query.unlimited())));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2047, 2048, 2049, RowGroup.ROWS + 1})
+  void wholeSort(int rows) {
+    Plan scan = new Scan("t", numbers(rows, i -> i % 50));
+    assertSameOrder(sorted(scan));
+  }
+
+  private static Plan sorted(Plan input) {
+    return new Sort(
+        input,
+        List.of(
+            new SortKey(input.column("k"), true, false), SortKey.ascending(input.column("id"))));
+  }
+
+  @Test
+  void sort_skipsDeletedAndFilteredRows() {
+    Table table = numbers(2 * RowGroup.ROWS + 5000, i -> i % 10);
+    Plan scan = new Scan("t", table);
+    TableUpdates.delete(table, ExpressionParser.parse("x < 100", scan::column), Query.unlimited());
+    Plan sort =
+        sorted(new Filter(scan, ExpressionParser.parse("id < 3000 OR id > 125000", scan::column)));
+    assertSameOrder(sort);
+    assertSameOrder(new Limit(sort, 1001, Long.MAX_VALUE));
+    assertSameOrder(new Limit(sort, Long.MAX_VALUE, 1));
+    assertThat(engine.explain(sort, Query.unlimited(), Choice.GPU)).endsWith("): sort of t");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {10, RowGroup.ROWS + 10})
+  void distinctTexts_areOnTheDeviceOnlyWithADictionary(int rows) {
+    Schema schema =
+        Schema.builder().add("coded", Type.TEXT, false, true).column("plain", Type.TEXT).build();
+    Rows all = new Rows(schema);
+    for (int i = 0; i < rows; i++) {
+      all.add(Bytes.utf8("a" + i), Bytes.utf8("a" + i));
+    }
+    byte[] head = TableLog.create(new TableLog.Definition(schema));
+    byte[] part = TableLog.insertion(all);
+    TableLog.follow(part, head, 0, head.length);
+    Plan scan = new Scan("t", TableLog.read(Bytes.concat(head, part), () -> {}).table());
+    assertSame(count(scan, "coded LIKE '%7'"));
+    assertThat(engine.explain(count(scan, "plain LIKE '%7'"), Query.unlimited(), Choice.GPU))
+        .contains("hardly repeat");
+  }
+
+  private static Plan count(Plan input, String condition) {
+    Plan rows = new Filter(input, ExpressionParser.parse(condition, input::column));
+    return new Aggregate(rows, List.of(), List.of(AggregateCall.count()), List.of("n"));
+  }
+
+  @Test
+  void sumsBeyond64Bits_areRight() {
+    Table table = new Table(Schema.builder().column("x", Type.I64).build());
+    Rows rows = new Rows(table.schema());
+    for (int i = 0; i < 3000; i++) {
+      rows.add(i % 2 == 0 ? Long.MAX_VALUE - i : Long.MIN_VALUE + 3L * i);
+    }
+    table.insert(rows);
+    Plan scan = new Scan("t", table);
+    List<AggregateCall> sum = List.of(AggregateCall.of(Kind.SUM, scan.column("x")));
+    assertSame(new Aggregate(scan, List.of(), sum, List.of("s")));
+    Plan positive = new Filter(scan, ExpressionParser.parse("x > 0", scan::column));
+    List<AggregateCall> average = List.of(AggregateCall.of(Kind.AVG, scan.column("x")));
+    assertSame(new Aggregate(positive, List.of(), average, List.of("s")));
+    assertThatThrownBy(
+            () ->
+                engine.execute(
+                    new Aggregate(positive, List.of(), sum, List.of("s")),
+                    Query.unlimited(),
+                    Choice.AUTO))
+        .hasMessage("SUM of I64 is out of range for I64");
+  }
+
+  // ---- the choice of the device
+
+  @Test
+  void largeTables_areOnTheDevice() {
+    Plan plan = groups(new Scan("t", numbers(1_000_000, i -> i % 3)), "k");
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO)).endsWith("): groups of t");
+  }
+
+  @Test
+  void smallTables_stayOnTheCpu() {
+    Plan plan = groups(new Scan("t", numbers(100, i -> i)), "k");
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .isEqualTo("CPU: no table has 1000000 rows");
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.GPU))
+        .matches("GPU \\(.+\\): groups of t");
+  }
+
+  private static Plan pinned(int rows) {
+    Table table = numbers(rows, i -> i % 3);
+    TableVersion.Successor version = TableVersion.empty(NUMBERS).next();
+    version.pin(true);
+    for (RowGroup group : table.snapshot().groups()) {
+      version.insert(group.size(), group.segments());
+    }
+    return groups(new Scan("p", version.finish().table()), "k");
+  }
+
+  @Test
+  void pinnedTables_areOnTheDevice_howeverSmall() {
+    Plan plan = pinned(100);
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .matches("GPU \\(.+\\): groups of p");
+    assertSame(plan);
+  }
+
+  @Test
+  void deviceWithoutRoom_isUsedAgainWhenThereIsSome() throws Throwable {
+    assumeTrue(CudaDriver.isEmulated(), "the emulator can have less memory");
+    Plan plan = pinned(50_000);
+    CudaDriver.setMemory(100_000);
+    assertThatThrownBy(() -> engine.execute(plan, Query.unlimited(), Choice.GPU))
+        .hasMessage("DEVICE GPU: cuMemAlloc failed: the device is out of memory");
+    assertThat(engine.execute(plan, Query.unlimited(), Choice.AUTO).rows()).isEqualTo(4);
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .contains("ran out of device memory");
+    CudaDriver.setMemory(1L << 32);
+    assertSame(plan);
+    assertThat(engine.explain(plan, Query.unlimited(), Choice.AUTO))
+        .isEqualTo("GPU (emulator): groups of p");
+  }
+
+  // ---- everything
+
+  @Test
+  void randomPlans_giveWhatTheInterpreterGives() {
+    // A short run has fixed seeds: unlucky ones could leave too few plans to compare.
+    long first =
+        Long.getLong("hydrion.table.seed", TestEffort.times(1) == 1 ? 1 : System.nanoTime());
+    int compared = 0;
+    Map<String, Integer> refused = new HashMap<>();
+    for (int run = 0; run < RUNS; run++) {
+      compared += run(first + run, refused);
+    }
+    assertThat(compared).as("%s", refused).isGreaterThan(RUNS * PLANS / 5);
+  }
+
+  private static int run(long seed, Map<String, Integer> refused) {
+    Random random = new Random(seed);
+    RandomTables source = new RandomTables(random);
+    Map<Table, List<List<Object>>> models = new HashMap<>();
+    List<Table> tables = new ArrayList<>();
+    int[] sizes = {0, 1, 40, 2047, 2048, 2049, 5000};
+    for (int i = 0; i < 3; i++) {
+      Table table = new Table(source.schema(2 + random.nextInt(5)));
+      List<List<Object>> model = new ArrayList<>();
+      source.fill(table, model, sizes[random.nextInt(sizes.length)]);
+      tables.add(random.nextBoolean() ? table : PlanTest.encoded(table));
+      models.put(tables.getLast(), model);
+    }
+    RandomPlans plans = new RandomPlans(random, tables);
+    Interpreter interpreter = new Interpreter(models);
+    int compared = 0;
+    for (int i = 0; i < PLANS; i++) {
+      Plan plan =
+          random.nextBoolean()
+              ? plans.plan(1 + random.nextInt(4))
+              : plans.aggregate(onePass(plans, random));
+      compared += compare(plan, interpreter, seed, refused) ? 1 : 0;
+    }
+    return compared;
+  }
+
+  /** Conditions and joins with unique keys, one behind the other. */
+  private static Plan onePass(RandomPlans plans, Random random) {
+    Plan plan = plans.plan(0);
+    for (int step = random.nextInt(4); step > 0; step--) {
+      Plan other = plans.plan(0);
+      Expression key = plan.column(random.nextInt(plan.fields().size()));
+      List<Expression> keys =
+          other.columns().stream()
+              .filter(c -> c.type().equals(key.type()) && c.type().storage() != Type.Storage.BYTES)
+              .toList();
+      if (keys.isEmpty() || random.nextBoolean()) {
+        plan = new Filter(plan, plans.condition(plan, 2));
+      } else {
+        AggregateCall any = AggregateCall.of(Kind.MAX, other.column(0));
+        Plan unique =
+            new Aggregate(other, List.of(keys.getFirst()), List.of(any), List.of("u", "v"));
+        JoinKind kind = JoinKind.values()[random.nextInt(4)];
+        List<Expression> right = List.of(unique.column(0));
+        plan = new Plan.Join(plan, unique, kind, List.of(key), right, Expressions.TRUE);
+      }
+    }
+    return plan;
+  }
+
+  private static boolean compare(
+      Plan plan, Interpreter interpreter, long seed, Map<String, Integer> refused) {
+    List<String> expected;
+    try {
+      expected = PlanTest.canonical(interpreter.run(plan));
+    } catch (Interpreter.Refused tooLarge) {
+      return false;
+    }
+    List<String> actual;
+    try {
+      actual =
+          PlanTest.canonical(PlanTest.rows(engine.execute(plan, Query.unlimited(), Choice.GPU)));
+    } catch (TableException e) {
+      if (e.getMessage().startsWith("DEVICE GPU: ")) {
+        refused.merge(e.getMessage().substring(12), 1, Integer::sum);
+        return false;
+      }
+      throw new AssertionError("seed " + seed + "\n" + Explain.explain(plan), e);
+    }
+    assertThat(actual).as("seed %d%n%s", seed, Explain.explain(plan)).isEqualTo(expected);
+    return true;
+  }
+}

@@ -1,0 +1,131 @@
+package io.hydrion.testing;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.command.TranscriptTest;
+import io.hydrion.testing.Transcript.Line;
+import io.hydrion.testing.Transcript.Section;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * A {@link Transcript} with what a server has answered, for servers that are not there when tests
+ * run: below each command stands {@code #= } and the reply.
+ */
+public final class RecordedReplies {
+  private static final String MARK = "#= ";
+
+  private RecordedReplies() {}
+
+  /**
+   * Writes the replies of a server into transcripts, in place of those that they have.
+   *
+   * @param args the port of the server, then the files
+   */
+  public static void main(String... args) throws Exception {
+    for (int i = 1; i < args.length; i++) {
+      record(Integer.parseInt(args[0]), Path.of(args[i]));
+    }
+  }
+
+  private static void record(int port, Path file) throws Exception {
+    List<String> lines = new ArrayList<>(Files.readAllLines(file, UTF_8));
+    for (Section section : Transcript.read(file).reversed()) {
+      List<String> replies = TranscriptTest.run(port, section);
+      for (int i = section.lines().size() - 1; i >= 0; i--) {
+        Line line = section.lines().get(i);
+        int below = line.number();
+        if (below < lines.size() && lines.get(below).startsWith(MARK)) {
+          lines.remove(below);
+        }
+        if (!replies.get(i).isEmpty()) {
+          lines.add(below, MARK + text(line, replies.get(i)));
+        }
+      }
+    }
+    Files.write(file, lines, UTF_8);
+  }
+
+  /** The lines of a section that are answered otherwise than the file says. */
+  public static List<String> differences(int port, List<String> file, Section section)
+      throws Exception {
+    List<String> replies = TranscriptTest.run(port, section);
+    List<String> differences = new ArrayList<>();
+    for (int i = 0; i < replies.size(); i++) {
+      Line line = section.lines().get(i);
+      String below = line.number() < file.size() ? file.get(line.number()) : "";
+      String recorded = below.startsWith(MARK) ? below.substring(MARK.length()) : "";
+      String reply = replies.get(i).isEmpty() ? "" : text(line, replies.get(i));
+      if (recorded.equals(reply) == (line.reason() != null)) {
+        differences.add(
+            line.number()
+                + ": "
+                + line.text()
+                + "\n  file:    "
+                + recorded
+                + "\n  Hydrion: "
+                + reply);
+      }
+    }
+    return differences;
+  }
+
+  /** All that came in answer to a line, as far as it matters. */
+  private static String text(Line line, String replies) {
+    byte[] bytes = replies.getBytes(ISO_8859_1);
+    List<String> texts = new ArrayList<>();
+    for (int at = 0; at < bytes.length; ) {
+      int length = RawReply.length(bytes, at, bytes.length);
+      if (length < 0) {
+        return replies; // no reply at all, but what is said of that
+      }
+      String reply = replies.substring(at, at + length);
+      texts.add(
+          switch (line.mode()) {
+            case SAME -> text(reply);
+            case KIND -> RawReply.kind(reply);
+            case UNORDERED -> text(RawReply.sorted(reply));
+          });
+      at += length;
+    }
+    return String.join(" ", texts);
+  }
+
+  private static String text(String reply) {
+    String head = reply.substring(1, reply.indexOf('\r'));
+    char type = reply.charAt(0);
+    if (type == '_' || head.equals("-1") && type != ':') {
+      return type == '*' ? "nil array" : "nil";
+    }
+    return switch (type) {
+      case '*' -> list("[", reply, "]");
+      case '~' -> list("set[", reply, "]");
+      case '>' -> list("push[", reply, "]");
+      case '%' -> list("map[", reply, "]");
+      case '$' -> '"' + escaped(reply.substring(head.length() + 3, reply.length() - 2)) + '"';
+      case '=' -> '"' + escaped(reply.substring(head.length() + 7, reply.length() - 2)) + '"';
+      case ':', '+' -> head;
+      default -> type + head;
+    };
+  }
+
+  private static String list(String begin, String reply, String end) {
+    List<String> texts = RawReply.elements(reply).stream().map(RecordedReplies::text).toList();
+    return begin + String.join(", ", texts) + end;
+  }
+
+  private static String escaped(String text) {
+    StringBuilder shown = new StringBuilder();
+    for (char c : text.toCharArray()) {
+      if (c >= ' ' && c < 127 && c != '\\' && c != '"') {
+        shown.append(c);
+      } else {
+        shown.append(String.format("\\x%02x", (int) c));
+      }
+    }
+    return shown.toString();
+  }
+}

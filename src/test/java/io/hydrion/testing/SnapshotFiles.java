@@ -1,0 +1,58 @@
+package io.hydrion.testing;
+
+import static io.hydrion.testing.KeptServers.run;
+
+import io.hydrion.Hydrion;
+import io.hydrion.engine.Engine;
+import io.hydrion.persistence.rdb.RdbFileWriter;
+import io.hydrion.persistence.snapshot.Snapshot;
+import io.hydrion.store.Entry;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Objects;
+
+/** Writes snapshots of a server into folders of a directory, and loads them again. */
+public record SnapshotFiles(Engine engine, Path directory) {
+  /** Nobody asks how keys have been used. */
+  public static final Snapshot.Usage USAGE =
+      new Snapshot.Usage() {
+        @Override
+        public long idleSeconds(Entry entry) {
+          return -1;
+        }
+
+        @Override
+        public int frequency(Entry entry) {
+          return -1;
+        }
+      };
+
+  public Snapshot begin() {
+    return Objects.requireNonNull(
+        Snapshot.begin(engine.environment().keyspace(), true, USAGE, () -> {}));
+  }
+
+  public Path write(Snapshot snapshot, String name) {
+    try {
+      Path path = Files.createDirectories(directory.resolve(name)).resolve("dump.rdb");
+      try (Disk.Output output = new FileDisk().create(path)) {
+        RdbFileWriter writer = new RdbFileWriter(output, true);
+        writer.head(snapshot.version());
+        snapshot.write(writer);
+        writer.finish();
+      }
+      return path.getParent();
+    } catch (IOException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  public String digest(Path of) {
+    try (Hydrion server = Hydrion.start(KeptServers.config(of), engine.environment().clock())) {
+      return run(server.client(), "DEBUG", "DIGEST");
+    }
+  }
+}
