@@ -26,7 +26,6 @@
     <picocli.version>4.7.7</picocli.version>
     <log4j.version>2.26.1</log4j.version>
     <slf4j.version>2.0.17</slf4j.version>
-    <disruptor.version>4.0.0</disruptor.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <arrow.version>19.0.0</arrow.version>
     <caffeine.version>3.2.2</caffeine.version>
@@ -244,11 +243,6 @@
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-core</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>com.lmax</groupId>
-      <artifactId>disruptor</artifactId>
-      <version>${disruptor.version}</version>
     </dependency>
     <dependency>
       <groupId>org.hdrhistogram</groupId>

@@ -3,6 +3,7 @@ package io.hydrion;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.base.DescribedPredicate;
@@ -13,9 +14,13 @@ import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaPackage;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
+import io.hydrion.config.Directive;
+import io.hydrion.config.Directives;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
+import java.lang.reflect.Field;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiPredicate;
@@ -123,6 +128,25 @@ class ArchitectureTest {
   void everyFolder_canBeTakenInAtAGlance() {
     assertThat(topLevel().collect(groupingBy(JavaClass::getPackageName, counting())))
         .allSatisfy((name, files) -> assertThat(files).as(name).isLessThanOrEqualTo(FILES_MAX));
+  }
+
+  @Test
+  void everyDirective_thatIsSaidToWork_isRead() throws ReflectiveOperationException {
+    Set<String> read =
+        CLASSES.get(Directives.class).getFieldAccessesToSelf().stream()
+            .filter(access -> !access.getOriginOwner().isEquivalentTo(Directives.class))
+            .map(access -> access.getName())
+            .collect(toSet());
+    List<String> unread = new ArrayList<>();
+    for (Field field : Directives.class.getFields()) {
+      Directive<?> directive = (Directive<?>) field.get(null);
+      if (directive.support() == Directive.Support.SUPPORTED
+          && !directive.statement()
+          && !read.contains(field.getName())) {
+        unread.add(directive.name());
+      }
+    }
+    assertThat(unread).isEmpty();
   }
 
   @Test

@@ -1,5 +1,7 @@
 package io.hydrion.acl;
 
+import static io.hydrion.config.Directives.ACLLOG_MAX_LEN;
+
 import io.hydrion.config.Settings;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -79,7 +81,7 @@ public final class AclLog {
       Supplier<String> client,
       long nowMillis) {
     counts[reason.ordinal()]++;
-    if (settings.acllogMaxLen() > 0) {
+    if (settings.get(ACLLOG_MAX_LEN) > 0) {
       Entry old = takeSimilar(reason, context, object, user, nowMillis);
       long count = old == null ? 1 : old.count + 1;
       long id = old == null ? nextId++ : old.id;
@@ -87,7 +89,7 @@ public final class AclLog {
       entries.addFirst(
           new Entry(count, reason, context, object, user, client.get(), id, created, nowMillis));
     }
-    while (entries.size() > settings.acllogMaxLen()) {
+    while (entries.size() > settings.get(ACLLOG_MAX_LEN)) {
       entries.removeLast();
     }
   }

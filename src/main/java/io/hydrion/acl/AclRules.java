@@ -3,8 +3,8 @@ package io.hydrion.acl;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
-import io.hydrion.config.Words;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.QuotedWords;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -132,7 +132,7 @@ public final class AclRules {
 
   private AclSelector selector(String rules) throws RuleException {
     AclSelector selector = new AclSelector(table, startsWithAllChannels.getAsBoolean());
-    List<String> words = Words.split(rules);
+    List<String> words = QuotedWords.split(rules);
     for (String rule : words == null ? List.<String>of() : words) {
       selector.apply(rule);
     }

@@ -1,15 +1,23 @@
 package io.hydrion.acl;
 
+import static io.hydrion.config.Directives.ACLFILE;
+import static io.hydrion.config.Directives.ACL_PUBSUB_DEFAULT;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.REQUIREPASS;
+import static io.hydrion.config.Directives.USER;
+
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.config.UserStatement;
-import io.hydrion.config.Words;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.AtomicFile;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.QuotedWords;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,9 +92,9 @@ public final class Users {
    * @throws ConfigException when a rule is wrong
    */
   public void start() {
-    settings.addListener(this::applyPassword, "requirepass");
+    settings.addListener(this::applyPassword, REQUIREPASS);
     List<UserStatement> statements = settings.userStatements();
-    if (!settings.aclfile().isEmpty()) {
+    if (!settings.get(ACLFILE).isEmpty()) {
       if (!statements.isEmpty()) {
         throw ConfigException.of(
             "aclfile",
@@ -98,7 +106,7 @@ public final class Users {
       }
     }
     statements.forEach(this::add);
-    settings.rewriteLines("user", () -> settings.aclfile().isEmpty() ? lines() : List.of());
+    settings.rewriteLines(USER, () -> settings.get(ACLFILE).isEmpty() ? lines() : List.of());
   }
 
   /** The statements that define all users. */
@@ -113,7 +121,7 @@ public final class Users {
   }
 
   private AclRules newRights() {
-    return new AclRules(table, () -> settings.aclPubsubDefault().equals("allchannels"));
+    return new AclRules(table, () -> settings.get(ACL_PUBSUB_DEFAULT).equals("allchannels"));
   }
 
   private static void applyKnown(AclRules rights, String... rules) {
@@ -128,7 +136,7 @@ public final class Users {
 
   /** Gives the default user the password from {@code requirepass}. */
   private synchronized void applyPassword() {
-    String password = settings.requirepass();
+    String password = settings.getOrNull(REQUIREPASS);
     AclRules rights = defaultUser.rights().copy();
     applyKnown(rights, "resetpass");
     applyKnown(rights, password == null ? "nopass" : ">" + ConfigText.toByteString(password));
@@ -191,8 +199,8 @@ public final class Users {
 
   /** The password of {@link #NODE}, derived from cluster-secret; null without one. */
   public static @Nullable String nodePassword(Settings settings) {
-    String secret = settings.text("cluster-secret");
-    return secret.isEmpty() || !settings.clusterEnabled()
+    String secret = settings.get(CLUSTER_SECRET);
+    return secret.isEmpty() || !settings.get(CLUSTER_ENABLED)
         ? null
         : AclRules.hash(Bytes.utf8(NODE + secret));
   }
@@ -203,7 +211,7 @@ public final class Users {
    */
   public @Nullable String fullAccessPassword() {
     AclRules rights = defaultUser.rights();
-    String password = rights.needsNoPassword() ? "" : settings.text("requirepass");
+    String password = rights.needsNoPassword() ? "" : settings.get(REQUIREPASS);
     return rights.areUnlimited() && rights.accept(Bytes.of(ConfigText.toByteString(password)))
         ? password
         : null;
@@ -344,7 +352,7 @@ public final class Users {
   // ---- file
 
   private Path file() {
-    return settings.dir().resolve(settings.aclfile());
+    return settings.get(DIR).resolve(settings.get(ACLFILE));
   }
 
   /**
@@ -364,7 +372,7 @@ public final class Users {
 
   /** Reads the users of the file into an empty map; returns null, or what is wrong. */
   public @Nullable String read(Map<String, AclRules> loaded) {
-    String name = settings.aclfile();
+    String name = settings.get(ACLFILE);
     String content;
     try {
       content = Bytes.string(Files.readAllBytes(file()));
@@ -391,7 +399,7 @@ public final class Users {
 
   private void loadLine(
       String line, String where, int number, Map<String, AclRules> to, StringBuilder errors) {
-    List<String> words = Words.split(line);
+    List<String> words = QuotedWords.split(line);
     if (words == null) {
       errors.append(where).append(": unbalanced quotes in acl line. ");
       return;

@@ -1,5 +1,9 @@
 package io.hydrion.cli;
 
+import static io.hydrion.config.Directives.LOGLEVEL;
+import static io.hydrion.config.Directives.PIDFILE;
+import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGINT;
+import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGTERM;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Config;
@@ -106,7 +110,7 @@ public final class Main {
       Path pidFile = writePid(config, pid);
       handleSignals(server, log);
       HeapTrimmer.start();
-      server.settings().onChange("loglevel", Main::changeLogLevel);
+      server.settings().onChange(LOGLEVEL, Main::changeLogLevel);
       try {
         if (server.load()) {
           log.info("Ready to accept connections");
@@ -159,7 +163,7 @@ public final class Main {
     Settings settings = server.settings();
     sun.misc.Signal.handle(
         new sun.misc.Signal("TERM"),
-        signal -> stop(server, settings.shutdownOnSigterm(), "SIGTERM", stopping, log));
+        signal -> stop(server, settings.get(SHUTDOWN_ON_SIGTERM), "SIGTERM", stopping, log));
     sun.misc.Signal.handle(
         new sun.misc.Signal("INT"),
         signal -> {
@@ -168,7 +172,7 @@ public final class Main {
             LogManager.shutdown();
             server.halt();
           }
-          stop(server, settings.shutdownOnSigint(), "SIGINT", stopping, log);
+          stop(server, settings.get(SHUTDOWN_ON_SIGINT), "SIGINT", stopping, log);
         });
     sun.misc.Signal.handle(new sun.misc.Signal("HUP"), sun.misc.SignalHandler.SIG_IGN);
   }
@@ -189,12 +193,12 @@ public final class Main {
   }
 
   private static @Nullable String changeLogLevel(Settings settings) {
-    ServerLog.setLevel(settings.loglevel());
+    ServerLog.setLevel(settings.get(LOGLEVEL));
     return null;
   }
 
   private static @Nullable Path writePid(Config config, long pid) throws IOException {
-    String file = config.pidfile();
+    String file = config.getOrNull(PIDFILE);
     if (file == null || file.isEmpty()) {
       return null;
     }

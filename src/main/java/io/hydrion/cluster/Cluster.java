@@ -1,5 +1,18 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_ALLOW_REPLICA_MIGRATION;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
+import static io.hydrion.config.Directives.CLUSTER_PROXY;
+import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
+import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
+import static io.hydrion.config.Directives.CLUSTER_REQUIRE_FULL_COVERAGE;
+import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
+import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+import static io.hydrion.config.Directives.PORT;
+
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.MetadataQuorum;
@@ -133,19 +146,19 @@ public final class Cluster implements AutoCloseable {
     authority.onChange(this::adopt);
     settings.addListener(
         this::announce,
-        "cluster-announce-ip",
-        "cluster-announce-hostname",
-        "cluster-announce-port",
-        "cluster-announce-bus-port",
-        "cluster-replica-no-failover",
-        "port");
-    settings.addListener(this::refresh, "cluster-require-full-coverage");
-    settings.addListener(() -> proxy.setOn(settings.flag("cluster-proxy")), "cluster-proxy");
-    if (settings.number("cluster-proxy-port") != 0) {
-      settings.addListener(() -> proxy.exclude(settings.port()), "port");
+        CLUSTER_ANNOUNCE_IP,
+        CLUSTER_ANNOUNCE_HOSTNAME,
+        CLUSTER_ANNOUNCE_PORT,
+        CLUSTER_ANNOUNCE_BUS_PORT,
+        CLUSTER_REPLICA_NO_FAILOVER,
+        PORT);
+    settings.addListener(this::refresh, CLUSTER_REQUIRE_FULL_COVERAGE);
+    settings.addListener(() -> proxy.setOn(settings.get(CLUSTER_PROXY)), CLUSTER_PROXY);
+    if (settings.get(CLUSTER_PROXY_PORT) != 0) {
+      settings.addListener(() -> proxy.exclude(settings.get(PORT)), PORT);
     }
     settings.addListener(
-        () -> proxy.setMaySplit(settings.flag("cluster-split-commands")), "cluster-split-commands");
+        () -> proxy.setMaySplit(settings.get(CLUSTER_SPLIT_COMMANDS)), CLUSTER_SPLIT_COMMANDS);
     adopt(authority.topology());
     hasJoined = true;
   }
@@ -388,7 +401,7 @@ public final class Cluster implements AutoCloseable {
    * @return the error reply; null when all nodes know it
    */
   public @Nullable String setWeight(int weight) {
-    settings.update("cluster-weight", Integer.toString(weight));
+    settings.update(CLUSTER_WEIGHT, Integer.toString(weight));
     return change(new TopologyChange.Join(id, Announcement.of(settings)));
   }
 
@@ -560,7 +573,7 @@ public final class Cluster implements AutoCloseable {
     if (!old.hasSlots(id)
         || next.hasSlots(id)
         || environment.keyspace().size(0) > 0
-        || !settings.flag("cluster-allow-replica-migration")) {
+        || !settings.get(CLUSTER_ALLOW_REPLICA_MIGRATION)) {
       return;
     }
     int slot = old.slots(id).nextSetBit(0);

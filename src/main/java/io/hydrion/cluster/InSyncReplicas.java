@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
+
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.config.Settings;
@@ -88,7 +90,7 @@ public final class InSyncReplicas {
         }
       }
     }
-    long graceNanos = TimeUnit.MILLISECONDS.toNanos(settings.number("cluster-node-timeout"));
+    long graceNanos = TimeUnit.MILLISECONDS.toNanos(settings.get(CLUSTER_NODE_TIMEOUT));
     members
         .entrySet()
         .removeIf(

@@ -1,5 +1,8 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_FILE;
+import static io.hydrion.config.Directives.CLUSTER_FILE_NODE;
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.config.ClusterFile;
@@ -32,7 +35,7 @@ final class SharedFile {
 
   /** Saves and applies the cluster file; null if the cluster has none. */
   synchronized void adopt(@Nullable String content) {
-    String path = settings.text("cluster-file");
+    String path = settings.get(CLUSTER_FILE);
     if (content == null || path.isEmpty() || content.equals(written)) {
       return;
     }
@@ -41,9 +44,9 @@ final class SharedFile {
       byte[] bytes = content.getBytes(UTF_8);
       ClusterFile file = ClusterFile.parse(bytes);
       AtomicFile.write(Path.of(path), bytes);
-      excludesThisNode = file.member(settings.text("cluster-file-node")) == null;
+      excludesThisNode = file.member(settings.get(CLUSTER_FILE_NODE)) == null;
       settings.update(
-          "cluster-seeds",
+          CLUSTER_SEEDS,
           file.members().stream()
               .map(ClusterFile.Member::address)
               .collect(Collectors.joining(" ")));

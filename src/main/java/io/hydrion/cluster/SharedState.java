@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+
 import io.hydrion.acl.AclRules;
 import io.hydrion.acl.RuleException;
 import io.hydrion.acl.User;
@@ -56,7 +58,7 @@ public final class SharedState {
 
   /** Without a secret, anybody who reaches the port of the cluster could add a user. */
   boolean isOn() {
-    return !settings.text("cluster-secret").isEmpty();
+    return !settings.get(CLUSTER_SECRET).isEmpty();
   }
 
   /** Applies the entries that have changed. */

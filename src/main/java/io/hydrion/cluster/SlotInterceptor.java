@@ -1,5 +1,8 @@
 package io.hydrion.cluster;
 
+import static io.hydrion.config.Directives.CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN;
+import static io.hydrion.config.Directives.CLUSTER_ALLOW_READS_WHEN_DOWN;
+
 import io.hydrion.cluster.topology.Endpoint;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
@@ -120,8 +123,8 @@ final class SlotInterceptor implements CommandInterceptor {
         routing.decide(
             request,
             cluster.hasMajority(),
-            settings.flag("cluster-allow-reads-when-down"),
-            settings.flag("cluster-allow-pubsubshard-when-down"));
+            settings.get(CLUSTER_ALLOW_READS_WHEN_DOWN),
+            settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
     if (isCalledByScript) { // its slots cannot be taken away before it ends
       return scriptError(request, verdict, routing.slot());
     } else if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.QuotedWords;
 import java.math.BigInteger;
 import java.util.OptionalLong;
 
@@ -21,7 +22,7 @@ final class CNumbers {
 
   static Scanned scanLong(String text, int radix) {
     int at = 0;
-    while (at < text.length() && Words.isSpace(text.charAt(at))) {
+    while (at < text.length() && QuotedWords.isSpace(text.charAt(at))) {
       at++;
     }
     boolean negative = at < text.length() && text.charAt(at) == '-';

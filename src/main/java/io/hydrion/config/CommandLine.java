@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.QuotedWords;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -57,7 +58,7 @@ final class CommandLine {
           complete = true;
         }
       } else {
-        line.append(Words.quote(arg)).append(' ');
+        line.append(QuotedWords.quote(arg)).append(' ');
         complete = true;
       }
     }
@@ -74,7 +75,7 @@ final class CommandLine {
 
   /** Whether name and value are in one argument, as in {@code "--port 6380"}. */
   private static boolean isWithValue(String arg) {
-    List<String> words = Words.split(arg);
+    List<String> words = QuotedWords.split(arg);
     return words == null || words.size() != 1;
   }
 

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Config implements ConfigView {
   private final Object[] values;
+  private final Object[] typed;
   private final boolean[] explicit;
   private final @Nullable Path file;
   private final boolean ephemeralPort;
@@ -33,6 +34,7 @@ public final class Config implements ConfigView {
       List<UserStatement> users,
       List<String> warnings) {
     this.values = values.clone();
+    typed = typed(values);
     this.explicit = explicit.clone();
     this.file = file;
     this.ephemeralPort = ephemeralPort;
@@ -65,7 +67,17 @@ public final class Config implements ConfigView {
   }
 
   @Override
-  public Object value(Directive directive) {
+  @SuppressWarnings("unchecked") // each directive has put its own type there
+  public <T> T get(Directive<T> directive) {
+    return (T) typed[directive.index()];
+  }
+
+  @Override
+  public String text(Directive<?> directive) {
+    return directive.kind().format(value(directive));
+  }
+
+  Object value(Directive<?> directive) {
     return values[directive.index()];
   }
 
@@ -90,8 +102,8 @@ public final class Config implements ConfigView {
   }
 
   /** Whether a source has set this directive. */
-  public boolean isExplicit(String name) {
-    return explicit[Directive.of(name).index()];
+  public boolean isExplicit(Directive<?> directive) {
+    return explicit[directive.index()];
   }
 
   /**
@@ -117,6 +129,10 @@ public final class Config implements ConfigView {
         renamedCommands,
         users,
         warnings);
+  }
+
+  static Object[] typed(Object[] values) {
+    return Directive.all().stream().map(each -> each.read(values[each.index()])).toArray();
   }
 
   Object[] values() {

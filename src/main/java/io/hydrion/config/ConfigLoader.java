@@ -1,6 +1,15 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_FILE;
+import static io.hydrion.config.Directives.CLUSTER_FILE_NODE;
+import static io.hydrion.config.Directives.DATABASES;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.LOGFILE;
+import static io.hydrion.config.Directives.REPLICAOF;
+
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -34,11 +43,10 @@ final class ConfigLoader {
 
   ConfigLoader(Path baseDirectory) {
     this.baseDirectory = baseDirectory;
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       values[directive.index()] = directive.defaultValue();
     }
-    values[Directive.of("dir").index()] =
-        ListKinds.WorkingDirectory.realPath(baseDirectory.toAbsolutePath());
+    values[DIR.index()] = ListKinds.WorkingDirectory.realPath(baseDirectory.toAbsolutePath());
   }
 
   /** Reads a file in the syntax that its extension indicates. */
@@ -88,7 +96,7 @@ final class ConfigLoader {
   }
 
   private void apply(SourceLine line) {
-    Directive directive = Directive.find(line.name());
+    Directive<?> directive = Directive.find(line.name());
     List<String> arguments = line.arguments();
     if (directive == null) {
       applyUnknown(line);
@@ -109,7 +117,7 @@ final class ConfigLoader {
     }
   }
 
-  private void assign(Directive directive, List<String> arguments, SourceLine line) {
+  private void assign(Directive<?> directive, List<String> arguments, SourceLine line) {
     Object current = values[directive.index()];
     if (directive.kind() instanceof ListKinds.Save) {
       current = savePointsGiven ? current : List.of();
@@ -125,7 +133,7 @@ final class ConfigLoader {
 
   private static void applyUnknown(SourceLine line) {
     String name = line.name().toLowerCase(java.util.Locale.ROOT);
-    if (DirectiveTable.IGNORED.contains(name) && line.words().size() == 2) {
+    if (Directives.IGNORED.contains(name) && line.words().size() == 2) {
       return;
     }
     if (name.indexOf('.') >= 0) {
@@ -139,7 +147,7 @@ final class ConfigLoader {
     throw fault(line, "Bad directive or wrong number of arguments");
   }
 
-  private void applyStatement(Directive directive, SourceLine line) {
+  private void applyStatement(Directive<?> directive, SourceLine line) {
     List<String> arguments = line.arguments();
     switch (directive.name()) {
       case "include" -> {
@@ -194,10 +202,10 @@ final class ConfigLoader {
     if (++includeDepth > INCLUDE_DEPTH_MAX) {
       throw fault(line, "include is nested more than " + INCLUDE_DEPTH_MAX + " deep");
     }
-    Path base = Path.of((String) values[Directive.of("dir").index()]);
+    Path base = Path.of((String) values[DIR.index()]);
     try {
-      if (NamePattern.isPattern(pattern)) {
-        for (Path path : NamePattern.files(base, pattern)) {
+      if (Glob.isPattern(pattern)) {
+        for (Path path : FileGlob.files(base, pattern)) {
           file(path.toString(), line.origin());
         }
       } else {
@@ -217,13 +225,13 @@ final class ConfigLoader {
   Config finish(@Nullable Path file, boolean ephemeralPort, boolean ephemeralHttpPort) {
     applyClusterFile();
     checkLogFile();
-    if (isSet("cluster-enabled", true) && !isSet("replicaof", "")) {
+    if (isSet(CLUSTER_ENABLED, true) && !isSet(REPLICAOF, "")) {
       throw new ConfigException("replicaof directive not allowed in cluster mode");
     }
-    if (isSet("cluster-enabled", true)) {
-      values[Directive.of("databases").index()] = 1L;
+    if (isSet(CLUSTER_ENABLED, true)) {
+      values[DATABASES.index()] = 1L;
     }
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       Origin origin = origins[directive.index()];
       if (origin != null
           && directive.support() == Directive.Support.ACCEPTED
@@ -248,13 +256,13 @@ final class ConfigLoader {
 
   /** What the cluster's file says of this node holds where nothing else has been said. */
   private void applyClusterFile() {
-    String name = (String) values[Directive.of("cluster-file").index()];
+    String name = (String) values[CLUSTER_FILE.index()];
     if (name.isEmpty()) {
       return;
     }
     Path path = baseDirectory.toAbsolutePath().resolve(name).normalize();
     ClusterFile file = ClusterFile.load(path);
-    String forced = (String) values[Directive.of("cluster-file-node").index()];
+    String forced = (String) values[CLUSTER_FILE_NODE.index()];
     String host = forced.isEmpty() ? hostName() : forced;
     ClusterFile.Member self = file.member(host);
     if (self == null) {
@@ -283,8 +291,8 @@ final class ConfigLoader {
                 new SourceLine(List.of(directive, value), origin));
           }
         });
-    values[Directive.of("cluster-file").index()] = path.toString();
-    values[Directive.of("cluster-file-node").index()] = host;
+    values[CLUSTER_FILE.index()] = path.toString();
+    values[CLUSTER_FILE_NODE.index()] = host;
   }
 
   private static String hostName() {
@@ -303,19 +311,19 @@ final class ConfigLoader {
     }
   }
 
-  private boolean isSet(String name, Object value) {
-    return value.equals(values[Directive.of(name).index()]);
+  private boolean isSet(Directive<?> directive, Object value) {
+    return value.equals(values[directive.index()]);
   }
 
   /** Whether the value requests more than a server without the feature does anyway. */
-  private boolean asksForMore(Directive directive) {
+  private boolean asksForMore(Directive<?> directive) {
     Object value = values[directive.index()];
     return directive.kind() instanceof ListKinds.Save
         ? !ListKinds.Save.savePoints(value).isEmpty()
         : !value.equals(directive.defaultValue());
   }
 
-  private static String unsupported(Directive directive, Origin origin) {
+  private static String unsupported(Directive<?> directive, Origin origin) {
     String where =
         origin.file() != null
             ? origin.file() + (origin.line() > 0 ? ":" + origin.line() : "")
@@ -329,11 +337,11 @@ final class ConfigLoader {
 
   /** Detects a log file that cannot be written now, since later the error could not be logged. */
   private void checkLogFile() {
-    String logfile = (String) values[Directive.of("logfile").index()];
+    String logfile = (String) values[LOGFILE.index()];
     if (logfile.isEmpty()) {
       return;
     }
-    Path path = Path.of((String) values[Directive.of("dir").index()]).resolve(logfile);
+    Path path = Path.of((String) values[DIR.index()]).resolve(logfile);
     try {
       Files.newOutputStream(path, StandardOpenOption.CREATE, StandardOpenOption.APPEND).close();
     } catch (IOException e) {

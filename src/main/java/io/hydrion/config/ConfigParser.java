@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.QuotedWords;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -8,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Parses the syntax of redis.conf: one directive per line, comments that start with a hash, words
- * as in {@link Words}. Lines are passed on one by one, so that the first error in a file, of
+ * as in {@link QuotedWords}. Lines are passed on one by one, so that the first error in a file, of
  * whatever kind, is the one reported.
  */
 final class ConfigParser {
@@ -44,7 +45,7 @@ final class ConfigParser {
       return;
     }
     Origin origin = new Origin(source, file, number, ConfigText.fromByteString(line));
-    List<String> raw = Words.split(line);
+    List<String> raw = QuotedWords.split(line);
     if (raw == null) {
       throw new ConfigException(UNBALANCED, origin, null);
     }

@@ -1,6 +1,7 @@
 package io.hydrion.config;
 
 import io.hydrion.util.io.AtomicFile;
+import io.hydrion.util.text.QuotedWords;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -41,11 +42,11 @@ final class ConfigRewriter implements Kind.RewriteSink {
    * @param all whether to write values too that are the default
    */
   static void rewrite(
-      Path file, ConfigView values, Map<String, Supplier<List<String>>> lineOwners, boolean all)
+      Path file, Settings values, Map<String, Supplier<List<String>>> lineOwners, boolean all)
       throws IOException {
     ConfigRewriter rewriter = new ConfigRewriter(all);
     rewriter.read(file);
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       directive
           .kind()
           .rewrite(directive.name(), values.value(directive), directive.defaultValue(), rewriter);
@@ -80,8 +81,8 @@ final class ConfigRewriter implements Kind.RewriteSink {
       lines.add(line);
       return;
     }
-    List<String> words = Words.split(line);
-    Directive directive =
+    List<String> words = QuotedWords.split(line);
+    Directive<?> directive =
         words == null || words.isEmpty() ? null : Directive.find(words.getFirst());
     if (directive == null) {
       lines.add(NOT_UNDERSTOOD + line);

@@ -5,10 +5,15 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** A directive of redis.conf: a row of the table, immutable once that is built. */
-public final class Directive {
+/**
+ * A directive of redis.conf, as {@link Directives} declares it. Immutable.
+ *
+ * @param <T> the type of its value
+ */
+public final class Directive<T> {
 
   /** When a value may change. */
   public enum Mutability {
@@ -35,7 +40,7 @@ public final class Directive {
 
   private final String name;
   private final Kind kind;
-  private final String defaultText;
+
   private @Nullable String alias;
   private Mutability mutability = Mutability.MUTABLE;
   private Support support = Support.SUPPORTED;
@@ -43,47 +48,49 @@ public final class Directive {
   private boolean hidden;
   private boolean reapplied;
   private boolean notWhileLoading;
-  private @Nullable String whyNeverOn;
-  private int index = -1;
-  private @Nullable Object defaultValue;
+  private final int index;
+  private final Object defaultValue;
+  private final Function<Object, T> reader;
 
-  Directive(String name, Kind kind, String defaultText) {
+  Directive(int index, String name, Kind kind, String defaultText, Function<Object, T> reader) {
+    this.index = index;
+    this.reader = reader;
     this.name = name;
     this.kind = kind;
-    this.defaultText = defaultText;
+    defaultValue = parseDefault(defaultText);
   }
 
-  Directive alias(String otherName) {
+  Directive<T> alias(String otherName) {
     alias = otherName;
     return this;
   }
 
-  Directive immutable() {
+  Directive<T> immutable() {
     mutability = Mutability.IMMUTABLE;
     return this;
   }
 
-  Directive guarded() {
+  Directive<T> guarded() {
     mutability = Mutability.PROTECTED;
     return this;
   }
 
-  Directive stored() {
+  Directive<T> stored() {
     support = Support.STORED;
     return this;
   }
 
-  Directive accepted() {
+  Directive<T> accepted() {
     support = Support.ACCEPTED;
     return this;
   }
 
-  Directive sensitiveValue() {
+  Directive<T> sensitiveValue() {
     sensitive = true;
     return this;
   }
 
-  Directive hiddenName() {
+  Directive<T> hiddenName() {
     hidden = true;
     return this;
   }
@@ -92,34 +99,29 @@ public final class Directive {
    * Runs hooks even if the value stays the same, since it names a file whose content may have
    * changed.
    */
-  Directive reappliedAlways() {
+  Directive<T> reappliedAlways() {
     reapplied = true;
     return this;
   }
 
-  Directive notWhileLoading() {
+  Directive<T> notWhileLoading() {
     notWhileLoading = true;
     return this;
   }
 
-  Directive cannotBeSwitchedOn(String why) {
-    whyNeverOn = why;
-    return this;
-  }
-
   /** The directive with this name or alias, in any case; null when there is none. */
-  public static @Nullable Directive find(String name) {
+  public static @Nullable Directive<?> find(String name) {
     return Index.BY_NAME.get(name.toLowerCase(Locale.ROOT));
   }
 
   /** All directives in the table's order. */
-  public static List<Directive> all() {
+  public static List<Directive<?>> all() {
     return Index.ALL;
   }
 
   /** The directive with this name, which must exist. */
-  static Directive of(String name) {
-    Directive directive = find(name);
+  static Directive<?> of(String name) {
+    Directive<?> directive = find(name);
     if (directive == null) {
       throw new IllegalArgumentException("no directive is called " + name);
     }
@@ -189,19 +191,16 @@ public final class Directive {
     return notWhileLoading;
   }
 
-  @Nullable String whyNeverOn() {
-    return whyNeverOn;
-  }
-
   Object defaultValue() {
-    Object value = defaultValue;
-    if (value == null) {
-      throw new IllegalStateException("the table is not built yet");
-    }
-    return value;
+    return defaultValue;
   }
 
-  private Object parseDefault() {
+  /** A value as its kind stores it, in the declared type. */
+  T read(Object value) {
+    return reader.apply(value);
+  }
+
+  private Object parseDefault(String defaultText) {
     if (kind instanceof Kind.Statement || kind instanceof ListKinds.WorkingDirectory) {
       return "";
     } else if (kind instanceof ListKinds.OutputBuffers) {
@@ -218,15 +217,14 @@ public final class Directive {
 
   /** The complete table, validated: an invalid row prevents the server from starting. */
   private static final class Index {
-    static final List<Directive> ALL = DirectiveTable.ROWS;
-    static final Map<String, Directive> BY_NAME = build();
+    static final List<Directive<?>> ALL = Directives.all();
+    static final Map<String, Directive<?>> BY_NAME = build();
 
-    private static Map<String, Directive> build() {
-      Map<String, Directive> byName = new HashMap<>();
-      int next = 0;
-      for (Directive row : ALL) {
-        row.index = next++;
-        row.defaultValue = row.parseDefault();
+    private static Map<String, Directive<?>> build() {
+      Map<String, Directive<?>> byName = new HashMap<>();
+
+      for (Directive<?> row : ALL) {
+
         put(byName, row.name, row);
         if (row.alias != null) {
           put(byName, row.alias, row);
@@ -235,7 +233,7 @@ public final class Directive {
       return Map.copyOf(byName);
     }
 
-    private static void put(Map<String, Directive> byName, String key, Directive row) {
+    private static void put(Map<String, Directive<?>> byName, String key, Directive<?> row) {
       if (byName.put(key, row) != null) {
         throw new IllegalStateException("two directives are called " + key);
       }

@@ -41,7 +41,7 @@ final class EnvironmentParser {
       if (!key.startsWith(PREFIX) || isForeign(key.substring(PREFIX.length()))) {
         continue;
       }
-      Directive directive = directiveOf(key);
+      Directive<?> directive = directiveOf(key);
       if (directive == null) {
         warn.accept("Environment variable " + key + " names no directive and is ignored");
       } else if (isServiceAddress(directive, variable.getValue())) {
@@ -56,18 +56,18 @@ final class EnvironmentParser {
     return RESERVED.contains(suffix) || INJECTED.matcher(suffix).matches();
   }
 
-  private static boolean isServiceAddress(Directive directive, String value) {
+  private static boolean isServiceAddress(Directive<?> directive, String value) {
     return directive.name().equals("port") && value.contains("://");
   }
 
-  private static @Nullable Directive directiveOf(String key) {
+  private static @Nullable Directive<?> directiveOf(String key) {
     String name = key.substring(PREFIX.length()).toLowerCase(Locale.ROOT);
-    Directive dashed = Directive.find(name.replace('_', '-'));
+    Directive<?> dashed = Directive.find(name.replace('_', '-'));
     return dashed != null ? dashed : Directive.find(name);
   }
 
   private static void read(
-      String key, Directive directive, String value, Consumer<SourceLine> consumer) {
+      String key, Directive<?> directive, String value, Consumer<SourceLine> consumer) {
     String text = directive.sensitive() ? key : key + "=" + value;
     Origin origin = new Origin(SOURCE, null, 0, text);
     if (!directive.statement()) {

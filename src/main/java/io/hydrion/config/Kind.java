@@ -1,6 +1,7 @@
 package io.hydrion.config;
 
 import io.hydrion.util.io.ProcessStats;
+import io.hydrion.util.text.QuotedWords;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -60,7 +61,7 @@ abstract class Kind {
   }
 
   static String quote(String text) {
-    return Words.quote(ConfigText.toByteString(text));
+    return QuotedWords.quote(ConfigText.toByteString(text));
   }
 
   /** A statement of a file that sets no value. */
@@ -238,9 +239,13 @@ abstract class Kind {
       return percent < 0 ? bytes.parse(args, current) : new MemoryShare(percent);
     }
 
+    static Long bytes(Object value) {
+      return value instanceof MemoryShare share ? share.bytes() : (Long) value;
+    }
+
     @Override
     String format(Object value) {
-      return bytes.format(value instanceof MemoryShare share ? share.bytes() : value);
+      return bytes.format(bytes(value));
     }
 
     @Override

@@ -1,6 +1,9 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.ENABLE_PROTECTED_CONFIGS;
+
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,25 +24,36 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Methods for commands return null for OK, otherwise the error reply with its code.
  */
-public final class Settings extends HotValues {
+public final class Settings implements ConfigView {
   private static final String SYNTAX_ERROR = "ERR syntax error";
   private static final String LOADING = "LOADING Redis is loading the dataset in memory";
 
   private final Config config;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Map<Directive, List<ApplyHook>> hooks = new HashMap<>();
+  private final Map<Directive<?>, List<ApplyHook>> hooks = new HashMap<>();
   private final Map<String, Supplier<List<String>>> lineOwners = new HashMap<>();
   private volatile Object[] values;
+  private volatile Object[] typed;
 
   /** Starts with the values of a configuration. */
   public Settings(Config config) {
     this.config = config;
     values = config.values();
-    load(config);
+    typed = Config.typed(values);
   }
 
   @Override
-  public Object value(Directive directive) {
+  @SuppressWarnings("unchecked") // each directive has put its own type there
+  public <T> T get(Directive<T> directive) {
+    return (T) typed[directive.index()];
+  }
+
+  @Override
+  public String text(Directive<?> directive) {
+    return directive.kind().format(value(directive));
+  }
+
+  Object value(Directive<?> directive) {
     return values[directive.index()];
   }
 
@@ -62,10 +76,10 @@ public final class Settings extends HotValues {
     Map<String, String> matches = new LinkedHashMap<>();
     Object[] now = values;
     for (String pattern : patterns) {
-      if (NamePattern.isPattern(pattern)) {
+      if (Glob.isPattern(pattern)) {
         getMatching(pattern.toLowerCase(Locale.ROOT), now, matches);
       } else {
-        Directive directive = Directive.find(pattern);
+        Directive<?> directive = Directive.find(pattern);
         if (directive != null && !directive.statement()) {
           addMatch(pattern, directive, now, matches);
         }
@@ -77,22 +91,22 @@ public final class Settings extends HotValues {
   }
 
   private static void getMatching(String pattern, Object[] now, Map<String, String> matches) {
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       if (directive.hidden() || directive.statement()) {
         continue;
       }
-      if (NamePattern.matches(pattern, directive.name())) {
+      if (Glob.matches(pattern, directive.name())) {
         addMatch(directive.name(), directive, now, matches);
       }
       String alias = directive.alias();
-      if (alias != null && NamePattern.matches(pattern, alias)) {
+      if (alias != null && Glob.matches(pattern, alias)) {
         addMatch(alias, directive, now, matches);
       }
     }
   }
 
   private static void addMatch(
-      String name, Directive directive, Object[] now, Map<String, String> matches) {
+      String name, Directive<?> directive, Object[] now, Map<String, String> matches) {
     for (String other : matches.keySet()) {
       if (other.equalsIgnoreCase(name)) {
         return;
@@ -132,14 +146,14 @@ public final class Settings extends HotValues {
     Set<String> seen = new HashSet<>();
     for (int i = 0; i < pairs.size(); i += 2) {
       String name = pairs.get(i);
-      Directive directive = Directive.find(name);
+      Directive<?> directive = Directive.find(name);
       if (directive == null || directive.statement()) {
         return clean("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'");
       }
       if (directive.mutability() == Directive.Mutability.IMMUTABLE) {
         return failed(name, "can't set immutable config");
       } else if (directive.mutability() == Directive.Mutability.PROTECTED
-          && !enableProtectedConfigs().allows(localClient)) {
+          && !get(ENABLE_PROTECTED_CONFIGS).allows(localClient)) {
         return failed(name, "can't set protected config");
       } else if (loading && directive.refusedWhileLoading()) {
         return LOADING;
@@ -156,7 +170,7 @@ public final class Settings extends HotValues {
     Map<ApplyHook, String> toRun = new LinkedHashMap<>();
     for (int i = 0; i < pairs.size(); i += 2) {
       String name = pairs.get(i).toLowerCase(Locale.ROOT);
-      Directive directive = Directive.of(name);
+      Directive<?> directive = Directive.of(name);
       Object old = after[directive.index()];
       try {
         after[directive.index()] = parse(directive, pairs.get(i + 1), old);
@@ -173,7 +187,7 @@ public final class Settings extends HotValues {
     return runHooks(toRun, before);
   }
 
-  private static Object parse(Directive directive, String text, Object current)
+  private static Object parse(Directive<?> directive, String text, Object current)
       throws Kind.BadValue {
     // Unlike in a file, every blank separates arguments, and save points replace the old ones.
     List<String> args =
@@ -181,12 +195,7 @@ public final class Settings extends HotValues {
             ? List.of(text)
             : text.isEmpty() ? List.of() : Arrays.asList(text.split(" ", -1));
     Object base = directive.kind() instanceof ListKinds.Save ? List.of() : current;
-    Object value = directive.kind().parse(args, base);
-    String why = directive.whyNeverOn();
-    if (why != null && value.equals(true)) {
-      throw new Kind.BadValue(why);
-    }
-    return value;
+    return directive.kind().parse(args, base);
   }
 
   /** Runs hooks in the order of their directives; if one refuses, reverts all of them. */
@@ -215,7 +224,7 @@ public final class Settings extends HotValues {
   private void publish(Object[] newValues) {
     assert lock.isHeldByCurrentThread();
     values = newValues;
-    load(config.withValues(newValues));
+    typed = Config.typed(newValues);
   }
 
   private static String failed(String name, String why) {
@@ -231,24 +240,24 @@ public final class Settings extends HotValues {
    * Registers a hook to run when CONFIG SET changes the directive. A hook registered for several
    * directives runs once, however many of them change.
    */
-  public void onChange(String name, ApplyHook hook) {
+  public void onChange(Directive<?> directive, ApplyHook hook) {
     lock.lock();
     try {
-      hooks.computeIfAbsent(Directive.of(name), key -> new ArrayList<>()).add(hook);
+      hooks.computeIfAbsent(directive, key -> new ArrayList<>()).add(hook);
     } finally {
       lock.unlock();
     }
   }
 
   /** Runs a task now and whenever CONFIG SET changes one of these directives. */
-  public void addListener(Runnable task, String... names) {
+  public void addListener(Runnable task, Directive<?>... directives) {
     ApplyHook hook =
         s -> {
           task.run();
           return null;
         };
-    for (String name : names) {
-      onChange(name, hook);
+    for (Directive<?> directive : directives) {
+      onChange(directive, hook);
     }
     task.run();
   }
@@ -258,15 +267,14 @@ public final class Settings extends HotValues {
    *
    * @throws IllegalArgumentException when the value is invalid
    */
-  public void update(String name, String value) {
+  public void update(Directive<?> directive, String value) {
     lock.lock();
     try {
-      Directive directive = Directive.of(name);
       Object[] after = values.clone();
       after[directive.index()] = parse(directive, value, after[directive.index()]);
       publish(after);
     } catch (Kind.BadValue e) {
-      throw new IllegalArgumentException(name + " " + value + ": " + e.getMessage(), e);
+      throw new IllegalArgumentException(directive + " " + value + ": " + e.getMessage(), e);
     } finally {
       lock.unlock();
     }
@@ -278,10 +286,10 @@ public final class Settings extends HotValues {
    *
    * @param lines returns whole lines, starting with the directive's name
    */
-  public void rewriteLines(String statement, Supplier<List<String>> lines) {
+  public void rewriteLines(Directive<?> statement, Supplier<List<String>> lines) {
     lock.lock();
     try {
-      lineOwners.put(Directive.of(statement).name(), lines);
+      lineOwners.put(statement.name(), lines);
     } finally {
       lock.unlock();
     }

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.QuotedWords;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,7 @@ record SourceLine(List<String> words, Origin origin) {
 
   /** The words of a string in the syntax of redis.conf; null when quotes are unbalanced. */
   static @Nullable List<String> wordsOf(String text) {
-    List<String> raw = Words.split(ConfigText.toByteString(text));
+    List<String> raw = QuotedWords.split(ConfigText.toByteString(text));
     if (raw == null) {
       return null;
     }

@@ -88,7 +88,7 @@ final class StructuredParser {
 
   private void parseDirective(String name) throws IOException {
     int line = in.currentTokenLocation().getLineNr();
-    Directive directive = Directive.find(name);
+    Directive<?> directive = Directive.find(name);
     JsonToken token = in.nextToken();
     if (token == JsonToken.START_ARRAY && directive != null && directive.statement()) {
       while (in.nextToken() != JsonToken.END_ARRAY) {
@@ -111,7 +111,7 @@ final class StructuredParser {
   }
 
   /** The arguments of a statement: a list, or a string that contains them all. */
-  private List<String> statementWords(String name, Directive directive) throws IOException {
+  private List<String> statementWords(String name, Directive<?> directive) throws IOException {
     List<String> words = new ArrayList<>();
     addValue(words, !directive.name().equals("include"));
     if (words.isEmpty()) {

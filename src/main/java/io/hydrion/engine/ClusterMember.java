@@ -1,5 +1,7 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.CLUSTER_PORT;
+
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.agent.ClusterAgent;
@@ -48,7 +50,7 @@ final class ClusterMember implements AutoCloseable {
           "cluster-secret",
           "cluster-secret is needed when ACL rules restrict the default user or set its password");
     }
-    boolean isAnywhere = config.ephemeralPort() && settings.number("cluster-port") == 0;
+    boolean isAnywhere = config.ephemeralPort() && settings.get(CLUSTER_PORT) == 0;
     Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
     Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
     try {

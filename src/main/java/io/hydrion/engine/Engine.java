@@ -1,5 +1,14 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.DATABASES;
+import static io.hydrion.config.Directives.LFU_DECAY_TIME;
+import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
+import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
+import static io.hydrion.config.Directives.SHARDS;
+
 import io.hydrion.acl.Users;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
@@ -207,7 +216,7 @@ public final class Engine implements AutoCloseable {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed = Long.getLong("hydrion.hash.seed", SeededHash.newSeed());
     Keyspace keyspace =
-        new Keyspace(shardCount(settings), settings.databases(), seed, ValueTypes.BUILT_IN);
+        new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ValueTypes.BUILT_IN);
     MemoryBudget budget = new MemoryBudget(keyspace.slabs());
     ServerFlags conditions = new ServerFlags(settings);
     SharedRandom shared = new SharedRandom(random);
@@ -237,7 +246,8 @@ public final class Engine implements AutoCloseable {
 
   /** Enough shards that threads rarely contend: at least 16, and 8 per thread. */
   private static int shardCount(Settings settings) {
-    int wanted = settings.shards() > 0 ? settings.shards() : Math.max(16, settings.ioThreads() * 8);
+    int wanted =
+        settings.get(SHARDS) > 0 ? settings.get(SHARDS) : Math.max(16, settings.ioThreads() * 8);
     return Math.min(Keyspace.SHARDS_MAX, Integer.highestOneBit(wanted * 2 - 1));
   }
 
@@ -264,20 +274,22 @@ public final class Engine implements AutoCloseable {
             environment
                 .usage()
                 .configure(
-                    settings.maxmemoryPolicy().lfu(),
-                    settings.lfuLogFactor(),
-                    settings.lfuDecayTime()),
-        "maxmemory-policy",
-        "lfu-log-factor",
-        "lfu-decay-time");
-    settings.addListener(environment.clientMemory()::updateAll, "maxmemory-clients");
+                    settings.get(MAXMEMORY_POLICY).lfu(),
+                    settings.get(LFU_LOG_FACTOR),
+                    settings.get(LFU_DECAY_TIME)),
+        MAXMEMORY_POLICY,
+        LFU_LOG_FACTOR,
+        LFU_DECAY_TIME);
+    settings.addListener(environment.clientMemory()::updateAll, MAXMEMORY_CLIENTS);
     settings.addListener(
         () ->
             environment
                 .sessions()
                 .all()
-                .forEach(session -> session.decoder().setBulkLengthMax(settings.protoMaxBulkLen())),
-        "proto-max-bulk-len");
+                .forEach(
+                    session ->
+                        session.decoder().setBulkLengthMax(settings.get(PROTO_MAX_BULK_LEN))),
+        PROTO_MAX_BULK_LEN);
     expiry.start(cron);
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
     startBudget();
@@ -293,10 +305,10 @@ public final class Engine implements AutoCloseable {
     budget.register(Part.EVENTS, events::memory);
     budget.register(
         Part.BACKLOG,
-        () -> Math.min(replication.history().memory(), settings.number("repl-backlog-size")));
+        () -> Math.min(replication.history().memory(), settings.get(REPL_BACKLOG_SIZE)));
     budget.register(
         Part.REPLICAS,
-        () -> Math.max(0, replication.history().memory() - settings.number("repl-backlog-size")));
+        () -> Math.max(0, replication.history().memory() - settings.get(REPL_BACKLOG_SIZE)));
     budget.register(
         Part.LOG, () -> environment.journal().log() instanceof AppendLog log ? log.memory() : 0);
     budget.open();

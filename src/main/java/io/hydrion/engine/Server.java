@@ -1,5 +1,13 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.ALWAYS_SHOW_LOGO;
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_LEAVE_ON_STOP;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.HTTP_PORT;
+import static io.hydrion.config.Directives.SAVE;
+
 import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.MetadataQuorum;
@@ -129,7 +137,7 @@ public final class Server implements AutoCloseable {
     try {
       server = new RespServer(engine.backend());
       engine.persistence.loading().begin(); // no command may run before the data has been loaded
-      ClusterTls tls = settings.clusterEnabled() ? ClusterTls.of(settings) : null;
+      ClusterTls tls = settings.get(CLUSTER_ENABLED) ? ClusterTls.of(settings) : null;
       if (tls != null) {
         engine.setNetwork(new SocketNetwork(tls.sockets()));
       }
@@ -137,8 +145,8 @@ public final class Server implements AutoCloseable {
       Server hydrion = new Server(config, engine, server, isProcess);
       if (authority != null) {
         engine.joinCluster(engine.sources.runId(), authority, server.nodeLinks());
-      } else if (settings.clusterEnabled()) {
-        boolean keepsFiles = isProcess || config.isExplicit("dir");
+      } else if (settings.get(CLUSTER_ENABLED)) {
+        boolean keepsFiles = isProcess || config.isExplicit(DIR);
         hydrion.member = ClusterMember.join(config, engine, server.nodeLinks(), disk, keepsFiles);
       }
       listens = true;
@@ -169,8 +177,8 @@ public final class Server implements AutoCloseable {
       var unused = engine.backend().timers().after(HTTP_DELAY_MS, this::startGatewayEarly);
     }
     try {
-      if (isProcess || config.isExplicit("dir") || config.isExplicit("appendonly")) {
-        boolean saves = isProcess || config.isExplicit("save");
+      if (isProcess || config.isExplicit(DIR) || config.isExplicit(APPENDONLY)) {
+        boolean saves = isProcess || config.isExplicit(SAVE);
         engine.persistence.durability().start(saves);
         if (saves) {
           engine.persistence.saving().keepToSavePoints();
@@ -227,8 +235,8 @@ public final class Server implements AutoCloseable {
   }
 
   private static void announce(Settings settings, RespServer server) {
-    String mode = settings.clusterEnabled() ? "cluster" : "standalone";
-    if (settings.flag("always-show-logo")) {
+    String mode = settings.get(CLUSTER_ENABLED) ? "cluster" : "standalone";
+    if (settings.get(ALWAYS_SHOW_LOGO)) {
       LOG.info(
           "Hydrion {}\n  Running in {} mode\n  Port: {}\n  PID: {}",
           Version.text(),
@@ -274,13 +282,13 @@ public final class Server implements AutoCloseable {
    * @throws IOException when the configured port cannot be opened
    */
   public void startGateway() throws IOException {
-    boolean isConfigured = config.isExplicit("http-port");
-    boolean isWanted = config.ephemeralHttpPort() || config.httpPort() != 0;
+    boolean isConfigured = config.isExplicit(HTTP_PORT);
+    boolean isWanted = config.ephemeralHttpPort() || config.get(HTTP_PORT) != 0;
     if (isWanted && (isProcess || isConfigured)) {
       synchronized (gatewayLock) {
         if (!isGatewayDone) {
           try {
-            gateway = HttpRoutes.listen(engine, config.httpPort());
+            gateway = HttpRoutes.listen(engine, config.get(HTTP_PORT));
           } catch (IOException e) {
             if (isConfigured) {
               throw e;
@@ -340,7 +348,7 @@ public final class Server implements AutoCloseable {
    */
   public boolean requestStop(Set<ShutdownOption> options) {
     SlotMigrations moves = engine.moves();
-    if (moves != null && settings().flag("cluster-leave-on-stop") && !isStopRequested()) {
+    if (moves != null && settings().get(CLUSTER_LEAVE_ON_STOP) && !isStopRequested()) {
       String error = moves.leave(LEAVE_MILLIS_MAX, true);
       if (error != null) {
         LOG.warn("This node stops as a member of the cluster: {}", error);

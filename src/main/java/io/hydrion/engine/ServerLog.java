@@ -1,5 +1,8 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.LOGFILE;
+import static io.hydrion.config.Directives.LOGLEVEL;
+
 import io.hydrion.config.ConfigView;
 import io.hydrion.config.LogLevel;
 import java.util.List;
@@ -41,7 +44,7 @@ public final class ServerLog {
         ConfigurationBuilderFactory.newConfigurationBuilder();
     builder.setStatusLevel(Level.ERROR);
     builder.setShutdownHook("disable");
-    String file = config.logfile();
+    String file = config.get(LOGFILE);
     AppenderComponentBuilder sink =
         file.isEmpty()
             ? builder
@@ -56,11 +59,11 @@ public final class ServerLog {
             .newAppender("async", "Async")
             .addAttribute("bufferSize", QUEUE_LENGTH)
             .addComponent(builder.newAppenderRef("sink")));
-    if (config.loglevel() != LogLevel.DEBUG && config.loglevel() != LogLevel.NOTHING) {
+    if (config.get(LOGLEVEL) != LogLevel.DEBUG && config.get(LOGLEVEL) != LogLevel.NOTHING) {
       TALKATIVE.forEach(library -> builder.add(builder.newLogger(library, Level.ERROR)));
     }
     builder.add(
-        builder.newRootLogger(level(config.loglevel())).add(builder.newAppenderRef("async")));
+        builder.newRootLogger(level(config.get(LOGLEVEL))).add(builder.newAppenderRef("async")));
     Configurator.reconfigure(builder.build());
   }
 

@@ -1,5 +1,9 @@
 package io.hydrion.execution;
 
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_EVICTION;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
+
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.ConfigView;
 import io.hydrion.config.KeyspaceEvents;
@@ -214,15 +218,15 @@ public final class Database implements AggregateValue.Owner {
 
   private void noteReplaced(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.lazyfreeLazyServerDel());
+    noteFreed(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
   }
 
   /** Counts an expired key and publishes its event; the caller removes it. */
   public void noteExpired(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.lazyfreeLazyExpire());
+    noteFreed(entry, settings.get(LAZYFREE_LAZY_EXPIRE));
     worker.stats().expiredKeys++;
-    worker.effects().deleted(index, entry, "lazyfree-lazy-expire");
+    worker.effects().deleted(index, entry, LAZYFREE_LAZY_EXPIRE);
     if (conditions.isObserved()) {
       watches.expired(index, entry);
       noteEvent(entry, KeyspaceEvents.EXPIRED, "expired");
@@ -232,15 +236,15 @@ public final class Database implements AggregateValue.Owner {
   /** Notes a key that another node of the cluster has now; the caller removes it. */
   public void noteMoved(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.lazyfreeLazyServerDel());
-    worker.effects().deleted(index, entry, "lazyfree-lazy-server-del");
+    noteFreed(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
+    worker.effects().deleted(index, entry, LAZYFREE_LAZY_SERVER_DEL);
   }
 
   /** Publishes the event of a key that is being evicted; the caller removes it. */
   public void noteEvicted(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.lazyfreeLazyEviction());
-    worker.effects().deleted(index, entry, "lazyfree-lazy-eviction");
+    noteFreed(entry, settings.get(LAZYFREE_LAZY_EVICTION));
+    worker.effects().deleted(index, entry, LAZYFREE_LAZY_EVICTION);
     signalChange(entry, KeyspaceEvents.EVICTED, "evicted");
   }
 
@@ -515,7 +519,7 @@ public final class Database implements AggregateValue.Owner {
   /** As above, but the caller notes the change. */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt) {
     boolean isNew = !to.exists();
-    noteFreed(to, settings.lazyfreeLazyServerDel());
+    noteFreed(to, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     Entry from = draft.entry();
     if (expireAt != Partition.NEVER) {
       draft.partition().setExpiry(from, expireAt);

@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
+import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.log.Journal;
@@ -169,10 +170,10 @@ public final class Effects {
    *
    * @param lazily the name of the setting that decides between UNLINK and DEL
    */
-  void deleted(int inDatabase, Entry entry, String lazily) {
+  void deleted(int inDatabase, Entry entry, Directive<Boolean> lazily) {
     if (isKept) {
       begin(inDatabase, 2)
-          .word(settings.flag(lazily) ? "UNLINK" : "DEL")
+          .word(settings.get(lazily) ? "UNLINK" : "DEL")
           .bytes(entry.keyBytes(), entry.keyOffset(), entry.keyLength());
     }
   }

@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import static io.hydrion.config.Directives.BUSY_REPLY_THRESHOLD;
+
 import io.hydrion.config.Settings;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.ShardLocks;
@@ -80,7 +82,7 @@ public final class HeldLocks {
 
   /** How long to wait before clients are told that the server is busy. */
   private long patienceNs() {
-    long millis = settings.busyReplyThreshold();
+    long millis = settings.get(BUSY_REPLY_THRESHOLD);
     return millis <= 0 ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toNanos(millis);
   }
 

@@ -1,5 +1,17 @@
 package io.hydrion.execution;
 
+import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.COMMANDLOG_REPLY_LARGER_THAN;
+import static io.hydrion.config.Directives.COMMANDLOG_REQUEST_LARGER_THAN;
+import static io.hydrion.config.Directives.IMPORT_MODE;
+import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
+import static io.hydrion.config.Directives.LATENCY_TRACKING;
+import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC;
+import static io.hydrion.config.Directives.NOTIFY_KEYSPACE_EVENTS;
+import static io.hydrion.config.Directives.SLOWLOG_LOG_SLOWER_THAN;
+
+import io.hydrion.config.Directive;
 import io.hydrion.config.KeyspaceEvents;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.Errors;
@@ -79,16 +91,16 @@ public final class ServerFlags {
 
   /** Computes everything now and after each change of a setting. */
   public void followSettings() {
-    settings.addListener(this::updateObserved, "notify-keyspace-events");
-    settings.addListener(() -> tracksLatency = settings.latencyTracking(), "latency-tracking");
-    settings.addListener(this::updateHolding, "min-replicas-sync", "cluster-acks");
-    settings.addListener(() -> restrict(IMPORTING, settings.flag("import-mode")), "import-mode");
+    settings.addListener(this::updateObserved, NOTIFY_KEYSPACE_EVENTS);
+    settings.addListener(() -> tracksLatency = settings.get(LATENCY_TRACKING), LATENCY_TRACKING);
+    settings.addListener(this::updateHolding, MIN_REPLICAS_SYNC, CLUSTER_ACKS);
+    settings.addListener(() -> restrict(IMPORTING, settings.get(IMPORT_MODE)), IMPORT_MODE);
     settings.addListener(
         this::updateTiming,
-        "slowlog-log-slower-than",
-        "commandlog-request-larger-than",
-        "commandlog-reply-larger-than",
-        "latency-monitor-threshold");
+        SLOWLOG_LOG_SLOWER_THAN,
+        COMMANDLOG_REQUEST_LARGER_THAN,
+        COMMANDLOG_REPLY_LARGER_THAN,
+        LATENCY_MONITOR_THRESHOLD);
   }
 
   /** The restrictions in force, as bits; 0: a plain command may run at once. */
@@ -167,8 +179,8 @@ public final class ServerFlags {
   }
 
   private synchronized void updateHolding() {
-    holdsChanges = settings.number("min-replicas-sync") > 0;
-    holdsAll = settings.clusterEnabled() && settings.text("cluster-acks").equals("in-sync");
+    holdsChanges = settings.get(MIN_REPLICAS_SYNC) > 0;
+    holdsAll = settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync");
     holdsReplies = holdsChanges || holdsAll || isHoldingForClients;
   }
 
@@ -225,7 +237,7 @@ public final class ServerFlags {
   }
 
   private synchronized void updateObserved() {
-    int events = settings.notifyKeyspaceEvents();
+    int events = settings.get(NOTIFY_KEYSPACE_EVENTS);
     int ways = KeyspaceEvents.KEYSPACE | KeyspaceEvents.KEYEVENT | KeyspaceEvents.SUBKEYS;
     notifiedClasses = (events & ways) != 0 ? events : 0;
     observed = notifiedClasses != 0 || watched;
@@ -241,10 +253,10 @@ public final class ServerFlags {
 
   private synchronized void updateTiming() {
     timesEachCommand =
-        logsBelow("slowlog-log-slower-than", TIMED_IN_RUNS_MICROS)
-            || logsBelow("commandlog-request-larger-than", TIMED_IN_RUNS_BYTES)
-            || logsBelow("commandlog-reply-larger-than", TIMED_IN_RUNS_BYTES)
-            || settings.latencyMonitorThreshold() > 0
+        logsBelow(SLOWLOG_LOG_SLOWER_THAN, TIMED_IN_RUNS_MICROS)
+            || logsBelow(COMMANDLOG_REQUEST_LARGER_THAN, TIMED_IN_RUNS_BYTES)
+            || logsBelow(COMMANDLOG_REPLY_LARGER_THAN, TIMED_IN_RUNS_BYTES)
+            || settings.get(LATENCY_MONITOR_THRESHOLD) > 0
             || tracksKeys
             || (restrictions & MONITORED) != 0;
   }
@@ -255,8 +267,8 @@ public final class ServerFlags {
     updateTiming();
   }
 
-  private boolean logsBelow(String threshold, long figure) {
-    long least = settings.number(threshold);
+  private boolean logsBelow(Directive<Long> threshold, long figure) {
+    long least = settings.get(threshold);
     return least >= 0 && least < figure;
   }
 

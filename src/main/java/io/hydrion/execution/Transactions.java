@@ -1,5 +1,7 @@
 package io.hydrion.execution;
 
+import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
+
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.memory.BufferPool;
@@ -70,7 +72,7 @@ public final class Transactions {
       session.queryCapacity = Math.max(0, session.queryCapacity - request.byteCount());
     }
     clientMemory.update(session);
-    if (t.memory() > environment.settings().clientQueryBufferLimit()) {
+    if (t.memory() > environment.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that queued too much in a transaction", session.address());
       session.closeAfterReply();
     }

@@ -1,6 +1,14 @@
 package io.hydrion.metrics;
 
+import static io.hydrion.config.Directives.COMMANDLOG_LARGE_REPLY_MAX_LEN;
+import static io.hydrion.config.Directives.COMMANDLOG_LARGE_REQUEST_MAX_LEN;
+import static io.hydrion.config.Directives.COMMANDLOG_REPLY_LARGER_THAN;
+import static io.hydrion.config.Directives.COMMANDLOG_REQUEST_LARGER_THAN;
+import static io.hydrion.config.Directives.SLOWLOG_LOG_SLOWER_THAN;
+import static io.hydrion.config.Directives.SLOWLOG_MAX_LEN;
+
 import io.hydrion.commandspec.Arguments;
+import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -14,20 +22,20 @@ public final class CommandLog {
   /** What is measured, and the directives with the threshold and the length of the log. */
   public enum Kind {
     /** The duration in microseconds: the slow log. */
-    SLOW("slow", "slowlog-log-slower-than", "slowlog-max-len"),
+    SLOW("slow", SLOWLOG_LOG_SLOWER_THAN, SLOWLOG_MAX_LEN),
 
     /** The length of the request in bytes. */
     LARGE_REQUEST(
-        "large-request", "commandlog-request-larger-than", "commandlog-large-request-max-len"),
+        "large-request", COMMANDLOG_REQUEST_LARGER_THAN, COMMANDLOG_LARGE_REQUEST_MAX_LEN),
 
     /** The length of the reply in bytes. */
-    LARGE_REPLY("large-reply", "commandlog-reply-larger-than", "commandlog-large-reply-max-len");
+    LARGE_REPLY("large-reply", COMMANDLOG_REPLY_LARGER_THAN, COMMANDLOG_LARGE_REPLY_MAX_LEN);
 
     private final String label;
-    private final String threshold;
-    private final String most;
+    private final Directive<Long> threshold;
+    private final Directive<Long> most;
 
-    Kind(String label, String threshold, String most) {
+    Kind(String label, Directive<Long> threshold, Directive<Long> most) {
       this.label = label;
       this.threshold = threshold;
       this.most = most;
@@ -53,7 +61,7 @@ public final class CommandLog {
 
   CommandLog(Settings settings, Kind kind) {
     settings.addListener(
-        () -> configure(settings.number(kind.threshold), settings.number(kind.most)),
+        () -> configure(settings.get(kind.threshold), settings.get(kind.most)),
         kind.threshold,
         kind.most);
   }

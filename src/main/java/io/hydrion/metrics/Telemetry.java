@@ -1,5 +1,7 @@
 package io.hydrion.metrics;
 
+import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
+
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
@@ -81,7 +83,7 @@ public final class Telemetry {
 
   /** Records the duration of an event of the latency monitor. */
   public void took(String event, long elapsedNs) {
-    long threshold = settings.latencyMonitorThreshold();
+    long threshold = settings.get(LATENCY_MONITOR_THRESHOLD);
     long millis = elapsedNs / 1_000_000;
     if (threshold > 0 && millis >= threshold) {
       latency.add(event, clock.millis() / 1000, millis);

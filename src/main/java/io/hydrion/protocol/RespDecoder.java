@@ -1,6 +1,7 @@
 package io.hydrion.protocol;
 
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.QuotedWords;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -274,11 +275,11 @@ public final class RespDecoder {
       return -1;
     }
     int lineEnd = newline > start && a[newline - 1] == '\r' ? newline - 1 : newline;
-    if (InlineSplitter.hasQuote(a, start, lineEnd)) {
+    if (QuotedWords.hasQuote(a, start, lineEnd)) {
       line = Bytes.copy(a, start, lineEnd - start);
       lineStart = start;
     }
-    if (!InlineSplitter.split(a, start, lineEnd, batch)) {
+    if (!QuotedWords.split(a, start, lineEnd, batch::addArgument)) {
       batch.dropOpenArguments();
       return fail("unbalanced quotes in request");
     }

@@ -1,5 +1,7 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.REPL_TIMEOUT;
+
 import io.hydrion.config.Settings;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
@@ -220,7 +222,7 @@ public final class PrimaryLink implements Runnable {
   }
 
   private int timeoutMillis() {
-    return (int) Math.min(settings.number("repl-timeout") * 1000, Integer.MAX_VALUE);
+    return (int) Math.min(settings.get(REPL_TIMEOUT) * 1000, Integer.MAX_VALUE);
   }
 
   private void connect() throws IOException {

@@ -1,5 +1,10 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC;
+import static io.hydrion.config.Directives.MIN_REPLICAS_SYNC_TIMEOUT;
+
 import io.hydrion.config.Settings;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.time.Clock;
@@ -56,7 +61,7 @@ public final class ReplicaAckTracker {
     this.clock = clock;
     this.timers = timers;
     this.replicas = replicas;
-    settings.addListener(this::check, "min-replicas-sync");
+    settings.addListener(this::check, MIN_REPLICAS_SYNC);
   }
 
   /** Sets the supplier of the offset that all in-sync replicas have reached; -1 means unknown. */
@@ -69,8 +74,7 @@ public final class ReplicaAckTracker {
     long offset = replies.offset();
     return (!replies.isInSync() || inSync.getAsLong() >= offset)
         && (!replies.hasChanges()
-            || replicas.count(offset, Replica::acknowledged)
-                >= settings.number("min-replicas-sync"));
+            || replicas.count(offset, Replica::acknowledged) >= settings.get(MIN_REPLICAS_SYNC));
   }
 
   /** Notifies a listener once, perhaps before this method returns. */
@@ -83,7 +87,7 @@ public final class ReplicaAckTracker {
       listener.ended(true);
       return;
     }
-    long nanosMax = TimeUnit.MILLISECONDS.toNanos(settings.number("min-replicas-sync-timeout"));
+    long nanosMax = TimeUnit.MILLISECONDS.toNanos(settings.get(MIN_REPLICAS_SYNC_TIMEOUT));
     Wait wait = new Wait(isConfirmed, clock.nanos() + nanosMax, listener);
     waits.add(wait);
     replicas.askFor(offset);
@@ -108,11 +112,11 @@ public final class ReplicaAckTracker {
 
   /** Whether the settings make writes wait for replicas. */
   public boolean isWanted() {
-    return settings.number("min-replicas-sync") > 0 || needsAll();
+    return settings.get(MIN_REPLICAS_SYNC) > 0 || needsAll();
   }
 
   private boolean needsAll() {
-    return settings.clusterEnabled() && settings.text("cluster-acks").equals("in-sync");
+    return settings.get(CLUSTER_ENABLED) && settings.get(CLUSTER_ACKS).equals("in-sync");
   }
 
   /** Waits for a stream offset, counting only replicas that have an event store. */
@@ -122,7 +126,7 @@ public final class ReplicaAckTracker {
         () ->
             (!needsAll() || inSync.getAsLong() >= offset)
                 && replicas.count(offset, r -> r.knowsEvents() ? r.acknowledged() : -1)
-                    >= settings.number("min-replicas-sync"),
+                    >= settings.get(MIN_REPLICAS_SYNC),
         listener);
   }
 
@@ -150,7 +154,7 @@ public final class ReplicaAckTracker {
 
   private void planCheck() {
     if (!waits.isEmpty() && !isCheckPlanned.getAndSet(true)) {
-      long millis = Math.min(CHECK_MILLIS_MAX, settings.number("min-replicas-sync-timeout"));
+      long millis = Math.min(CHECK_MILLIS_MAX, settings.get(MIN_REPLICAS_SYNC_TIMEOUT));
       var unused = timers.after(millis, this::endLate);
     }
   }

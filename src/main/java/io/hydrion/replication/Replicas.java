@@ -1,5 +1,15 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.MIN_REPLICAS_MAX_LAG;
+import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
+import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
+import static io.hydrion.config.Directives.REPL_BACKLOG_TTL;
+import static io.hydrion.config.Directives.REPL_DISKLESS_SYNC;
+import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
+import static io.hydrion.config.Directives.REPL_PING_REPLICA_PERIOD;
+import static io.hydrion.config.Directives.REPL_TIMEOUT;
+
 import io.hydrion.config.OutputBufferLimits.Limit;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
@@ -89,7 +99,7 @@ public final class Replicas {
     journal = environment.journal();
     neededMillis = now();
     pingedMillis = neededMillis;
-    settings.addListener(this::countGood, "min-replicas-to-write", "min-replicas-max-lag");
+    settings.addListener(this::countGood, MIN_REPLICAS_TO_WRITE, MIN_REPLICAS_MAX_LAG);
   }
 
   void setCompanion(ReplicatedState value) {
@@ -124,7 +134,7 @@ public final class Replicas {
     waiting.remove(session);
     Replica replica = bySession.remove(session);
     if (replica != null) {
-      boolean hasRoom = away.size() < AWAY_MAX && settings.number("repl-log-retention") > 0;
+      boolean hasRoom = away.size() < AWAY_MAX && settings.get(REPL_LOG_RETENTION) > 0;
       if (replica.isOnline() && replica.port() > 0 && hasRoom) {
         replica.leave(now());
         Replica before = away.put(name(replica), replica);
@@ -153,7 +163,7 @@ public final class Replicas {
 
   /** Stops keeping the stream for replicas that have been away for longer than repl-backlog-ttl. */
   private void forgetAway(List<Replica> connected, long now) {
-    long millisMax = settings.number("repl-backlog-ttl") * 1000;
+    long millisMax = settings.get(REPL_BACKLOG_TTL) * 1000;
     away.forEach(
         (name, replica) -> {
           boolean isLate = millisMax > 0 && now - replica.heardMillis() > millisMax;
@@ -277,7 +287,7 @@ public final class Replicas {
     private final boolean findsEnd;
 
     Copied(Replica replica, boolean tellsPlace) {
-      findsEnd = replica.findsEnd() && settings.flag("repl-diskless-sync");
+      findsEnd = replica.findsEnd() && settings.get(REPL_DISKLESS_SYNC);
       this.replica = replica;
       this.tellsPlace = tellsPlace;
     }
@@ -317,7 +327,7 @@ public final class Replicas {
     @Override
     public boolean accepts(RdbFileWriter.Replication earlier, boolean isWhole) {
       boolean isOld =
-          isWhole && history.offset() - earlier.offset() > settings.number("repl-backlog-size");
+          isWhole && history.offset() - earlier.offset() > settings.get(REPL_BACKLOG_SIZE);
       return !isOld && !replica.wantsFileOnly() && open(replica, earlier.id(), earlier.offset());
     }
 
@@ -543,14 +553,14 @@ public final class Replicas {
       neededMillis = now;
     }
     if (!all.isEmpty()) {
-      if (now - pingedMillis >= settings.number("repl-ping-replica-period") * 1000) {
+      if (now - pingedMillis >= settings.get(REPL_PING_REPLICA_PERIOD) * 1000) {
         pingedMillis = now;
         if (mayPing && !isEnding) {
           journal.tell(PING);
         }
       }
-    } else if (settings.number("repl-backlog-ttl") > 0
-        && now - neededMillis > settings.number("repl-backlog-ttl") * 1000) {
+    } else if (settings.get(REPL_BACKLOG_TTL) > 0
+        && now - neededMillis > settings.get(REPL_BACKLOG_TTL) * 1000) {
       history.expire();
     }
     forgetAway(all, now);
@@ -559,16 +569,16 @@ public final class Replicas {
   }
 
   private void check(Replica replica, long now) {
-    Limit limit = settings.clientOutputBufferLimits().replica();
+    Limit limit = settings.get(CLIENT_OUTPUT_BUFFER_LIMIT).replica();
     if (replica.state() == Replica.State.WAITING) {
       replica
           .session()
           .outlet()
           .send(PAUSE, () -> replica.state() == Replica.State.WAITING); // else it is in the copy
-    } else if (replica.isTimedOut(now, settings.number("repl-timeout") * 1000)) {
+    } else if (replica.isTimedOut(now, settings.get(REPL_TIMEOUT) * 1000)) {
       LOG.warn("Disconnecting timedout replica: {}", replica.session().address());
       replica.session().outlet().close(false);
-    } else if (settings.number("repl-log-retention") == 0
+    } else if (settings.get(REPL_LOG_RETENTION) == 0
         && replica.lags(limit.softBytes(), limit.softSeconds(), now)) {
       LOG.warn("Replica {} is too far behind", replica.session().address());
       replica.session().outlet().close(false);
@@ -578,7 +588,7 @@ public final class Replicas {
   /** How many replicas have been heard from within min-replicas-max-lag. */
   public int good() {
     long now = now();
-    long lagSecondsMax = settings.number("min-replicas-max-lag");
+    long lagSecondsMax = settings.get(MIN_REPLICAS_MAX_LAG);
     int good = 0;
     for (Replica replica : online) {
       good += (now - replica.heardMillis()) / 1000 <= lagSecondsMax ? 1 : 0;
@@ -593,8 +603,8 @@ public final class Replicas {
 
   /** Refuses writes while there are fewer replicas than min-replicas-to-write demands. */
   void countGood() {
-    long wanted = settings.number("min-replicas-to-write");
-    boolean isWanted = wanted > 0 && settings.number("min-replicas-max-lag") > 0 && history.isOwn();
+    long wanted = settings.get(MIN_REPLICAS_TO_WRITE);
+    boolean isWanted = wanted > 0 && settings.get(MIN_REPLICAS_MAX_LAG) > 0 && history.isOwn();
     environment.conditions().restrict(ServerFlags.LACKS_REPLICAS, isWanted && good() < wanted);
   }
 }

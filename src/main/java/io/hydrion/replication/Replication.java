@@ -1,5 +1,11 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.REPLICAOF;
+import static io.hydrion.config.Directives.REPLICA_READ_ONLY;
+import static io.hydrion.config.Directives.REPLICA_SERVE_STALE_DATA;
+
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
@@ -93,7 +99,7 @@ public final class Replication implements AutoCloseable {
     durability.onEnd(() -> history.save(backlogFile()));
     failover = new Failover(this, replicas, pause, environment.clock());
     timers.every(CHECK_MILLIS, this::check);
-    settings.addListener(this::updateConditions, "replica-read-only", "replica-serve-stale-data");
+    settings.addListener(this::updateConditions, REPLICA_READ_ONLY, REPLICA_SERVE_STALE_DATA);
   }
 
   // ---- the parts
@@ -200,7 +206,7 @@ public final class Replication implements AutoCloseable {
     updateConditions();
     RdbFileWriter.Replication place = loading.place();
     if (!place.id().isEmpty()) {
-      history.restore(place, settings.text("replicaof").isEmpty(), backlogFile());
+      history.restore(place, settings.get(REPLICAOF).isEmpty(), backlogFile());
     }
   }
 
@@ -210,7 +216,7 @@ public final class Replication implements AutoCloseable {
 
   /** Becomes a replica if the settings say so. */
   public void start() {
-    String primary = settings.text("replicaof");
+    String primary = settings.get(REPLICAOF);
     int space = primary.indexOf(' ');
     if (space > 0) {
       follow(primary.substring(0, space), Integer.parseInt(primary.substring(space + 1)));
@@ -253,7 +259,7 @@ public final class Replication implements AutoCloseable {
     int database = old == null ? environment.journal().database() : old.database();
     PrimaryLink next = new PrimaryLink(this, host, port, database, handsOver);
     link = next;
-    settings.update("replicaof", host + " " + port);
+    settings.update(REPLICAOF, host + " " + port);
     updateConditions();
     sessions.all().forEach(session -> execution.blocking().refuse(session, UNBLOCKED));
     confirmations.refuseAll();
@@ -277,7 +283,7 @@ public final class Replication implements AutoCloseable {
     history.lead();
     link = null;
     replicas.countGood();
-    settings.update("replicaof", "no one");
+    settings.update(REPLICAOF, "no one");
     updateConditions();
     LOG.info("MASTER MODE enabled");
   }
@@ -297,15 +303,15 @@ public final class Replication implements AutoCloseable {
       PrimaryLink current = link;
       ServerFlags conditions = environment.conditions();
       // At startup the link comes last, but no key may expire or change before.
-      boolean isReplica = current != null || !settings.text("replicaof").isEmpty();
+      boolean isReplica = current != null || !settings.get(REPLICAOF).isEmpty();
       onRole.accept(isReplica);
       conditions.restrict(ServerFlags.REPLICA, isReplica);
-      conditions.restrict(ServerFlags.READ_ONLY, isReplica && settings.flag("replica-read-only"));
+      conditions.restrict(ServerFlags.READ_ONLY, isReplica && settings.get(REPLICA_READ_ONLY));
       conditions.restrict(
           ServerFlags.STALE,
           isReplica
               && (current == null || !current.isUp())
-              && !settings.flag("replica-serve-stale-data"));
+              && !settings.get(REPLICA_SERVE_STALE_DATA));
     }
   }
 
@@ -355,7 +361,7 @@ public final class Replication implements AutoCloseable {
       return;
     }
     Settings limits = environment.settings();
-    if (limits.maxmemory() == 0 || !limits.maxmemoryPolicy().allKeys()) {
+    if (limits.get(MAXMEMORY) == 0 || !limits.get(MAXMEMORY_POLICY).allKeys()) {
       LOG.warn(
           "There is no room for the primary's data beside this replica's. Add memory, or start the"
               + " replica with an empty directory.");

@@ -1,5 +1,11 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.MASTERAUTH;
+import static io.hydrion.config.Directives.MASTERUSER;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_IP;
+import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
+
 import io.hydrion.acl.Users;
 import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
@@ -60,10 +66,10 @@ final class ReplicationHandshake {
     }
     authenticate();
     checkNode();
-    long announced = settings.number("replica-announce-port");
-    long port = announced == 0 ? settings.port() : announced;
+    long announced = settings.get(REPLICA_ANNOUNCE_PORT);
+    long port = announced == 0 ? settings.get(PORT) : announced;
     configure("listening-port", Long.toString(port));
-    String address = settings.textOrNull("replica-announce-ip");
+    String address = settings.getOrNull(REPLICA_ANNOUNCE_IP);
     if (address != null) {
       configure("ip-address", address);
     }
@@ -74,11 +80,11 @@ final class ReplicationHandshake {
 
   private void authenticate() throws IOException {
     String nodePassword = Users.nodePassword(settings);
-    String password = nodePassword == null ? settings.textOrNull("masterauth") : nodePassword;
+    String password = nodePassword == null ? settings.getOrNull(MASTERAUTH) : nodePassword;
     if (password == null) {
       return;
     }
-    String user = nodePassword == null ? settings.textOrNull("masteruser") : Users.NODE;
+    String user = nodePassword == null ? settings.getOrNull(MASTERUSER) : Users.NODE;
     String secret = ConfigText.toByteString(password);
     String reply =
         user == null ? ask("AUTH", secret) : ask("AUTH", ConfigText.toByteString(user), secret);

@@ -1,5 +1,9 @@
 package io.hydrion.replication;
 
+import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
+import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
+
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.persistence.rdb.RdbFileWriter;
@@ -58,7 +62,7 @@ public final class ReplicationHistory {
     this.onBytes = onBytes;
     ids = Ids.of(newId.get());
     settings.addListener(
-        this::resize, "repl-backlog-size", "repl-log-retention", "client-output-buffer-limit");
+        this::resize, REPL_BACKLOG_SIZE, REPL_LOG_RETENTION, CLIENT_OUTPUT_BUFFER_LIMIT);
   }
 
   private void resize() {
@@ -69,9 +73,9 @@ public final class ReplicationHistory {
   }
 
   private void resize(Backlog current) {
-    current.resize(settings.number("repl-backlog-size"));
-    current.limit(settings.clientOutputBufferLimits().replica().hardBytes());
-    current.diskLimit(settings.number("repl-log-retention"));
+    current.resize(settings.get(REPL_BACKLOG_SIZE));
+    current.limit(settings.get(CLIENT_OUTPUT_BUFFER_LIMIT).replica().hardBytes());
+    current.diskLimit(settings.get(REPL_LOG_RETENTION));
   }
 
   public Ids ids() {

@@ -1,5 +1,7 @@
 package io.hydrion.script;
 
+import static io.hydrion.config.Directives.BUSY_REPLY_THRESHOLD;
+
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.memory.Heap;
@@ -94,7 +96,7 @@ final class RunningScripts {
 
   /** Starts or stops refusing other commands, depending on whether a script has run too long. */
   private synchronized void findSlow() {
-    long thresholdMs = environment.settings().busyReplyThreshold();
+    long thresholdMs = environment.settings().get(BUSY_REPLY_THRESHOLD);
     ScriptRun oldest = oldest();
     boolean isSlow = oldest != null && thresholdMs > 0 && millis(oldest) >= thresholdMs;
     ScriptRun found = isSlow ? oldest : null;

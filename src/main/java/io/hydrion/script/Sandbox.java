@@ -1,5 +1,7 @@
 package io.hydrion.script;
 
+import static io.hydrion.config.Directives.LUA_ENABLE_DEPRECATED_API;
+
 import io.hydrion.config.Settings;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaFunction;
@@ -47,7 +49,7 @@ final class Sandbox {
     BitLibrary.install(lua);
     StructLibrary.install(lua);
     LuaTable globals = lua.globals();
-    if (!settings.flag("lua-enable-deprecated-api")) {
+    if (!settings.get(LUA_ENABLE_DEPRECATED_API)) {
       DEPRECATED.forEach(name -> globals.put(LuaString.of(name), null));
     }
     LuaString pcall = LuaString.of("pcall");

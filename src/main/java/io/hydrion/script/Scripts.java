@@ -1,5 +1,7 @@
 package io.hydrion.script;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandExecutor;
@@ -204,7 +206,7 @@ public final class Scripts {
       Request request, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
     if (flags != null
         && flags.contains(ScriptFlag.NO_CLUSTER)
-        && environment.settings().clusterEnabled()) {
+        && environment.settings().get(CLUSTER_ENABLED)) {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
       return false;
     }

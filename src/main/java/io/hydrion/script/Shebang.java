@@ -1,7 +1,7 @@
 package io.hydrion.script;
 
-import io.hydrion.config.Words;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.QuotedWords;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
@@ -90,7 +90,7 @@ record Shebang(int length, @Nullable Set<ScriptFlag> flags, String name, String 
    * Splits the line into words, quoted as in Redis inline commands; empty if a quote is unclosed.
    */
   private static List<String> words(byte[] text, int end) {
-    List<String> words = Words.split(Bytes.string(text, 0, end));
+    List<String> words = QuotedWords.split(Bytes.string(text, 0, end));
     return words == null ? List.of() : words;
   }
 

@@ -1,5 +1,9 @@
 package io.hydrion.session;
 
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.PROTECTED_MODE;
+
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +35,7 @@ public final class AdmissionControl {
    */
   public synchronized @Nullable String admit(boolean isLoopback, Runnable begin) {
     String refusal = null;
-    if (sessions.size() >= settings.maxclients()) {
+    if (sessions.size() >= settings.get(MAXCLIENTS)) {
       refusal = "ERR max number of clients reached";
     } else if (!isLoopback && isProtected()) {
       refusal = PROTECTED;
@@ -58,7 +62,7 @@ public final class AdmissionControl {
    * so without {@code cluster-secret} it needs whatever a client needs for that.
    */
   public @Nullable String nodeSecret(boolean isLocal) {
-    String secret = settings.text("cluster-secret");
+    String secret = settings.get(CLUSTER_SECRET);
     if (!secret.isEmpty()) {
       return secret;
     }
@@ -67,6 +71,6 @@ public final class AdmissionControl {
 
   /** Whether only clients of this machine are admitted, because no password is set. */
   public boolean isProtected() {
-    return settings.protectedMode() && users.isDefaultOpen();
+    return settings.get(PROTECTED_MODE) && users.isDefaultOpen();
   }
 }

@@ -1,5 +1,8 @@
 package io.hydrion.session;
 
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
+
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
@@ -140,9 +143,9 @@ public final class ClientMemory {
 
   /** The value of maxmemory-clients: bytes, or a percentage of maxmemory as a negative number. */
   private long wantedLimit() {
-    long wanted = settings.maxmemoryClients();
+    long wanted = settings.get(MAXMEMORY_CLIENTS);
     if (wanted < 0) {
-      long maxmemory = settings.maxmemory();
+      long maxmemory = settings.get(MAXMEMORY);
       wanted = (long) (maxmemory * (-wanted / 100.0));
     }
     return wanted == 0 ? Long.MAX_VALUE : wanted;

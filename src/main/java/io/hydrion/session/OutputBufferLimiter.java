@@ -1,5 +1,7 @@
 package io.hydrion.session;
 
+import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
+
 import io.hydrion.config.OutputBufferLimits;
 import io.hydrion.config.Settings;
 import io.hydrion.time.Clock;
@@ -68,7 +70,7 @@ public final class OutputBufferLimiter {
 
   /** The limits of the client's class. */
   public OutputBufferLimits.Limit limit() {
-    OutputBufferLimits limits = settings.clientOutputBufferLimits();
+    OutputBufferLimits limits = settings.get(CLIENT_OUTPUT_BUFFER_LIMIT);
     if (session.peer() == Session.Peer.REPLICA) {
       return limits.replica();
     }

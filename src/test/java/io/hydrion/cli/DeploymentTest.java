@@ -1,5 +1,11 @@
 package io.hydrion.cli;
 
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.PROTECTED_MODE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -31,10 +37,10 @@ class DeploymentTest {
   }
 
   private static void assertFindsOthers(Config config, String service) {
-    assertThat(config.flag("cluster-enabled")).isTrue();
-    assertThat(config.text("cluster-seeds")).isEqualTo(service + ":" + config.port());
-    assertThat(config.flag("protected-mode")).isFalse();
-    assertThat(config.bind()).contains("*");
+    assertThat(config.get(CLUSTER_ENABLED)).isTrue();
+    assertThat(config.get(CLUSTER_SEEDS)).isEqualTo(service + ":" + config.get(PORT));
+    assertThat(config.get(PROTECTED_MODE)).isFalse();
+    assertThat(config.get(BIND)).contains("*");
   }
 
   @Test
@@ -99,6 +105,6 @@ class DeploymentTest {
     Config config = load(arguments, environment);
 
     assertFindsOthers(config, name);
-    assertThat(config.text("cluster-secret")).isEqualTo("x");
+    assertThat(config.get(CLUSTER_SECRET)).isEqualTo("x");
   }
 }

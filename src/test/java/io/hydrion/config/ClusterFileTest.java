@@ -1,5 +1,9 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
+import static io.hydrion.config.Directives.PORT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -76,10 +80,10 @@ class ClusterFileTest {
             .set("cluster-announce-ip", "10.0.0.9")
             .build();
 
-    assertThat(config.port()).isEqualTo(7002);
-    assertThat(config.flag("cluster-enabled")).isTrue();
-    assertThat(config.text("cluster-seeds")).isEqualTo("10.0.0.1:7001 10.0.0.1:7002");
-    assertThat(config.text("cluster-announce-ip")).isEqualTo("10.0.0.9");
+    assertThat(config.get(PORT)).isEqualTo(7002);
+    assertThat(config.get(CLUSTER_ENABLED)).isTrue();
+    assertThat(config.get(CLUSTER_SEEDS)).isEqualTo("10.0.0.1:7001 10.0.0.1:7002");
+    assertThat(config.get(CLUSTER_ANNOUNCE_IP)).isEqualTo("10.0.0.9");
   }
 
   @Test

@@ -46,8 +46,8 @@ class ConfigFuzzTest {
 
   @FuzzTest
   void settings_anyPair_isTakenOrRefusedAndShownAsItIsTaken(FuzzedDataProvider data) {
-    List<Directive> rows = Directive.all();
-    Directive directive = rows.get(data.consumeInt(0, rows.size() - 1));
+    List<Directive<?>> rows = Directive.all();
+    Directive<?> directive = rows.get(data.consumeInt(0, rows.size() - 1));
     String value = ConfigText.decode(data.consumeRemainingAsBytes());
     Settings settings = new Settings(Config.defaults());
     List<String> before = settings.get(List.of("*"));
@@ -57,9 +57,9 @@ class ConfigFuzzTest {
       }
       return;
     }
-    String shown = settings.text(directive.name());
+    String shown = settings.text(directive);
     String refusal = settings.set(directive.name(), shown);
-    if (refusal != null || !settings.text(directive.name()).equals(shown)) {
+    if (refusal != null || !settings.text(directive).equals(shown)) {
       throw new AssertionError(directive + " shows " + shown + " but then " + refusal);
     }
   }

@@ -1,5 +1,22 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.ALWAYS_SHOW_LOGO;
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.ENABLE_DEBUG_COMMAND;
+import static io.hydrion.config.Directives.HZ;
+import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
+import static io.hydrion.config.Directives.LOGLEVEL;
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.PROTECTED_MODE;
+import static io.hydrion.config.Directives.REQUIREPASS;
+import static io.hydrion.config.Directives.SAVE;
+import static io.hydrion.config.Directives.TIMEOUT;
+import static io.hydrion.config.Directives.TRANSPORT;
+import static io.hydrion.config.Directives.UNIXSOCKETPERM;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -36,31 +53,31 @@ class ConfigTest {
   @Test
   void defaults_areThoseOfRedis() {
     Config config = Config.defaults();
-    assertThat(config.port()).isEqualTo(6379);
-    assertThat(config.bind()).containsExactly("*", "-::*");
-    assertThat(config.maxmemoryPolicy()).isEqualTo(MaxmemoryPolicy.NOEVICTION);
-    assertThat(config.loglevel()).isEqualTo(LogLevel.NOTICE);
-    assertThat(config.transport()).isEqualTo(Transport.AUTO);
-    assertThat(config.requirepass()).isNull();
-    assertThat(config.save())
+    assertThat(config.get(PORT)).isEqualTo(6379);
+    assertThat(config.get(BIND)).containsExactly("*", "-::*");
+    assertThat(config.get(MAXMEMORY_POLICY)).isEqualTo(MaxmemoryPolicy.NOEVICTION);
+    assertThat(config.get(LOGLEVEL)).isEqualTo(LogLevel.NOTICE);
+    assertThat(config.get(TRANSPORT)).isEqualTo(Transport.AUTO);
+    assertThat(config.getOrNull(REQUIREPASS)).isNull();
+    assertThat(config.get(SAVE))
         .containsExactly(
             new SavePoint(3600, 1), new SavePoint(300, 100), new SavePoint(60, 10_000));
-    assertThat(config.clientOutputBufferLimits()).isEqualTo(OutputBufferLimits.DEFAULT);
-    assertThat(config.dir()).isAbsolute();
+    assertThat(config.get(CLIENT_OUTPUT_BUFFER_LIMIT)).isEqualTo(OutputBufferLimits.DEFAULT);
+    assertThat(config.get(DIR)).isAbsolute();
     assertThat(config.warnings()).isEmpty();
     assertThat(config.file()).isNull();
-    assertThat(config.enableDebugCommand().allows(true)).isFalse();
+    assertThat(config.get(ENABLE_DEBUG_COMMAND).allows(true)).isFalse();
   }
 
   @Test
   void builder_setsAndChecks() {
     Config config =
         Config.builder().port(0).set("maxmemory", "100mb").bind("127.0.0.1").maxmemory(5).build();
-    assertThat(config.port()).isZero();
+    assertThat(config.get(PORT)).isZero();
     assertThat(config.ephemeralPort()).isTrue();
-    assertThat(config.maxmemory()).isEqualTo(5);
-    assertThat(config.isExplicit("maxmemory")).isTrue();
-    assertThat(config.isExplicit("timeout")).isFalse();
+    assertThat(config.get(MAXMEMORY)).isEqualTo(5);
+    assertThat(config.isExplicit(MAXMEMORY)).isTrue();
+    assertThat(config.isExplicit(TIMEOUT)).isFalse();
     assertThat(Config.builder().set("port", "0").build().ephemeralPort()).isFalse();
     assertThatThrownBy(() -> Config.builder().set("maxmemory", "x").build())
         .isInstanceOf(ConfigException.class)
@@ -99,9 +116,8 @@ class ConfigTest {
     Files.write(file, "requirepass \"\\xff\\xc3\\xa4".getBytes(StandardCharsets.ISO_8859_1));
     Files.write(file, new byte[] {(byte) 0xfe, '"', '\n'}, java.nio.file.StandardOpenOption.APPEND);
     Config config = Config.builder().file(file).build();
-    assertThat(ConfigText.encode(config.text("requirepass")))
-        .containsExactly(0xff, 0xc3, 0xa4, 0xfe);
-    assertThat(config.requirepass()).contains("ä");
+    assertThat(ConfigText.encode(config.get(REQUIREPASS))).containsExactly(0xff, 0xc3, 0xa4, 0xfe);
+    assertThat(config.getOrNull(REQUIREPASS)).contains("ä");
   }
 
   @Test
@@ -112,9 +128,9 @@ class ConfigTest {
     Files.writeString(directory.resolve("d/3.yaml"), "hz: 33\n");
     Config config =
         load("maxmemory 5\ninclude d/*.conf\ninclude d/3.yaml\ninclude none*\nmaxmemory 7\n");
-    assertThat(config.timeout()).isEqualTo(2);
-    assertThat(config.maxmemory()).isEqualTo(7);
-    assertThat(config.hz()).isEqualTo(33);
+    assertThat(config.get(TIMEOUT)).isEqualTo(2);
+    assertThat(config.get(MAXMEMORY)).isEqualTo(7);
+    assertThat(config.get(HZ)).isEqualTo(33);
   }
 
   @Test
@@ -139,17 +155,17 @@ class ConfigTest {
             .stdin(stdin)
             .environment(Map.of("HYDRION_TIMEOUT", "3", "HYDRION_HZ", "3"))
             .build();
-    assertThat(config.timeout()).isEqualTo(4);
-    assertThat(config.hz()).isEqualTo(3);
-    assertThat(config.lfuLogFactor()).isEqualTo(2);
-    assertThat(config.maxmemory()).isEqualTo(1);
+    assertThat(config.get(TIMEOUT)).isEqualTo(4);
+    assertThat(config.get(HZ)).isEqualTo(3);
+    assertThat(config.get(LFU_LOG_FACTOR)).isEqualTo(2);
+    assertThat(config.get(MAXMEMORY)).isEqualTo(1);
   }
 
   @Test
   void load_fileAsFirstArgument_isReadRelativeToTheDirectory() throws Exception {
     Files.writeString(directory.resolve("x.conf"), "timeout 9\n");
     Config config = Config.builder().baseDirectory(directory).arguments(List.of("x.conf")).build();
-    assertThat(config.timeout()).isEqualTo(9);
+    assertThat(config.get(TIMEOUT)).isEqualTo(9);
     assertThat(config.file()).isEqualTo(directory.resolve("x.conf"));
   }
 
@@ -170,16 +186,16 @@ class ConfigTest {
                     "HYDRION_NOSUCH", "1",
                     "OTHER", "x"))
             .build();
-    assertThat(config.bind()).containsExactly("127.0.0.1", "-::1");
-    assertThat(config.save()).isEmpty();
-    assertThat(config.text("client-output-buffer-limit"))
+    assertThat(config.get(BIND)).containsExactly("127.0.0.1", "-::1");
+    assertThat(config.get(SAVE)).isEmpty();
+    assertThat(config.text(CLIENT_OUTPUT_BUFFER_LIMIT))
         .isEqualTo("normal 1 2 3 slave 268435456 67108864 60 pubsub 4 5 6");
     assertThat(config.renamedCommands())
         .extracting(RenameCommand::from, RenameCommand::to)
         .containsExactly(
             org.assertj.core.groups.Tuple.tuple("CONFIG", "c2"),
             org.assertj.core.groups.Tuple.tuple("DEBUG", ""));
-    assertThat(config.port()).isEqualTo(6379);
+    assertThat(config.get(PORT)).isEqualTo(6379);
     assertThat(config.warnings()).hasSize(2).allMatch(w -> w.contains("is ignored"));
   }
 
@@ -220,14 +236,14 @@ class ConfigTest {
         """;
     Config first = builder("a.yaml", yaml).build();
     Config second = builder("a.JSON", json).build();
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       assertThat(first.value(directive)).as(directive.name()).isEqualTo(second.value(directive));
     }
-    assertThat(first.unixsocketperm()).isEqualTo(0770);
-    assertThat(first.protectedMode()).isFalse();
-    assertThat(first.alwaysShowLogo()).isTrue();
-    assertThat(first.requirepass()).isEqualTo("0123");
-    assertThat(first.save()).containsExactly(new SavePoint(900, 1), new SavePoint(300, 10));
+    assertThat(first.get(UNIXSOCKETPERM)).isEqualTo(0770);
+    assertThat(first.get(PROTECTED_MODE)).isFalse();
+    assertThat(first.get(ALWAYS_SHOW_LOGO)).isTrue();
+    assertThat(first.getOrNull(REQUIREPASS)).isEqualTo("0123");
+    assertThat(first.get(SAVE)).containsExactly(new SavePoint(900, 1), new SavePoint(300, 10));
     for (Config config : List.of(first, second)) {
       assertThat(config.renamedCommands())
           .extracting(RenameCommand::from, RenameCommand::to)
@@ -248,7 +264,7 @@ class ConfigTest {
     assertThat(fault(builder("a.yml", "port: [1, 2]\n"))).hasMessage("wrong number of arguments");
     assertThat(fault(builder("a.json", "{\"port\": "))).isNotNull();
     assertThat(fault(builder("a.json", "{} {}"))).isNotNull();
-    assertThat(builder("empty.yaml", "").build().port()).isEqualTo(6379);
+    assertThat(builder("empty.yaml", "").build().get(PORT)).isEqualTo(6379);
   }
 
   @Test
@@ -277,8 +293,8 @@ class ConfigTest {
   void dir_isResolvedWhereItStands() throws Exception {
     Files.createDirectories(directory.resolve("a/b"));
     Config config = load("dir a\ndir b\n");
-    assertThat(config.dir()).isEqualTo(directory.toRealPath().resolve("a/b"));
-    assertThat(config.resolve("x.log")).isEqualTo(config.dir().resolve("x.log"));
+    assertThat(config.get(DIR)).isEqualTo(directory.toRealPath().resolve("a/b"));
+    assertThat(config.resolve("x.log")).isEqualTo(config.get(DIR).resolve("x.log"));
     assertThat(fault(builder("test.conf", "dir test.conf\n"))).hasMessage("Not a directory");
   }
 

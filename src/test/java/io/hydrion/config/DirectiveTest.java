@@ -13,7 +13,7 @@ class DirectiveTest {
   void table_isCompleteAndWithoutDuplicates() {
     assertThat(Directive.all()).hasSizeGreaterThan(190);
     Set<String> names = new HashSet<>();
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       assertThat(names.add(directive.name())).as(directive.name()).isTrue();
       assertThat(directive.alias() == null || names.add(directive.alias())).isTrue();
     }
@@ -31,7 +31,7 @@ class DirectiveTest {
   /** What CONFIG GET shows must be a value that CONFIG SET and a file take. */
   @Test
   void defaultText_everyRow_parsesToTheDefault() throws Exception {
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       String text = directive.defaultText();
       if (directive.statement() || directive.name().equals("dir")) {
         continue;

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.BIND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
@@ -17,8 +18,8 @@ class HydrionConfTest {
   void file_starts_withoutWarningAndOnlyOnLoopback() {
     Config config = Config.builder().file(FILE).build();
     assertThat(config.warnings()).isEmpty();
-    assertThat(config.bind()).containsExactly("127.0.0.1", "-::1");
-    for (Directive directive : Directive.all()) {
+    assertThat(config.get(BIND)).containsExactly("127.0.0.1", "-::1");
+    for (Directive<?> directive : Directive.all()) {
       if (!directive.name().equals("bind") && !directive.name().equals("dir")) {
         assertThat(config.value(directive))
             .as(directive.name())
@@ -31,7 +32,7 @@ class HydrionConfTest {
   void file_namesEveryDirectiveThatHasAnEffect() throws Exception {
     List<String> lines = Files.readAllLines(FILE);
     List<String> missing = new ArrayList<>();
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       Pattern mention = Pattern.compile("(# )?" + Pattern.quote(directive.name()) + " .*");
       if (directive.support() == Directive.Support.SUPPORTED
           && lines.stream().noneMatch(line -> mention.matcher(line).matches())) {

@@ -1,5 +1,8 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.REQUIREPASS;
+import static io.hydrion.config.Directives.USER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -159,7 +162,7 @@ class RedisDifferentialTest {
   @Test
   void configSet_everyDirectiveWithManyValues_answersAlike() throws Exception {
     int compared = 0;
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       if (!comparable(directive)) {
         continue;
       }
@@ -176,14 +179,14 @@ class RedisDifferentialTest {
     long seed = System.nanoTime();
     System.out.println("configSet_randomValues_answerAlike seed " + seed);
     Random random = new Random(seed);
-    List<Directive> rows = new ArrayList<>();
-    for (Directive directive : Directive.all()) {
+    List<Directive<?>> rows = new ArrayList<>();
+    for (Directive<?> directive : Directive.all()) {
       if (comparable(directive)) {
         rows.add(directive);
       }
     }
     for (int i = 0; i < 5_000; i++) {
-      Directive directive = rows.get(random.nextInt(rows.size()));
+      Directive<?> directive = rows.get(random.nextInt(rows.size()));
       compareSet(directive.name(), randomValue(random));
     }
   }
@@ -224,7 +227,7 @@ class RedisDifferentialTest {
     return value.toString();
   }
 
-  private static boolean comparable(Directive directive) throws Exception {
+  private static boolean comparable(Directive<?> directive) throws Exception {
     return !directive.statement()
         && !directive.name().startsWith("tls-")
         && !DIFFERENT_DEFAULT.contains(directive.name())
@@ -439,10 +442,10 @@ class RedisDifferentialTest {
       all.addAll(List.of("--port", "" + port, "--dir", "."));
       try (RealRedis theirs = RealRedis.start(directory, port, all.toArray(String[]::new))) {
         Config config = Config.builder().baseDirectory(directory).arguments(all).build();
-        if (config.requirepass() != null) {
-          theirs.call("AUTH", Objects.requireNonNull(config.requirepass()));
+        if (config.getOrNull(REQUIREPASS) != null) {
+          theirs.call("AUTH", Objects.requireNonNull(config.getOrNull(REQUIREPASS)));
         }
-        assertThat(config.port()).isEqualTo(port);
+        assertThat(config.get(PORT)).isEqualTo(port);
         assertThat(known(new Settings(config), theirs))
             .as(Arrays.toString(args))
             .isEqualTo(pairs(theirs.call("CONFIG", "GET", "*")));
@@ -524,9 +527,9 @@ class RedisDifferentialTest {
     Config config = Config.builder().baseDirectory(directory).file(ourFile).build();
     Settings ours = new Settings(config);
     List<String> userLines = new ArrayList<>();
-    ours.rewriteLines("user", () -> userLines);
+    ours.rewriteLines(USER, () -> userLines);
     try (RealRedis theirs = RealRedis.start(directory, port, theirFile.toString())) {
-      String password = config.requirepass();
+      String password = config.getOrNull(REQUIREPASS);
       if (password != null) {
         theirs.call("AUTH", password);
       }

@@ -1,5 +1,11 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.HZ;
+import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,10 +25,10 @@ class SettingsTest {
   @Test
   void set_valid_changesFieldAndText() {
     assertThat(settings.set("maxmemory", "1mb", "maxmemory-policy", "allkeys-lru")).isNull();
-    assertThat(settings.maxmemory()).isEqualTo(1 << 20);
-    assertThat(settings.maxmemoryPolicy()).isEqualTo(MaxmemoryPolicy.ALLKEYS_LRU);
+    assertThat(settings.get(MAXMEMORY)).isEqualTo(1 << 20);
+    assertThat(settings.get(MAXMEMORY_POLICY)).isEqualTo(MaxmemoryPolicy.ALLKEYS_LRU);
     assertThat(settings.get(List.of("maxmemory"))).containsExactly("maxmemory", "1048576");
-    assertThat(settings.snapshot().maxmemory()).isEqualTo(1 << 20);
+    assertThat(settings.snapshot().get(MAXMEMORY)).isEqualTo(1 << 20);
   }
 
   @Test
@@ -31,7 +37,7 @@ class SettingsTest {
         .isEqualTo(
             "ERR CONFIG SET failed (possibly related to argument 'hz') - argument couldn't be"
                 + " parsed into an integer");
-    assertThat(settings.timeout()).isZero();
+    assertThat(settings.get(TIMEOUT)).isZero();
   }
 
   @Test
@@ -64,11 +70,11 @@ class SettingsTest {
     List<String> seen = new ArrayList<>();
     ApplyHook hook =
         s -> {
-          seen.add(s.maxclients() + "/" + s.timeout());
+          seen.add(s.get(MAXCLIENTS) + "/" + s.get(TIMEOUT));
           return null;
         };
-    settings.onChange("maxclients", hook);
-    settings.onChange("timeout", hook);
+    settings.onChange(MAXCLIENTS, hook);
+    settings.onChange(TIMEOUT, hook);
     assertThat(settings.set("maxclients", "5", "timeout", "6")).isNull();
     assertThat(settings.set("maxclients", "5")).isNull();
     assertThat(seen).containsExactly("5/6");
@@ -78,19 +84,19 @@ class SettingsTest {
   void hook_refuses_everythingIsSetBackAndAppliedAgain() {
     List<String> seen = new ArrayList<>();
     settings.onChange(
-        "timeout",
+        TIMEOUT,
         s -> {
-          seen.add("timeout " + s.timeout());
+          seen.add("timeout " + s.get(TIMEOUT));
           return null;
         });
     settings.onChange(
-        "port",
+        PORT,
         s -> {
-          seen.add("port " + s.port());
-          return s.port() == 1 ? "Unable to listen on this port. Check server logs." : null;
+          seen.add("port " + s.get(PORT));
+          return s.get(PORT) == 1 ? "Unable to listen on this port. Check server logs." : null;
         });
     settings.onChange(
-        "hz",
+        HZ,
         s -> {
           seen.add("hz");
           return null;
@@ -100,41 +106,40 @@ class SettingsTest {
             "ERR CONFIG SET failed (possibly related to argument 'port') - Unable to listen on"
                 + " this port. Check server logs.");
     assertThat(seen).containsExactly("timeout 7", "port 1", "timeout 0", "port 6379");
-    assertThat(settings.timeout()).isZero();
-    assertThat(settings.hz()).isEqualTo(10);
+    assertThat(settings.get(TIMEOUT)).isZero();
+    assertThat(settings.get(HZ)).isEqualTo(10);
   }
 
   @Test
   void hook_throws_isARefusal() {
     settings.onChange(
-        "timeout",
+        TIMEOUT,
         s -> {
           throw new IllegalStateException("a\r\nb");
         });
     assertThat(settings.set("timeout", "1")).contains("'timeout'").doesNotContain("\r", "\n");
-    assertThat(settings.timeout()).isZero();
+    assertThat(settings.get(TIMEOUT)).isZero();
   }
 
   @Test
   void hook_mayCorrectTheValue() {
     settings.onChange(
-        "maxclients",
+        MAXCLIENTS,
         s -> {
-          s.update("maxclients", "100");
+          s.update(MAXCLIENTS, "100");
           return null;
         });
     assertThat(settings.set("maxclients", "5000")).isNull();
-    assertThat(settings.maxclients()).isEqualTo(100);
+    assertThat(settings.get(MAXCLIENTS)).isEqualTo(100);
   }
 
   @Test
   void update_badValue_isAProgrammersError() {
-    settings.update("port", "12345");
-    assertThat(settings.port()).isEqualTo(12345);
-    assertThatThrownBy(() -> settings.update("port", "x"))
+    settings.update(PORT, "12345");
+    assertThat(settings.get(PORT)).isEqualTo(12345);
+    assertThatThrownBy(() -> settings.update(PORT, "x"))
         .isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> settings.update("nosuch", "x"))
-        .isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(() -> settings.update(HZ, "x")).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
@@ -150,7 +155,7 @@ class SettingsTest {
     Settings open = new Settings(Config.builder().set("enable-protected-configs", "yes").build());
     List<String> all = open.get(List.of("*"));
     for (int i = 0; i < all.size(); i += 2) {
-      Directive directive = Directive.of(all.get(i));
+      Directive<?> directive = Directive.of(all.get(i));
       if (directive.mutability() != Directive.Mutability.IMMUTABLE) {
         assertThat(open.set(all.get(i), all.get(i + 1))).as(all.get(i)).isNull();
       }
@@ -173,7 +178,7 @@ class SettingsTest {
                     awaitQuietly(start);
                     for (int i = 1; i <= 2_000; i++) {
                       if (settings.set(name, "" + i) != null
-                          || !settings.text(name).equals("" + i)) {
+                          || !settings.text(Directive.of(name)).equals("" + i)) {
                         failure.set(name + " lost " + i);
                       }
                     }
@@ -184,7 +189,7 @@ class SettingsTest {
       thread.join();
     }
     assertThat(failure.get()).isNull();
-    assertThat(names).allMatch(name -> settings.text(name).equals("2000"));
+    assertThat(names).allMatch(name -> settings.text(Directive.of(name)).equals("2000"));
   }
 
   private static void awaitQuietly(CountDownLatch latch) {
@@ -205,11 +210,11 @@ class SettingsTest {
       throws Exception {
     Path file = Files.writeString(directory.resolve("a.conf"), "maxmemory 75%\n");
     Settings live = new Settings(Config.builder().file(file).build());
-    assertThat(live.maxmemory()).isEqualTo(ProcessStats.availableBytes() / 100 * 75);
+    assertThat(live.get(MAXMEMORY)).isEqualTo(ProcessStats.availableBytes() / 100 * 75);
     assertThat(live.set("maxmemory", "101%")).contains("less or equal to 100");
     assertThat(live.set("maxmemory", "-1%")).contains("must be a memory value");
     assertThat(live.set("maxmemory", "50%")).isNull();
-    assertThat(live.text("maxmemory")).isEqualTo(Long.toString(live.maxmemory()));
+    assertThat(live.text(MAXMEMORY)).isEqualTo(Long.toString(live.get(MAXMEMORY)));
     assertThat(live.rewrite()).isNull();
     assertThat(file).content().contains("maxmemory 50%");
   }
@@ -248,7 +253,7 @@ class SettingsTest {
                 + "# Generated by CONFIG REWRITE\n")
         .contains("\ntimeout 3\n", "\nhz 20\n");
     Config again = Config.builder().file(file).baseDirectory(directory).build();
-    for (Directive directive : Directive.all()) {
+    for (Directive<?> directive : Directive.all()) {
       assertThat(again.value(directive)).as(directive.name()).isEqualTo(live.value(directive));
     }
     assertThat(live.rewrite()).isNull();

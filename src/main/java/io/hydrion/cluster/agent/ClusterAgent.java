@@ -1,5 +1,13 @@
 package io.hydrion.cluster.agent;
 
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_FILE;
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
+import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
+import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
+import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
@@ -171,7 +179,7 @@ public final class ClusterAgent implements AutoCloseable {
     this.random = random;
     this.directory = directory;
     this.progress = progress;
-    String path = settings.text("cluster-file");
+    String path = settings.get(CLUSTER_FILE);
     file = path.isEmpty() ? null : ClusterFile.load(Path.of(path));
     NodeIdentity identity = NodeIdentity.loadOrCreate(disk, directory, random);
     id = identity.id();
@@ -180,7 +188,7 @@ public final class ClusterAgent implements AutoCloseable {
     bus = new ClusterBus(id, trust, ClusterTls.of(settings), clock);
     boolean isOpen = false;
     try {
-      bus.listen(settings.bind(), port);
+      bus.listen(settings.get(BIND), port);
       hasAnyPort = info.busPort() == 0;
       this.info = withPort(info);
       gossip =
@@ -270,16 +278,16 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   private long leaseMillis() {
-    return Math.clamp(settings.number("cluster-node-timeout"), LEASE_MILLIS_MIN, LEASE_MILLIS_MAX);
+    return Math.clamp(settings.get(CLUSTER_NODE_TIMEOUT), LEASE_MILLIS_MIN, LEASE_MILLIS_MAX);
   }
 
   private Controller.Rules rules() {
     return new Controller.Rules(
         TimeUnit.MILLISECONDS.toNanos(leaseMillis()),
-        (int) settings.number("cluster-replicas"),
+        settings.get(CLUSTER_REPLICAS),
         membership.usesSeeds() && !discovery.awaitsFounders(topology, clock.nanos()),
-        settings.flag("cluster-rebalance"),
-        !settings.text("cluster-acks").equals("in-sync"));
+        settings.get(CLUSTER_REBALANCE),
+        !settings.get(CLUSTER_ACKS).equals("in-sync"));
   }
 
   private MemberMetadata card() {
@@ -602,7 +610,7 @@ public final class ClusterAgent implements AutoCloseable {
     } else if (membership.isJoining()) {
       if (current.left().contains(id) && !isRejoining) {
         isRejoining = true;
-        info = info.withWeight((int) settings.number("cluster-weight")); // it was 0 for leaving
+        info = info.withWeight(settings.get(CLUSTER_WEIGHT)); // it was 0 for leaving
         proposals
             .submit(new TopologyChange.Join(id, info))
             .whenComplete((done, failure) -> loop.execute(() -> isRejoining = false));

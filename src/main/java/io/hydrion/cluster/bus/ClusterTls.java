@@ -1,6 +1,13 @@
 package io.hydrion.cluster.bus;
 
+import static io.hydrion.config.Directives.TLS_CA_CERT_FILE;
+import static io.hydrion.config.Directives.TLS_CERT_FILE;
+import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.TLS_KEY_FILE;
+import static io.hydrion.config.Directives.TLS_KEY_FILE_PASS;
+
 import io.hydrion.config.ConfigException;
+import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.ClientAuth;
@@ -21,13 +28,13 @@ public record ClusterTls(SslContext accepting, SslContext connecting) {
 
   /** Creates the contexts from the settings; null if encryption is off. */
   public static @Nullable ClusterTls of(Settings settings) throws IOException {
-    if (!settings.flag("tls-cluster")) {
+    if (!settings.get(TLS_CLUSTER)) {
       return null;
     }
-    File certificate = file(settings, "tls-cert-file");
-    File key = file(settings, "tls-key-file");
-    File authority = file(settings, "tls-ca-cert-file");
-    String password = settings.textOrNull("tls-key-file-pass");
+    File certificate = file(settings, TLS_CERT_FILE);
+    File key = file(settings, TLS_KEY_FILE);
+    File authority = file(settings, TLS_CA_CERT_FILE);
+    String password = settings.getOrNull(TLS_KEY_FILE_PASS);
     return new ClusterTls(
         SslContextBuilder.forServer(certificate, key, password)
             .sslProvider(SslProvider.JDK)
@@ -43,10 +50,10 @@ public record ClusterTls(SslContext accepting, SslContext connecting) {
             .build());
   }
 
-  private static File file(Settings settings, String directive) {
-    String path = settings.text(directive);
+  private static File file(Settings settings, Directive<String> directive) {
+    String path = settings.get(directive);
     if (path.isEmpty()) {
-      throw ConfigException.of(directive, "tls-cluster needs " + directive);
+      throw ConfigException.of(directive.name(), "tls-cluster needs " + directive);
     }
     return settings.resolve(path).toFile();
   }

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.gossip;
 
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.config.Settings;
@@ -62,7 +63,7 @@ public final class Membership {
   }
 
   public boolean usesSeeds() {
-    return !isDetached() && !settings.text("cluster-seeds").isBlank();
+    return !isDetached() && !settings.get(CLUSTER_SEEDS).isBlank();
   }
 
   /** Whether it is on its way in, even if the cluster has removed it before. */

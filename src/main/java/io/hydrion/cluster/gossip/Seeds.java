@@ -1,5 +1,7 @@
 package io.hydrion.cluster.gossip;
 
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
+
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
@@ -74,8 +76,7 @@ public final class Seeds {
   public void watch() {
     while (!Thread.currentThread().isInterrupted()) {
       try {
-        Set<String> found =
-            membership.usesSeeds() ? lookUp(settings.text("cluster-seeds")) : Set.of();
+        Set<String> found = membership.usesSeeds() ? lookUp(settings.get(CLUSTER_SEEDS)) : Set.of();
         loop.execute(() -> greet(found));
       } catch (RuntimeException e) {
         LOG.warn("Cannot look up cluster-seeds: {}", e.toString());
@@ -163,7 +164,7 @@ public final class Seeds {
 
   /** Whether there are several seeds, each resolves to one address, and all have answered. */
   boolean areAllListedReached() {
-    int listed = split(settings.text("cluster-seeds")).length;
+    int listed = split(settings.get(CLUSTER_SEEDS)).length;
     return listed > 1 && addresses.size() == listed && reached.size() == listed;
   }
 

@@ -1,5 +1,10 @@
 package io.hydrion.cluster.migration;
 
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
+import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
+import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
+import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.controller.Placement;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
@@ -248,7 +253,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
             .toList();
     if (!now.equals(primaries)) {
       primaries = now;
-      settledMillis = now() + 2 * settings.number("cluster-node-timeout");
+      settledMillis = now() + 2 * settings.get(CLUSTER_NODE_TIMEOUT);
     }
     if (cluster.isDismissed() && !isLeaving && !isClosed && cluster.view().self() != null) {
       isLeaving = true;
@@ -301,7 +306,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
         || isClosed
         || !self.isPrimary()
         || !cluster.isUp()
-        || (!isLeaving && (!settings.flag("cluster-rebalance") || now() < settledMillis))
+        || (!isLeaving && (!settings.get(CLUSTER_REBALANCE) || now() < settledMillis))
         || now() < notBeforeMillis
         || cluster.view().topology().epoch() == idleEpoch) {
       return null;
@@ -422,7 +427,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       return "ERR No other node can take the slots";
     }
     long until = now() + millisMax;
-    int weight = (int) settings.number("cluster-weight");
+    int weight = settings.get(CLUSTER_WEIGHT);
     String error = cluster.setWeight(0);
     while (error == null
         && (cluster.view().topology().hasSlots(cluster.id()) || departure != null)) {
@@ -438,7 +443,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       error = cluster.change(new TopologyChange.Forget(cluster.id()));
     }
     if (error == null) {
-      settings.update("cluster-weight", Integer.toString(weight)); // it may be added again
+      settings.update(CLUSTER_WEIGHT, Integer.toString(weight)); // it may be added again
       return cluster.awaitRelease();
     } else if (weight > 0) {
       String unused = cluster.setWeight(weight); // it stays
@@ -451,8 +456,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     Topology topology = cluster.view().topology();
     List<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
     long shards = alive.stream().filter(node -> topology.hasSlots(node.id())).count();
-    int wanted =
-        Placement.primaryCount(alive.size() - 1, (int) settings.number("cluster-replicas"));
+    int wanted = Placement.primaryCount(alive.size() - 1, settings.get(CLUSTER_REPLICAS));
     return topology.replicas(cluster.id()).stream()
         .filter(node -> shards <= wanted && !node.hasFailed() && node.info().weight() > 0)
         .filter(node -> !node.info().refusesFailover())

@@ -1,5 +1,17 @@
 package io.hydrion.cluster.topology;
 
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
+import static io.hydrion.config.Directives.CLUSTER_PORT;
+import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
+import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+import static io.hydrion.config.Directives.CLUSTER_ZONE;
+import static io.hydrion.config.Directives.PORT;
+
+import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.util.io.Addresses;
 
@@ -10,29 +22,29 @@ public final class Announcement {
   private Announcement() {}
 
   public static NodeInfo of(Settings settings) {
-    int port = portOr("cluster-announce-port", settings, settings.port());
+    int port = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
     return new NodeInfo(
         host(settings),
         port,
-        portOr("cluster-announce-bus-port", settings, busPort(settings)),
-        settings.text("cluster-announce-hostname"),
-        settings.text("cluster-zone"),
-        (int) settings.number("cluster-weight"),
-        settings.flag("cluster-replica-no-failover"));
+        portOr(CLUSTER_ANNOUNCE_BUS_PORT, settings, busPort(settings)),
+        settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
+        settings.get(CLUSTER_ZONE),
+        settings.get(CLUSTER_WEIGHT),
+        settings.get(CLUSTER_REPLICA_NO_FAILOVER));
   }
 
   /** The port on which this node listens for others. */
   public static int busPort(Settings settings) {
-    return portOr("cluster-port", settings, settings.port() + BUS_PORT_DISTANCE);
+    return portOr(CLUSTER_PORT, settings, settings.get(PORT) + BUS_PORT_DISTANCE);
   }
 
-  private static int portOr(String directive, Settings settings, int otherwise) {
-    int port = (int) settings.number(directive);
+  private static int portOr(Directive<Integer> directive, Settings settings, int otherwise) {
+    int port = settings.get(directive);
     return port == 0 ? otherwise : port;
   }
 
   private static String host(Settings settings) {
-    String announced = settings.text("cluster-announce-ip");
-    return announced.isEmpty() ? Addresses.reachable(settings.bind()) : announced;
+    String announced = settings.get(CLUSTER_ANNOUNCE_IP);
+    return announced.isEmpty() ? Addresses.reachable(settings.get(BIND)) : announced;
   }
 }

@@ -1,5 +1,7 @@
 package io.hydrion.cluster.topology;
 
+import static io.hydrion.config.Directives.CLUSTER_PREFERRED_ENDPOINT_TYPE;
+
 import io.hydrion.config.ConfigView;
 
 /** How clients are told to reach a node, by {@code cluster-preferred-endpoint-type}. */
@@ -14,7 +16,7 @@ public enum Endpoint {
   private static final String NO_HOSTNAME = "?";
 
   public static Endpoint of(ConfigView settings) {
-    return switch (settings.text("cluster-preferred-endpoint-type")) {
+    return switch (settings.get(CLUSTER_PREFERRED_ENDPOINT_TYPE)) {
       case "hostname" -> HOSTNAME;
       case "unknown-endpoint" -> UNKNOWN;
       default -> IP;

@@ -1,5 +1,7 @@
 package io.hydrion.cluster.topology;
 
+import static io.hydrion.config.Directives.CLUSTER_REQUIRE_FULL_COVERAGE;
+
 import io.hydrion.config.Settings;
 import io.hydrion.util.Slots;
 import java.util.BitSet;
@@ -41,7 +43,7 @@ public final class TopologyView {
     isUp =
         (self != null || hasLeft)
             && covered > 0
-            && (covered == Slots.COUNT || !settings.flag("cluster-require-full-coverage"));
+            && (covered == Slots.COUNT || !settings.get(CLUSTER_REQUIRE_FULL_COVERAGE));
     served = isUp ? topology.slots(id) : new BitSet();
     served.andNot(held);
     topology.moves().keySet().forEach(served::clear);

@@ -1,6 +1,7 @@
 package io.hydrion.command.connection;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.ACLFILE;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.acl.AclLog;
@@ -368,7 +369,7 @@ public final class AclCommands {
 
   private void load(Request request, RespWriter out) {
     SharedState shared = sharedState.get();
-    if (request.settings().aclfile().isEmpty()) {
+    if (request.settings().get(ACLFILE).isEmpty()) {
       out.error(NO_FILE);
     } else if (shared != null) {
       Offload.replyOk(request, out, shared::loadUsers);
@@ -378,7 +379,7 @@ public final class AclCommands {
   }
 
   private void save(Request request, RespWriter out) {
-    if (request.settings().aclfile().isEmpty()) {
+    if (request.settings().get(ACLFILE).isEmpty()) {
       out.error(NO_FILE);
       return;
     }

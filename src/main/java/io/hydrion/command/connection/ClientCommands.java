@@ -1,6 +1,8 @@
 package io.hydrion.command.connection;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.IMPORT_MODE;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
@@ -216,7 +218,7 @@ public final class ClientCommands {
     } else if (!request.is(2, "in-sync")) {
       out.error(Errors.SYNTAX);
       return;
-    } else if (!request.settings().clusterEnabled()) {
+    } else if (!request.settings().get(CLUSTER_ENABLED)) {
       out.error(Errors.CLUSTER_DISABLED);
       return;
     } else {
@@ -318,7 +320,7 @@ public final class ClientCommands {
   }
 
   private static void importSource(Request request, RespWriter out) {
-    if (!request.settings().flag("import-mode") && !request.is(2, "off")) {
+    if (!request.settings().get(IMPORT_MODE) && !request.is(2, "off")) {
       out.error("ERR Server is not in import mode");
     } else if (isSwitch(request, out)) {
       request.session().setImportSource(request.is(2, "on"));

@@ -1,6 +1,7 @@
 package io.hydrion.command.connection;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.acl.User;
@@ -229,7 +230,7 @@ public final class ConnectionCommands {
     out.bulk("id");
     out.integer(session.id());
     out.bulk("mode");
-    out.bulk(environment.settings().clusterEnabled() ? "cluster" : "standalone");
+    out.bulk(environment.settings().get(CLUSTER_ENABLED) ? "cluster" : "standalone");
     out.bulk("role");
     out.bulk(replication.link() == null ? "master" : "replica");
     out.bulk("modules");
@@ -283,7 +284,7 @@ public final class ConnectionCommands {
   }
 
   private static void select(Request request, RespWriter out) {
-    if (request.settings().clusterEnabled() && request.isLong(1) && request.longAt(1) != 0) {
+    if (request.settings().get(CLUSTER_ENABLED) && request.isLong(1) && request.longAt(1) != 0) {
       out.error("ERR SELECT is not allowed in cluster mode");
       return;
     }

@@ -1,5 +1,17 @@
 package io.hydrion.command.info;
 
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.HZ;
+import static io.hydrion.config.Directives.LATENCY_TRACKING;
+import static io.hydrion.config.Directives.LATENCY_TRACKING_INFO_PERCENTILES;
+import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TRANSPORT;
+import static io.hydrion.config.Directives.UNIXSOCKET;
+
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.command.replication.ReplicationReport;
@@ -146,7 +158,7 @@ final class InfoSections {
               .byCode()
               .forEach((c, n) -> line("errorstat_" + c, "count=" + n));
       case LATENCYSTATS -> latencyStats();
-      case CLUSTER -> line("cluster_enabled", settings.clusterEnabled() ? 1 : 0);
+      case CLUSTER -> line("cluster_enabled", settings.get(CLUSTER_ENABLED) ? 1 : 0);
       case KEYSPACE -> keyspace();
       case KEYSIZES -> keySizes();
       case DEBUG -> debug();
@@ -179,7 +191,7 @@ final class InfoSections {
     line("redis_git_sha1", "00000000");
     line("redis_git_dirty", 0);
     line("redis_build_id", Integer.toHexString(Version.text().hashCode()));
-    line("redis_mode", settings.clusterEnabled() ? "cluster" : "standalone");
+    line("redis_mode", settings.get(CLUSTER_ENABLED) ? "cluster" : "standalone");
     line("hydrion_version", Version.text());
     line("os", ProcessStats.systemName());
     line("arch_bits", 64);
@@ -191,12 +203,12 @@ final class InfoSections {
     line("process_id", ProcessHandle.current().pid());
     line("process_supervised", "no");
     line("run_id", sources.runId());
-    line("tcp_port", settings.port());
+    line("tcp_port", settings.get(PORT));
     line("server_time_usec", micros);
     line("uptime_in_seconds", uptime);
     line("uptime_in_days", uptime / 86400);
-    line("hz", settings.hz());
-    line("configured_hz", settings.hz());
+    line("hz", settings.get(HZ));
+    line("configured_hz", settings.get(HZ));
     line("lru_clock", micros / 1_000_000 & 0xffffff);
     line("executable", ProcessHandle.current().info().command().orElse("java"));
     Path file = settings.snapshot().file();
@@ -213,18 +225,18 @@ final class InfoSections {
 
   private void listeners() {
     int number = 0;
-    if (settings.port() != 0) {
-      String addresses = ",bind=" + String.join(",bind=", settings.bind());
-      line("listener" + number++, "name=tcp" + addresses + ",port=" + settings.port());
+    if (settings.get(PORT) != 0) {
+      String addresses = ",bind=" + String.join(",bind=", settings.get(BIND));
+      line("listener" + number++, "name=tcp" + addresses + ",port=" + settings.get(PORT));
     }
-    String path = settings.unixsocket();
+    String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
       line("listener" + number, "name=unix,bind=" + path);
     }
   }
 
   private String transport() {
-    String wanted = settings.text("transport");
+    String wanted = settings.text(TRANSPORT);
     boolean linux = System.getProperty("os.name").equals("Linux");
     return !wanted.equals("auto") ? wanted : linux ? "epoll" : "nio";
   }
@@ -249,7 +261,7 @@ final class InfoSections {
     }
     line("connected_clients", clients);
     zero("cluster_connections");
-    line("maxclients", settings.maxclients());
+    line("maxclients", settings.get(MAXCLIENTS));
     line("client_recent_max_input_buffer", input);
     line("client_recent_max_output_buffer", output);
     line("blocked_clients", blocked);
@@ -294,8 +306,8 @@ final class InfoSections {
     zero("allocator_muzzy");
     bytes("total_system_memory", ProcessStats.machineBytes());
     scripts();
-    bytes("maxmemory", settings.maxmemory());
-    line("maxmemory_policy", settings.text("maxmemory-policy"));
+    bytes("maxmemory", settings.get(MAXMEMORY));
+    line("maxmemory_policy", settings.text(MAXMEMORY_POLICY));
     line("allocator_frag_ratio", decimals("%.2f", m.fragmentation()));
     line("allocator_frag_bytes", m.active() - m.used());
     line("allocator_rss_ratio", decimals("%.2f", m.residentRatio()));
@@ -546,7 +558,7 @@ final class InfoSections {
   }
 
   private void latencyStats() {
-    if (!settings.latencyTracking()) {
+    if (!settings.get(LATENCY_TRACKING)) {
       return;
     }
     for (CommandSpec command : environment.commands().all()) {
@@ -559,7 +571,7 @@ final class InfoSections {
 
   private String percentiles(LatencyHistogram counts) {
     StringBuilder all = new StringBuilder();
-    for (double percent : settings.latencyTrackingInfoPercentiles()) {
+    for (double percent : settings.get(LATENCY_TRACKING_INFO_PERCENTILES)) {
       String name = decimals("%.6f", percent).replaceAll("\\.?0+$", "");
       all.append(all.isEmpty() ? "p" : ",p").append(name).append('=');
       all.append(decimals("%.3f", counts.percentileNs(percent) / 1000.0));

@@ -1,5 +1,7 @@
 package io.hydrion.command.info;
 
+import static io.hydrion.config.Directives.LATENCY_MONITOR_THRESHOLD;
+
 import io.hydrion.execution.ServerContext;
 import io.hydrion.metrics.LatencyMonitor;
 import java.util.List;
@@ -13,14 +15,14 @@ final class LatencyReport {
   private LatencyReport() {}
 
   static String doctor(ServerContext environment) {
-    if (environment.settings().latencyMonitorThreshold() <= 0) {
+    if (environment.settings().get(LATENCY_MONITOR_THRESHOLD) <= 0) {
       return "The latency monitor is off. Switch it on with CONFIG SET latency-monitor-threshold"
           + " <milliseconds>, let the server work for a while and ask again.\n";
     }
     Map<String, LatencyMonitor.Series> all = environment.observation().latency().all();
     if (all.isEmpty()) {
       return "No delay has been recorded: nothing took as long as the threshold of "
-          + environment.settings().latencyMonitorThreshold()
+          + environment.settings().get(LATENCY_MONITOR_THRESHOLD)
           + " ms.\n";
     }
     StringBuilder text = new StringBuilder("Recorded delays:\n\n");

@@ -1,5 +1,7 @@
 package io.hydrion.command.info;
 
+import static io.hydrion.config.Directives.MAXMEMORY;
+
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.RespWriter;
@@ -132,7 +134,7 @@ public final class MemoryReport {
               + " large commands. CLIENT LIST shows which.");
     }
     long limit = sources.environment().budget().limit();
-    long maxmemory = sources.environment().settings().maxmemory();
+    long maxmemory = sources.environment().settings().get(MAXMEMORY);
     if (Long.compareUnsigned(maxmemory, limit) > 0) {
       findings.add(
           "maxmemory is more than this machine or heap has room for. The limit in force is "

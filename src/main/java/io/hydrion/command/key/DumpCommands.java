@@ -1,6 +1,8 @@
 package io.hydrion.command.key;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
+import static io.hydrion.config.Directives.RDBCOMPRESSION;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.KeyspaceEvents;
@@ -89,7 +91,7 @@ public final class DumpCommands {
 
   /** The payload of a key that has just been looked up. */
   static RdbOutput payload(Request request, Entry entry) {
-    RdbOutput payload = new RdbOutput(request.settings().rdbcompression());
+    RdbOutput payload = new RdbOutput(request.settings().get(RDBCOMPRESSION));
     RdbWriter writer = new RdbWriter(payload);
     writer.writeValue(request.db().partition(entry), entry);
     payload.u8(writer.version());
@@ -197,7 +199,7 @@ public final class DumpCommands {
     if (expireAt != 0 && request.isPast(expireAt)) {
       if (entry.exists()) {
         request.db().delete(entry, "del");
-        request.deletionEffect(1, request.settings().lazyfreeLazyServerDel());
+        request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
       }
       return;
     }

@@ -1,6 +1,7 @@
 package io.hydrion.command.key;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
@@ -165,7 +166,7 @@ public final class ExpireCommands {
     }
     if (request.isPast(at)) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, request.settings().lazyfreeLazyExpire());
+      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
     } else {
       request.db().setExpiry(entry, at);
       Effects effect = request.effect(request.argc());

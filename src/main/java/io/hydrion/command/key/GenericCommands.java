@@ -1,6 +1,8 @@
 package io.hydrion.command.key;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_USER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.KeyspaceEvents;
@@ -179,7 +181,7 @@ public final class GenericCommands {
   private static void delete(Request request, RespWriter out) {
     long deleted = 0;
     boolean lazily =
-        request.command().name().equals("unlink") || request.settings().lazyfreeLazyUserDel();
+        request.command().name().equals("unlink") || request.settings().get(LAZYFREE_LAZY_USER_DEL);
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().peek(entry)) {
@@ -201,7 +203,7 @@ public final class GenericCommands {
 
   /** A key has the same slot, and so the same shard, in every database: one lock is enough. */
   private static void move(Request request, RespWriter out) {
-    if (request.settings().clusterEnabled()) {
+    if (request.settings().get(CLUSTER_ENABLED)) {
       out.error("ERR MOVE is not allowed in cluster mode");
       return;
     }

@@ -1,5 +1,7 @@
 package io.hydrion.command.key;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+
 import io.hydrion.command.key.MigrateCommand.Options;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
@@ -119,7 +121,7 @@ final class Migration {
       int[] keys) {
     this.sessions = sessions;
     this.currentNetwork = currentNetwork;
-    isClustered = request.settings().clusterEnabled();
+    isClustered = request.settings().get(CLUSTER_ENABLED);
     database = request.db().index();
     this.options = options;
     for (int key : keys) {

@@ -1,6 +1,8 @@
 package io.hydrion.command.key;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.MaxmemoryPolicy;
@@ -172,8 +174,8 @@ public final class ObjectCommands {
 
   /** With an LRU or LFU policy, each value has its own access data, so Redis cannot share any. */
   private static boolean sharesNumber(Request request, Entry entry) {
-    MaxmemoryPolicy policy = request.settings().maxmemoryPolicy();
-    boolean aged = request.settings().maxmemory() > 0 && (policy.lru() || policy.lfu());
+    MaxmemoryPolicy policy = request.settings().get(MAXMEMORY_POLICY);
+    boolean aged = request.settings().get(MAXMEMORY) > 0 && (policy.lru() || policy.lfu());
     return !aged
         && entry.valueLength() <= SHARED_DIGITS
         && entry.bytes()[entry.valueOffset()] != '-';

@@ -1,6 +1,7 @@
 package io.hydrion.command.key;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.commandspec.KeyFinders;
@@ -244,7 +245,7 @@ public final class SortCommand {
 
   /** Whether a node of a cluster may lack the keys of a pattern. */
   private boolean isElsewhere(Pattern pattern) {
-    return q.settings().clusterEnabled() && pattern.slot() != q.slot(1);
+    return q.settings().get(CLUSTER_ENABLED) && pattern.slot() != q.slot(1);
   }
 
   // ---- the elements

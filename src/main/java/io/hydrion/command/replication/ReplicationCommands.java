@@ -1,6 +1,7 @@
 package io.hydrion.command.replication;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.acl.RuleException;
@@ -108,7 +109,7 @@ public final class ReplicationCommands {
   }
 
   private void follow(Request request, RespWriter out) {
-    if (request.settings().clusterEnabled()) {
+    if (request.settings().get(CLUSTER_ENABLED)) {
       out.error("ERR REPLICAOF not allowed in cluster mode.");
       return;
     }
@@ -154,7 +155,7 @@ public final class ReplicationCommands {
       return;
     } else if (request.argc() == 5
         && request.is(1, "cluster-node")
-        && request.settings().clusterEnabled()) {
+        && request.settings().get(CLUSTER_ENABLED)) {
       actFor(request, out);
       return;
     } else if (request.argc() == 3
@@ -308,7 +309,7 @@ public final class ReplicationCommands {
   }
 
   private void failOver(Request request, RespWriter out) {
-    if (request.settings().clusterEnabled()) {
+    if (request.settings().get(CLUSTER_ENABLED)) {
       out.error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
       return;
     }

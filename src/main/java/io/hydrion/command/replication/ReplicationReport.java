@@ -1,5 +1,12 @@
 package io.hydrion.command.replication;
 
+import static io.hydrion.config.Directives.MIN_REPLICAS_MAX_LAG;
+import static io.hydrion.config.Directives.MIN_REPLICAS_TO_WRITE;
+import static io.hydrion.config.Directives.REPLICA_ANNOUNCED;
+import static io.hydrion.config.Directives.REPLICA_PRIORITY;
+import static io.hydrion.config.Directives.REPLICA_READ_ONLY;
+import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
+
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
@@ -44,7 +51,7 @@ public final class ReplicationReport {
     line.accept("master_repl_offset", history.offset());
     line.accept("second_repl_offset", ids.previousEnd() < 0 ? -1 : ids.previousEnd() + 1);
     line.accept("repl_backlog_active", history.isKept() ? 1 : 0);
-    line.accept("repl_backlog_size", settings.number("repl-backlog-size"));
+    line.accept("repl_backlog_size", settings.get(REPL_BACKLOG_SIZE));
     line.accept("repl_backlog_first_byte_offset", history.isKept() ? history.keptFrom() + 1 : 0);
     line.accept("repl_backlog_histlen", history.keptBytes());
   }
@@ -52,8 +59,7 @@ public final class ReplicationReport {
   private void replicas(BiConsumer<String, Object> line) {
     List<Replica> replicas = replication.replicas().connected();
     line.accept("connected_slaves", replicas.size());
-    if (settings.number("min-replicas-to-write") > 0
-        && settings.number("min-replicas-max-lag") > 0) {
+    if (settings.get(MIN_REPLICAS_TO_WRITE) > 0 && settings.get(MIN_REPLICAS_MAX_LAG) > 0) {
       line.accept("min_slaves_good_slaves", replication.replicas().good());
     }
     int number = 0;
@@ -99,9 +105,9 @@ public final class ReplicationReport {
     if (!link.isUp()) {
       line.accept("master_link_down_since_seconds", secondsSince(link.downMillis()));
     }
-    line.accept("slave_priority", settings.number("replica-priority"));
-    line.accept("slave_read_only", settings.flag("replica-read-only") ? 1 : 0);
-    line.accept("replica_announced", settings.flag("replica-announced") ? 1 : 0);
+    line.accept("slave_priority", settings.get(REPLICA_PRIORITY));
+    line.accept("slave_read_only", settings.get(REPLICA_READ_ONLY) ? 1 : 0);
+    line.accept("replica_announced", settings.get(REPLICA_ANNOUNCED) ? 1 : 0);
   }
 
   private long secondsSince(long millis) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.replication;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.APPENDONLY;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.BlockingOptions;
@@ -147,7 +148,7 @@ public final class WaitCommands {
       "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
 
   private boolean isLogged() {
-    return settings.flag("appendonly");
+    return settings.get(APPENDONLY);
   }
 
   /** Whether the append log is whole, and has everything up to a position on disk. */

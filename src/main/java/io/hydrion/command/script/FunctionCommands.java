@@ -1,6 +1,8 @@
 package io.hydrion.command.script;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_PROXY;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
@@ -154,7 +156,7 @@ public final class FunctionCommands {
 
   /** Cluster clients send a change to every primary, and each of these may forward it to all. */
   private static boolean mayBeRepeated(Request request) {
-    return request.settings().clusterEnabled() && request.settings().flag("cluster-proxy");
+    return request.settings().get(CLUSTER_ENABLED) && request.settings().get(CLUSTER_PROXY);
   }
 
   private void delete(Request request, RespWriter out) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.script;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_USER_FLUSH;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
@@ -157,7 +158,9 @@ public final class ScriptCommands {
    * Counts what a FLUSH leaves to the garbage collector, if it is to be freed in the background.
    */
   static void countFreed(Request request, int objects) {
-    if (request.argc() == 3 ? request.is(2, "async") : request.settings().lazyfreeLazyUserFlush()) {
+    if (request.argc() == 3
+        ? request.is(2, "async")
+        : request.settings().get(LAZYFREE_LAZY_USER_FLUSH)) {
       request.worker().stats().lazyFreed += objects;
     }
   }

@@ -1,6 +1,7 @@
 package io.hydrion.command.server;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
@@ -382,7 +383,7 @@ public final class DebugCommands {
     }
     long count = request.longAt(2);
     long size = request.argc() == 5 ? request.longAt(4) : 0;
-    if (size > request.settings().protoMaxBulkLen()) {
+    if (size > request.settings().get(PROTO_MAX_BULK_LEN)) {
       out.error(Errors.STRING_TOO_LONG);
       return;
     }

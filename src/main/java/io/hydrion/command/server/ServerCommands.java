@@ -1,6 +1,7 @@
 package io.hydrion.command.server;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
@@ -151,7 +152,7 @@ public final class ServerCommands {
   }
 
   private static void swap(Request request, RespWriter out) {
-    if (request.settings().clusterEnabled()) {
+    if (request.settings().get(CLUSTER_ENABLED)) {
       out.error("ERR SWAPDB is not allowed in cluster mode");
     } else if (!isInt(request, 1)) {
       out.error("ERR invalid first DB index");

@@ -1,5 +1,7 @@
 package io.hydrion.command.server;
 
+import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
+
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.execution.Pause;
@@ -79,7 +81,7 @@ public final class Shutdown {
         return save(options);
       }
       pause.holdWrites();
-      if (!replicas.awaitAll(settings.number("shutdown-timeout") * 1000)) {
+      if (!replicas.awaitAll(settings.get(SHUTDOWN_TIMEOUT) * 1000)) {
         LOG.warn("Shutdown manually aborted.");
         aborts++;
       } else if (save(options)) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.set;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
 import static java.util.Objects.requireNonNull;
 
@@ -291,7 +292,7 @@ public final class SetCommands {
     } else if (count >= size) {
       replyAll(set, out);
       request.db().removedElements(entry, set, "spop");
-      request.deletionEffect(1, request.settings().lazyfreeLazyServerDel());
+      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_SERVER_DEL));
     } else if ((size - count) * KEPT_PART > count) {
       out.set(count);
       for (long i = 0; i < count; i++) {

@@ -1,6 +1,8 @@
 package io.hydrion.command.stream;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.STREAM_IDMP_DURATION;
+import static io.hydrion.config.Directives.STREAM_IDMP_MAXSIZE;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import com.dynatrace.hash4j.hashing.HashStream128;
@@ -118,8 +120,8 @@ public final class StreamIdempotencyCommands {
   private static void open(Request request, StreamProducers producers) {
     if (!producers.exists()) {
       producers.configure(
-          (int) request.settings().number("stream-idmp-duration"),
-          (int) request.settings().number("stream-idmp-maxsize"));
+          request.settings().get(STREAM_IDMP_DURATION),
+          request.settings().get(STREAM_IDMP_MAXSIZE));
     }
   }
 

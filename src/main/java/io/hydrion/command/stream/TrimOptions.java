@@ -1,5 +1,7 @@
 package io.hydrion.command.stream;
 
+import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
+
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
@@ -210,7 +212,7 @@ final class TrimOptions {
     if (request.isReplaying()) {
       limit = 0; // Redis keeps LIMIT in its log, although the exact result has been logged
     } else if (!hasLimit && isRough) {
-      long entries = request.settings().streamNodeMaxEntries();
+      long entries = request.settings().get(STREAM_NODE_MAX_ENTRIES);
       limit = entries <= 0 ? LIMIT_DEFAULT : Math.min(entries, LIMIT_MAX / BLOCKS) * BLOCKS;
     }
     return true;

@@ -1,6 +1,7 @@
 package io.hydrion.command.string;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.algorithm.BitField;
@@ -328,7 +329,7 @@ public final class BitmapCommands {
     if (counts) {
       offset *= bits; // may overflow, as in Redis
     }
-    return offset >= 0 && offset >>> 3 < request.settings().protoMaxBulkLen() ? offset : NONE;
+    return offset >= 0 && offset >>> 3 < request.settings().get(PROTO_MAX_BULK_LEN) ? offset : NONE;
   }
 
   private static void readFields(Request request, RespWriter out, List<FieldOperation> operations) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.string;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.KeyspaceEvents;
@@ -264,7 +265,7 @@ public final class BoundedIncrement {
     if (setsExpiry && q.isPast(deadline)) {
       if (entry.exists()) {
         q.db().delete(entry, "del");
-        q.deletionEffect(1, q.settings().lazyfreeLazyExpire());
+        q.deletionEffect(1, q.settings().get(LAZYFREE_LAZY_EXPIRE));
       }
       return;
     }

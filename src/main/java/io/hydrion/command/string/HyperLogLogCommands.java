@@ -1,6 +1,7 @@
 package io.hydrion.command.string;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.HLL_SPARSE_MAX_BYTES;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.algorithm.hll.HyperLogLog;
@@ -151,7 +152,7 @@ public final class HyperLogLogCommands {
     }
     int growth = SparseRegisters.growth(a, from, off + length, place, index);
     if (growth > 0) {
-      if (length + growth > request.settings().hllSparseMaxBytes()) {
+      if (length + growth > request.settings().get(HLL_SPARSE_MAX_BYTES)) {
         return addDense(request, entry, index, rank);
       }
       request.db().resizeQuietly(entry, length + growth, Encoding.EDITED);
@@ -317,7 +318,8 @@ public final class HyperLogLogCommands {
       request.db().resizeQuietly(target, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
       HyperLogLog.putEmpty(target.bytes(), target.valueOffset());
     }
-    byte[] raised = dense ? null : raise(sparse, registers, request.settings().hllSparseMaxBytes());
+    byte[] raised =
+        dense ? null : raise(sparse, registers, request.settings().get(HLL_SPARSE_MAX_BYTES));
     if (raised == null) {
       putDense(request, target, registers);
     } else {

@@ -1,5 +1,7 @@
 package io.hydrion.command.string;
 
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+
 import io.hydrion.algorithm.Lcs;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
@@ -55,7 +57,7 @@ final class LcsCommand {
     int aLength = a.exists() ? a.valueLength() : 0;
     int bLength = b.exists() ? b.valueLength() : 0;
     long table = (aLength + 1L) * (bLength + 1L) * 4;
-    if (table > request.settings().protoMaxBulkLen() || table < 0) {
+    if (table > request.settings().get(PROTO_MAX_BULK_LEN) || table < 0) {
       out.error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
       return;
     }

@@ -1,6 +1,8 @@
 package io.hydrion.command.string;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
+import static io.hydrion.config.Directives.LAZYFREE_LAZY_USER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.MemoryCheck;
@@ -293,7 +295,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     if (replyValue(request, out, entry) && entry.exists()) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, request.settings().lazyfreeLazyUserDel());
+      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_USER_DEL));
     }
   }
 
@@ -322,7 +324,7 @@ public final class StringCommands {
     out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
     if (ExpireOptions.isAbsolute(options) && request.isPast(deadline)) {
       request.db().delete(entry, "del");
-      request.deletionEffect(1, request.settings().lazyfreeLazyExpire());
+      request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
     } else if (deadline != Partition.NEVER) {
       request.db().setExpiry(entry, deadline);
       request.effect(3).word("PEXPIREAT").argument(request, 1).number(deadline);

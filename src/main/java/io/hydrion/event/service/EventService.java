@@ -1,5 +1,10 @@
 package io.hydrion.event.service;
 
+import static io.hydrion.config.Directives.EVENTS_DIRNAME;
+import static io.hydrion.config.Directives.EVENTS_DURABILITY;
+import static io.hydrion.config.Directives.EVENTS_SYNC_BYTES;
+import static io.hydrion.config.Directives.EVENTS_SYNC_INTERVAL;
+
 import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
@@ -136,7 +141,7 @@ public final class EventService implements AutoCloseable {
   private static final String OLD = ".old";
 
   private Path directory(String suffix) {
-    return settings.resolve(settings.text("events-dirname") + suffix);
+    return settings.resolve(settings.get(EVENTS_DIRNAME) + suffix);
   }
 
   /** Whether there has ever been a store, open or not. */
@@ -191,11 +196,11 @@ public final class EventService implements AutoCloseable {
   }
 
   private SyncPolicy durability() {
-    return switch (settings.text("events-durability")) {
+    return switch (settings.get(EVENTS_DURABILITY)) {
       case "async" ->
           SyncPolicy.async(
-              Duration.ofMillis(settings.number("events-sync-interval")),
-              settings.number("events-sync-bytes"));
+              Duration.ofMillis(settings.get(EVENTS_SYNC_INTERVAL)),
+              settings.get(EVENTS_SYNC_BYTES));
       case "everysec" -> SyncPolicy.everySecond();
       default -> SyncPolicy.everyWrite();
     };

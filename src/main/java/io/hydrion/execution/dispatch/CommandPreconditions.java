@@ -1,5 +1,7 @@
 package io.hydrion.execution.dispatch;
 
+import static io.hydrion.config.Directives.ENABLE_DEBUG_COMMAND;
+
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Authorization;
@@ -215,7 +217,7 @@ final class CommandPreconditions {
 
   private @Nullable String permission(Session session, Request request, CommandSpec command) {
     if (command.has(CommandFlags.PROTECTED)
-        && !environment.settings().enableDebugCommand().allows(session.isLocal())) {
+        && !environment.settings().get(ENABLE_DEBUG_COMMAND).allows(session.isLocal())) {
       return "ERR "
           + command.name().toUpperCase(Locale.ROOT)
           + " command not allowed. If the enable-debug-command option is set to \"local\", you can"

@@ -1,5 +1,10 @@
 package io.hydrion.execution.eviction;
 
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_EVICTION_TENACITY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.MAXMEMORY_SAMPLES;
+
 import io.hydrion.config.MaxmemoryPolicy;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.AccessTracker;
@@ -95,7 +100,7 @@ public final class Eviction {
     if (isWithinLimit()) {
       return true;
     }
-    boolean allKeys = settings.maxmemoryPolicy().allKeys();
+    boolean allKeys = settings.get(MAXMEMORY_POLICY).allKeys();
     for (int database = 0; isEnabled() && database < keyspace.databases(); database++) {
       if ((allKeys ? keyspace.size(database) : keyspace.expiring(database)) > 0) {
         return true;
@@ -105,7 +110,8 @@ public final class Eviction {
   }
 
   private boolean isEnabled() {
-    return settings.maxmemoryPolicy() != MaxmemoryPolicy.NOEVICTION && settings.maxmemory() != 0;
+    return settings.get(MAXMEMORY_POLICY) != MaxmemoryPolicy.NOEVICTION
+        && settings.get(MAXMEMORY) != 0;
   }
 
   /**
@@ -152,7 +158,7 @@ public final class Eviction {
   }
 
   private boolean evict(Worker worker, long bytes, boolean isForced) {
-    MaxmemoryPolicy policy = settings.maxmemoryPolicy();
+    MaxmemoryPolicy policy = settings.get(MAXMEMORY_POLICY);
     if (policy == MaxmemoryPolicy.NOEVICTION || !isEnabled()) {
       return false;
     }
@@ -178,7 +184,7 @@ public final class Eviction {
 
   private boolean isTimeUp(long beganNs) {
     return environment.clock().nanos() - beganNs
-        > timeLimitNs(settings.maxmemoryEvictionTenacity());
+        > timeLimitNs(settings.get(MAXMEMORY_EVICTION_TENACITY));
   }
 
   /** The time limit of one call: half a millisecond by default, none with a tenacity of 100. */
@@ -237,7 +243,7 @@ public final class Eviction {
         pool.recount();
       } else if (!isRandom(policy)) {
         partition.sample(
-            settings.maxmemorySamples() * EvictionPool.EVICTIONS_PER_SAMPLE,
+            settings.get(MAXMEMORY_SAMPLES) * EvictionPool.EVICTIONS_PER_SAMPLE,
             volatileOnly,
             pool.entry,
             key -> pool.offer(key, score(key, policy, worker.nowMillis())));

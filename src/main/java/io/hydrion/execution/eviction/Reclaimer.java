@@ -1,5 +1,8 @@
 package io.hydrion.execution.eviction;
 
+import static io.hydrion.config.Directives.MAXMEMORY;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
@@ -89,14 +92,14 @@ public final class Reclaimer {
 
   /** Starts the background work, and follows maxmemory. */
   public void start() {
-    environment.settings().addListener(this::applyLimit, "maxmemory");
-    environment.settings().addListener(eviction::shrinkSoon, "maxmemory-policy");
+    environment.settings().addListener(this::applyLimit, MAXMEMORY);
+    environment.settings().addListener(eviction::shrinkSoon, MAXMEMORY_POLICY);
     slabs.prepareOn(task -> timers.after(0, task));
     timers.every(TICK_MS, this::tick);
   }
 
   private void applyLimit() {
-    long wanted = environment.settings().maxmemory();
+    long wanted = environment.settings().get(MAXMEMORY);
     budget.setMaxmemory(wanted);
     if (Long.compareUnsigned(wanted, budget.capacity()) > 0) {
       LOG.warn(
@@ -132,7 +135,7 @@ public final class Reclaimer {
     boolean isFull =
         hasRefused
             || slabs.isStarved()
-            || (environment.settings().maxmemory() == 0 && !budget.isWithinLimit());
+            || (environment.settings().get(MAXMEMORY) == 0 && !budget.isWithinLimit());
     if (isFull && ticks >= nextWarningTick) {
       hasRefused = false;
       nextWarningTick = ticks + TICKS_PER_WARNING;

@@ -1,5 +1,8 @@
 package io.hydrion.execution.expiry;
 
+import static io.hydrion.config.Directives.ACTIVE_EXPIRE_EFFORT;
+import static io.hydrion.config.Directives.HZ;
+
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.LocalExpiries;
@@ -23,6 +26,7 @@ public final class ActiveExpiry {
   private static final int KEYS_PER_STEP = 64;
   private static final int FIELDS_PER_STEP = 256;
   private static final long CYCLE_NS_MAX = 25_000_000;
+  private static final long NS_PER_EFFORT = 2_000_000;
   private static final long LOCAL_NS_MAX = 1_000_000;
 
   private final ServerContext environment;
@@ -57,12 +61,14 @@ public final class ActiveExpiry {
   public void start(Scheduler timers) {
     var unused =
         timers.after(
-            1000 / environment.settings().hz(),
+            1000 / environment.settings().get(HZ),
             () -> {
               try {
                 if (!isPaused) {
                   long began = environment.clock().nanos();
-                  run(CYCLE_NS_MAX);
+                  run(
+                      CYCLE_NS_MAX
+                          + NS_PER_EFFORT * (environment.settings().get(ACTIVE_EXPIRE_EFFORT) - 1));
                   environment
                       .observation()
                       .took("expire-cycle", environment.clock().nanos() - began);

@@ -1,5 +1,7 @@
 package io.hydrion.execution.replay;
 
+import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
+
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
@@ -205,7 +207,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (buffer.length < kept + more || (buffer.length > KEPT_MAX && kept + more < KEPT_MAX / 2)) {
       long wanted =
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
-      if (kept + (long) more > environment.settings().clientQueryBufferLimit()
+      if (kept + (long) more > environment.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
           || wanted > Integer.MAX_VALUE - 128
           || (wanted > KEPT_MAX && !Heap.hasRoomFor(COPIES * wanted))) {
         throw new IOException("no room for a command of the primary");

@@ -1,5 +1,8 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.AUTO_AOF_REWRITE_MIN_SIZE;
+import static io.hydrion.config.Directives.AUTO_AOF_REWRITE_PERCENTAGE;
+
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.log.AppendLog;
@@ -309,9 +312,9 @@ public final class AofRewriter {
 
   /** By how many percent the log has grown; -1 when that is too little for a rewrite. */
   private long growth(LogDirectory directory) {
-    long percentage = settings.number("auto-aof-rewrite-percentage");
+    long percentage = settings.get(AUTO_AOF_REWRITE_PERCENTAGE);
     long size = directory.size();
-    if (percentage == 0 || size <= settings.number("auto-aof-rewrite-min-size")) {
+    if (percentage == 0 || size <= settings.get(AUTO_AOF_REWRITE_MIN_SIZE)) {
       return -1;
     }
     long growth = size * 100 / Math.max(1, directory.baseSize()) - 100;

@@ -1,5 +1,21 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.AOF_CHECKSUMS;
+import static io.hydrion.config.Directives.AOF_DISABLE_AUTO_GC;
+import static io.hydrion.config.Directives.AOF_LOAD_TRUNCATED;
+import static io.hydrion.config.Directives.AOF_TIMESTAMP_ENABLED;
+import static io.hydrion.config.Directives.APPENDDIRNAME;
+import static io.hydrion.config.Directives.APPENDFILENAME;
+import static io.hydrion.config.Directives.APPENDFSYNC;
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.LOG_FORMAT;
+import static io.hydrion.config.Directives.NO_APPENDFSYNC_ON_REWRITE;
+import static io.hydrion.config.Directives.SAVE;
+import static io.hydrion.config.Directives.WAL_CHECKPOINTS;
+import static io.hydrion.config.Directives.WAL_DIRNAME;
+import static io.hydrion.config.Directives.WAL_LOAD_DAMAGED;
+
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
@@ -207,10 +223,10 @@ public final class AppendLogService implements AutoCloseable {
    * @throws IOException when that fails; the message is for the administrator
    */
   public void start(boolean saves) throws IOException {
-    if (settings.flag("appendonly") || (saves && !settings.save().isEmpty())) {
+    if (settings.get(APPENDONLY) || (saves && !settings.get(SAVE).isEmpty())) {
       directoryLock.acquire();
     }
-    if (!settings.flag("appendonly")) {
+    if (!settings.get(APPENDONLY)) {
       saving.load();
       return;
     }
@@ -225,7 +241,7 @@ public final class AppendLogService implements AutoCloseable {
     } else if (directory(!isWal()).exists()) {
       throw new IOException(
           "There is an append log, but not in the format that log-format demands ("
-              + settings.text("log-format")
+              + settings.get(LOG_FORMAT)
               + ")");
     } else {
       saving.load();
@@ -238,7 +254,7 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private void createDirectory() throws IOException {
-    String name = settings.text(isWal() ? "wal-dirname" : "appenddirname");
+    String name = settings.get(isWal() ? WAL_DIRNAME : APPENDDIRNAME);
     try {
       disk.createDirectory(settings.resolve(name));
     } catch (IOException e) {
@@ -278,7 +294,7 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private void use(AppendLog begun, boolean isWhole) {
-    begun.timestamps(settings.flag("aof-timestamp-enabled"));
+    begun.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
     begun.delayWrites(writeDelayMicros);
     begun.onFailure(
         why -> {
@@ -394,7 +410,7 @@ public final class AppendLogService implements AutoCloseable {
     loading.begin(0);
     LogReplay replay = new LogReplay(environment, execution, loading);
     LoadOptions options =
-        new LoadOptions(settings.flag("aof-load-truncated"), settings.flag("wal-load-damaged"));
+        new LoadOptions(settings.get(AOF_LOAD_TRUNCATED), settings.get(WAL_LOAD_DAMAGED));
     LoadSummary summary = directory.load(replay, options);
     replay.flush();
     loading.setPlace(replay.place());
@@ -436,12 +452,12 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Follows the settings. */
   public void follow() {
-    settings.onChange("appendonly", s -> switchLog(s.flag("appendonly")));
-    settings.addListener(this::updatePolicy, "appendfsync", "no-appendfsync-on-rewrite");
+    settings.onChange(APPENDONLY, s -> switchLog(s.get(APPENDONLY)));
+    settings.addListener(this::updatePolicy, APPENDFSYNC, NO_APPENDFSYNC_ON_REWRITE);
     settings.addListener(
-        this::updateDirectory, "aof-timestamp-enabled", "aof-disable-auto-gc", "wal-checkpoints");
-    settings.onChange("dir", s -> move());
-    settings.onChange("save", s -> saving.isSavingWanted() ? directoryLock.take() : null);
+        this::updateDirectory, AOF_TIMESTAMP_ENABLED, AOF_DISABLE_AUTO_GC, WAL_CHECKPOINTS);
+    settings.onChange(DIR, s -> move());
+    settings.onChange(SAVE, s -> saving.isSavingWanted() ? directoryLock.take() : null);
   }
 
   /** Moves to another directory; returns the reason for a failure. */
@@ -462,10 +478,10 @@ public final class AppendLogService implements AutoCloseable {
   private void updateDirectory() {
     AppendLog current = log();
     if (current != null) {
-      current.timestamps(settings.flag("aof-timestamp-enabled"));
+      current.timestamps(settings.get(AOF_TIMESTAMP_ENABLED));
       switch (current.directory()) {
-        case AofDirectory aof -> aof.keepHistory(settings.flag("aof-disable-auto-gc"));
-        case WalDirectory wal -> wal.keep((int) settings.number("wal-checkpoints"));
+        case AofDirectory aof -> aof.keepHistory(settings.get(AOF_DISABLE_AUTO_GC));
+        case WalDirectory wal -> wal.keep(settings.get(WAL_CHECKPOINTS));
         default -> throw new IllegalStateException("unknown format");
       }
     }
@@ -520,28 +536,28 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private boolean isWal() {
-    return settings.text("log-format").equals("wal");
+    return settings.get(LOG_FORMAT).equals("wal");
   }
 
   private LogDirectory directory(boolean isWal) {
     if (isWal) {
-      Path path = settings.resolve(settings.text("wal-dirname"));
-      return new WalDirectory(disk, path, (int) settings.number("wal-checkpoints"));
+      Path path = settings.resolve(settings.get(WAL_DIRNAME));
+      return new WalDirectory(disk, path, settings.get(WAL_CHECKPOINTS));
     }
     AofDirectory aof =
         new AofDirectory(
             disk,
-            settings.dir(),
-            settings.text("appenddirname"),
-            settings.text("appendfilename"),
-            settings.flag("aof-checksums"));
-    aof.keepHistory(settings.flag("aof-disable-auto-gc"));
+            settings.get(DIR),
+            settings.get(APPENDDIRNAME),
+            settings.get(APPENDFILENAME),
+            settings.get(AOF_CHECKSUMS));
+    aof.keepHistory(settings.get(AOF_DISABLE_AUTO_GC));
     return aof;
   }
 
   private FsyncPolicy policy() {
-    boolean spared = rewriting.isUnderWay() && settings.flag("no-appendfsync-on-rewrite");
-    return spared ? FsyncPolicy.NO : FsyncPolicy.of(settings.text("appendfsync"));
+    boolean spared = rewriting.isUnderWay() && settings.get(NO_APPENDFSYNC_ON_REWRITE);
+    return spared ? FsyncPolicy.NO : FsyncPolicy.of(settings.get(APPENDFSYNC));
   }
 
   // ---- around a rewrite

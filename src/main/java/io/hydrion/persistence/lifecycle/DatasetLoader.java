@@ -1,5 +1,8 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.LOADING_PROCESS_EVENTS_INTERVAL_BYTES;
+import static io.hydrion.config.Directives.RDBCHECKSUM;
+
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.persistence.rdb.KeyspaceLoader;
@@ -137,10 +140,10 @@ public final class DatasetLoader {
    * Creates a reader for an RDB file, which reports its progress as often as the settings demand.
    */
   RdbFileReader newReader(Disk.Input file) {
-    long step = environment.settings().number("loading-process-events-interval-bytes");
+    long step = environment.settings().get(LOADING_PROCESS_EVENTS_INTERVAL_BYTES);
     return new RdbFileReader(
         file,
-        environment.settings().flag("rdbchecksum"),
+        environment.settings().get(RDBCHECKSUM),
         (int) Math.min(step, RdbFileReader.WINDOW_MAX));
   }
 

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
+
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Request;
@@ -114,7 +116,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   private void run(byte[] a, int from, int end) throws IOException {
     worker.readClock();
-    delayNanos = settings.number("key-load-delay") * 1000;
+    delayNanos = settings.get(KEY_LOAD_DELAY) * 1000;
     if (commands.read(a, from, end, this) != end) {
       refuse("Bad file format");
     }

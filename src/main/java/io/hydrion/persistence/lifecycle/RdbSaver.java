@@ -1,5 +1,10 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.DBFILENAME;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.SAVE;
+import static io.hydrion.config.Directives.STOP_WRITES_ON_BGSAVE_ERROR;
+
 import io.hydrion.config.SavePoint;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Pause;
@@ -150,7 +155,7 @@ public final class RdbSaver implements AutoCloseable {
 
   /** The RDB file. */
   public Path file() {
-    return settings.resolve(settings.text("dbfilename"));
+    return settings.resolve(settings.get(DBFILENAME));
   }
 
   // ---- saving
@@ -230,12 +235,12 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Whether writes are refused because the last save for a save point failed. */
   boolean refusesWrites() {
-    return !figures.lastWorked && isSavingWanted() && settings.flag("stop-writes-on-bgsave-error");
+    return !figures.lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
   }
 
   /** Whether save points are configured and in force. */
   public boolean isSavingWanted() {
-    return keepsData && !settings.save().isEmpty();
+    return keepsData && !settings.get(SAVE).isEmpty();
   }
 
   /**
@@ -278,7 +283,7 @@ public final class RdbSaver implements AutoCloseable {
     try {
       snapshots.write(snapshot, temporary, false);
       disk.rename(temporary, file);
-      disk.syncDirectory(settings.dir());
+      disk.syncDirectory(settings.get(DIR));
     } catch (IOException e) {
       LOG.error("Error saving DB on disk: {}", e.toString());
       snapshots.deleteQuietly(temporary);
@@ -319,7 +324,7 @@ public final class RdbSaver implements AutoCloseable {
       return false;
     }
     long changes = changes();
-    for (SavePoint point : settings.save()) {
+    for (SavePoint point : settings.get(SAVE)) {
       if (changes >= point.changes() && now - figures.lastSaveSeconds > point.seconds()) {
         LOG.info("{} changes in {} seconds. Saving...", point.changes(), point.seconds());
         return true;

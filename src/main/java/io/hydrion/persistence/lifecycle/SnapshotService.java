@@ -1,5 +1,15 @@
 package io.hydrion.persistence.lifecycle;
 
+import static io.hydrion.config.Directives.AOF_REWRITE_INCREMENTAL_FSYNC;
+import static io.hydrion.config.Directives.AOF_TIMESTAMP_ENABLED;
+import static io.hydrion.config.Directives.AOF_USE_RDB_PREAMBLE;
+import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
+import static io.hydrion.config.Directives.RDBCHECKSUM;
+import static io.hydrion.config.Directives.RDBCOMPRESSION;
+import static io.hydrion.config.Directives.RDB_KEY_SAVE_DELAY;
+import static io.hydrion.config.Directives.RDB_SAVE_INCREMENTAL_FSYNC;
+import static io.hydrion.config.Directives.REPL_TIMEOUT;
+
 import io.hydrion.config.MaxmemoryPolicy;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
@@ -211,7 +221,7 @@ public final class SnapshotService {
   }
 
   private Usage usage() {
-    return new Usage(settings.maxmemoryPolicy(), environment.clock().millis());
+    return new Usage(settings.get(MAXMEMORY_POLICY), environment.clock().millis());
   }
 
   /** Begins a snapshot for the server's own files; {@link #write} must follow. */
@@ -230,7 +240,7 @@ public final class SnapshotService {
     Snapshot snapshot =
         Snapshot.begin(
             environment.keyspace(),
-            settings.rdbcompression(),
+            settings.get(RDBCOMPRESSION),
             usage(),
             slots,
             () -> {
@@ -239,7 +249,7 @@ public final class SnapshotService {
             });
     assert snapshot != null : "more snapshots than there are rights to";
     snapshot.setPlace(at[0]);
-    snapshot.delayKeys(() -> settings.number("rdb-key-save-delay"));
+    snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
     return snapshot;
   }
 
@@ -330,7 +340,7 @@ public final class SnapshotService {
     FullSyncSnapshot copy = copyFor(to);
     try {
       to.begun(copy.place());
-      long patienceNanos = TimeUnit.SECONDS.toNanos(settings.number("repl-timeout"));
+      long patienceNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
       return copy.sendTo(
           to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
     } finally {
@@ -500,7 +510,7 @@ public final class SnapshotService {
    * @return whether it is an RDB file
    */
   boolean writeLogBase(Snapshot snapshot, Path to, boolean mayBeCommands) throws IOException {
-    if (!mayBeCommands || settings.flag("aof-use-rdb-preamble")) {
+    if (!mayBeCommands || settings.get(AOF_USE_RDB_PREAMBLE)) {
       write(snapshot, to, true);
       return true;
     }
@@ -526,12 +536,12 @@ public final class SnapshotService {
 
   /** The timestamp to write before commands; -1: none. */
   private long logTimestamp() {
-    return settings.flag("aof-timestamp-enabled") ? environment.clock().millis() / 1000 : -1;
+    return settings.get(AOF_TIMESTAMP_ENABLED) ? environment.clock().millis() / 1000 : -1;
   }
 
   /** Writes the base of the append log of a server without keys. */
   SnapshotWriter emptyLogBase() {
-    boolean isRdb = settings.flag("aof-use-rdb-preamble");
+    boolean isRdb = settings.get(AOF_USE_RDB_PREAMBLE);
     return new SnapshotWriter() {
       @Override
       public void write(Disk.Output output) throws IOException {
@@ -551,8 +561,8 @@ public final class SnapshotService {
 
   private RdbFileWriter begin(Disk.Output output, int version, boolean isLogBase, Replication place)
       throws IOException {
-    RdbFileWriter writer = new RdbFileWriter(output, settings.flag("rdbchecksum"));
-    if (settings.flag(isLogBase ? "aof-rewrite-incremental-fsync" : "rdb-save-incremental-fsync")) {
+    RdbFileWriter writer = new RdbFileWriter(output, settings.get(RDBCHECKSUM));
+    if (settings.get(isLogBase ? AOF_REWRITE_INCREMENTAL_FSYNC : RDB_SAVE_INCREMENTAL_FSYNC)) {
       writer.syncOften();
     }
     writer.head(version);

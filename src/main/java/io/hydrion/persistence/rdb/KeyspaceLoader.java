@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb;
 
+import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
+
 import io.hydrion.config.ConfigView;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -95,7 +97,7 @@ public final class KeyspaceLoader
     this.nowMillis = nowMillis;
     this.bits = bits;
     this.progress = progress;
-    delayNanos = limits.number("key-load-delay") * 1000;
+    delayNanos = limits.get(KEY_LOAD_DELAY) * 1000;
     this.replaces = replaces;
     strings = new StringStorer(keyspace, !isAlone, replaces);
   }

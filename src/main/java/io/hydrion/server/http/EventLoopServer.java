@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import static io.hydrion.config.Directives.TCP_BACKLOG;
+
 import io.hydrion.server.Backend;
 import io.hydrion.util.io.ListenAddress;
 import io.vertx.core.Future;
@@ -72,7 +74,7 @@ final class EventLoopServer extends VerticleBase {
             .setPerFrameWebSocketCompressionSupported(false)
             .setPerMessageWebSocketCompressionSupported(false)
             .setTcpKeepAlive(true)
-            .setAcceptBacklog(gateway.backend().settings().tcpBacklog());
+            .setAcceptBacklog(gateway.backend().settings().get(TCP_BACKLOG));
     HttpServer server =
         vertx
             .createHttpServer(options)

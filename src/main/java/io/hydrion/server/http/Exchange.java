@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
 import io.hydrion.server.Backend;
@@ -45,7 +47,7 @@ public final class Exchange {
     backend = gateway.backend();
     user = HttpAuthenticator.userOf(context);
     clientMemory = backend.environment().clientMemory();
-    bodyMax = backend.settings().httpMaxBodySize();
+    bodyMax = backend.settings().get(HTTP_MAX_BODY_SIZE);
     connection = HttpClientConnection.of(context.request());
     LocalConnection acquired = connection.acquire();
     if (acquired == null) {

@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
+
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
@@ -179,7 +181,7 @@ public final class HttpAuthenticator {
   }
 
   private boolean isAllowed(String origin) {
-    String allowed = settings.httpCorsOrigin();
+    String allowed = settings.get(HTTP_CORS_ORIGIN);
     return allowed.equals("*")
         || (!allowed.isEmpty() && Arrays.asList(allowed.split(" ")).contains(origin));
   }

@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
+import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.Worker;
@@ -234,7 +236,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   private long timeoutNanos() {
-    int seconds = backend.settings().httpTimeout();
+    int seconds = backend.settings().get(HTTP_TIMEOUT);
     return TimeUnit.SECONDS.toNanos(seconds == 0 ? Integer.MAX_VALUE : seconds);
   }
 
@@ -359,7 +361,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
             from.local(),
             from.isLoopback(),
             user);
-    session.limitReplies(backend.settings().httpMaxBodySize());
+    session.limitReplies(backend.settings().get(HTTP_MAX_BODY_SIZE));
     return session;
   }
 

@@ -1,5 +1,8 @@
 package io.hydrion.server.http;
 
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.TRANSPORT;
+
 import io.hydrion.config.Transport;
 import io.hydrion.server.Backend;
 import io.hydrion.util.io.ListenAddress;
@@ -34,7 +37,7 @@ public final class HttpGateway implements AutoCloseable {
     this.routes = routes;
     this.backend = backend;
     workers = new LoopWorkers(backend);
-    boolean usesEpoll = backend.settings().transport() != Transport.NIO && Epoll.isAvailable();
+    boolean usesEpoll = backend.settings().get(TRANSPORT) != Transport.NIO && Epoll.isAvailable();
     vertx =
         Vertx.builder()
             .with(options(backend))
@@ -72,13 +75,13 @@ public final class HttpGateway implements AutoCloseable {
           "Failed listening on port " + port + " (HTTP): " + OsErrors.reason(cause), e);
     }
     LOG.info("HTTP port: {}", gateway.port());
-    backend.settings().onChange("bind", settings -> gateway.relisten());
+    backend.settings().onChange(BIND, settings -> gateway.relisten());
     return gateway;
   }
 
   private synchronized Future<String> listen(int wanted) {
     List<ListenAddress> addresses =
-        backend.settings().bind().stream().map(ListenAddress::of).toList();
+        backend.settings().get(BIND).stream().map(ListenAddress::of).toList();
     deployment =
         vertx.deployVerticle(
             () -> new EventLoopServer(this, addresses, wanted),

@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import static io.hydrion.config.Directives.HTTP_HEARTBEAT_INTERVAL;
+
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
@@ -26,7 +28,7 @@ public final class ServerSentEvents {
         .putHeader("content-type", "text/event-stream")
         .putHeader("cache-control", "no-cache")
         .writeHead();
-    long intervalMs = gateway.backend().settings().httpHeartbeatInterval();
+    long intervalMs = gateway.backend().settings().get(HTTP_HEARTBEAT_INTERVAL);
     Vertx vertx = context.vertx();
     long timer =
         vertx.setPeriodic(

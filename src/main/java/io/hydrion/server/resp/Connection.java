@@ -1,5 +1,8 @@
 package io.hydrion.server.resp;
 
+import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
@@ -146,7 +149,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
             backend.environment().sessions(),
             backend.settings(),
             backend.environment().clock());
-    session.decoder().setBulkLengthMax(backend.settings().protoMaxBulkLen());
+    session.decoder().setBulkLengthMax(backend.settings().get(PROTO_MAX_BULK_LEN));
     backend.admission().begin(session);
     channel.config().setRecvByteBufAllocator(reads);
   }
@@ -661,7 +664,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   private void checkQueryBuffer() {
     int waiting = pendingTo - pendingFrom;
-    if (waiting + session.queuedBytes() > backend.settings().clientQueryBufferLimit()) {
+    if (waiting + session.queuedBytes() > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
       backend.environment().sessions().countClosedForInput();
       session.cutOff();

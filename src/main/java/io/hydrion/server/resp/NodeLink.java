@@ -1,5 +1,6 @@
 package io.hydrion.server.resp;
 
+import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.protocol.RespWriter.command;
 
 import io.hydrion.acl.AclRules;
@@ -167,7 +168,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private byte[] hello() {
     String version = isResp3 ? "3" : "2";
     String nodePassword = Users.nodePassword(settings);
-    String password = settings.requirepass();
+    String password = settings.getOrNull(REQUIREPASS);
     if (nodePassword != null) {
       return command("HELLO", version, "AUTH", Users.NODE, nodePassword);
     }

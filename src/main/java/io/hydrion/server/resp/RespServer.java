@@ -1,5 +1,15 @@
 package io.hydrion.server.resp;
 
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TCP_BACKLOG;
+import static io.hydrion.config.Directives.TCP_KEEPALIVE;
+import static io.hydrion.config.Directives.TIMEOUT;
+import static io.hydrion.config.Directives.TRANSPORT;
+import static io.hydrion.config.Directives.UNIXSOCKET;
+import static io.hydrion.config.Directives.UNIXSOCKETPERM;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.ForwardingTransport;
@@ -75,7 +85,7 @@ public final class RespServer implements AutoCloseable {
   public RespServer(Backend backend) {
     this.backend = backend;
     settings = backend.settings();
-    transport = Transports.of(settings.transport());
+    transport = Transports.of(settings.get(TRANSPORT));
     backend.environment().clientMemory().setAvailable(PlatformDependent.maxDirectMemory());
     int threads = settings.ioThreads();
     loops =
@@ -110,26 +120,26 @@ public final class RespServer implements AutoCloseable {
   /** Accepts connections on all configured addresses, the port and the Unix socket. */
   public void listen(Config config, @Nullable ClusterTls clusterTls) throws IOException {
     tls = clusterTls;
-    int wanted = config.port();
+    int wanted = config.get(PORT);
     if (wanted != 0 || config.ephemeralPort()) {
-      listen(config.bind(), wanted);
+      listen(config.get(BIND), wanted);
     }
-    String path = config.unixsocket();
+    String path = config.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
       listenUnix(config.resolve(path));
-    } else if (config.bind().isEmpty()) {
+    } else if (config.get(BIND).isEmpty()) {
       throw new IOException("Configured to not listen anywhere, exiting.");
     }
-    settings.update("port", Integer.toString(port));
+    settings.update(PORT, Integer.toString(port));
 
-    settings.onChange("bind", s -> relisten("Failed to bind to specified addresses."));
-    settings.onChange("port", s -> relisten("Unable to listen on this port. Check server logs."));
+    settings.onChange(BIND, s -> relisten("Failed to bind to specified addresses."));
+    settings.onChange(PORT, s -> relisten("Unable to listen on this port. Check server logs."));
     backend.timers().every(CHECK_MILLIS, this::checkClients);
   }
 
   private synchronized void listen(List<String> hosts, int wanted) throws IOException {
     port = 0;
-    int proxyPort = settings.clusterEnabled() ? (int) settings.number("cluster-proxy-port") : 0;
+    int proxyPort = settings.get(CLUSTER_ENABLED) ? settings.get(CLUSTER_PROXY_PORT) : 0;
     for (String host : hosts) {
       listen(ListenAddress.of(host), port != 0 ? port : wanted);
       if (!listeners.isEmpty()) {
@@ -152,8 +162,8 @@ public final class RespServer implements AutoCloseable {
     closeListeners();
     port = 0;
     try {
-      if (settings.port() != 0) {
-        listen(settings.bind(), settings.port());
+      if (settings.get(PORT) != 0) {
+        listen(settings.get(BIND), settings.get(PORT));
       }
       return null;
     } catch (IOException e) {
@@ -208,7 +218,7 @@ public final class RespServer implements AutoCloseable {
     unixListener =
         bind(transport.domainServerChannel(), new DomainSocketAddress(path.toFile()), false);
     unixSocket = path;
-    int permissions = settings.unixsocketperm();
+    int permissions = settings.get(UNIXSOCKETPERM);
     if (permissions > 0) {
       Files.setPosixFilePermissions(path, posix(permissions));
     }
@@ -242,10 +252,10 @@ public final class RespServer implements AutoCloseable {
                 });
     if (tcp) {
       bootstrap
-          .option(ChannelOption.SO_BACKLOG, settings.tcpBacklog())
+          .option(ChannelOption.SO_BACKLOG, settings.get(TCP_BACKLOG))
           .option(ChannelOption.SO_REUSEADDR, true)
           .childOption(ChannelOption.TCP_NODELAY, true);
-      transport.keepAlive(bootstrap, settings.tcpKeepalive());
+      transport.keepAlive(bootstrap, settings.get(TCP_KEEPALIVE));
     }
     ChannelFuture future = bootstrap.bind(address).awaitUninterruptibly();
     if (!future.isSuccess()) {
@@ -260,7 +270,7 @@ public final class RespServer implements AutoCloseable {
     // Nodes announce an address of the network, also to clients and replicas on their own machine.
     boolean isLocal =
         addresses.isLoopback()
-            || (settings.clusterEnabled()
+            || (settings.get(CLUSTER_ENABLED)
                 && Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
     String refusal =
         backend
@@ -298,7 +308,7 @@ public final class RespServer implements AutoCloseable {
 
   /** Closes clients that have been idle for longer than the timeout. */
   private void closeIdle() {
-    long timeoutMillis = settings.timeout() * 1000L;
+    long timeoutMillis = settings.get(TIMEOUT) * 1000L;
     if (timeoutMillis == 0) {
       return;
     }

@@ -1,5 +1,8 @@
 package io.hydrion.store.hash;
 
+import static io.hydrion.config.Directives.HASH_MAX_LISTPACK_ENTRIES;
+import static io.hydrion.config.Directives.HASH_MAX_LISTPACK_VALUE;
+
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
@@ -91,7 +94,7 @@ public final class HashValue extends CellMap {
 
   @Override
   public long packedMax() {
-    return owner.limits().hashMaxListpackEntries();
+    return owner.limits().get(HASH_MAX_LISTPACK_ENTRIES);
   }
 
   @Override
@@ -213,7 +216,7 @@ public final class HashValue extends CellMap {
     if (expireAt != Partition.NEVER) {
       noteExpiry(expireAt);
     }
-    long max = owner.limits().hashMaxListpackValue();
+    long max = owner.limits().get(HASH_MAX_LISTPACK_VALUE);
     boolean isSmall = fl <= max && vl <= max;
     boolean wasLinked = isLinked();
     boolean isNew = !findCell(field, fo, fl);

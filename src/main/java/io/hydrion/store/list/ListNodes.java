@@ -1,5 +1,7 @@
 package io.hydrion.store.list;
 
+import static io.hydrion.config.Directives.LIST_MAX_LISTPACK_SIZE;
+
 import io.hydrion.config.ConfigView;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
@@ -88,13 +90,13 @@ final class ListNodes {
 
   /** The maximum size of a node; Redis also uses it when the limit is a number of elements. */
   static int bytesMax(ConfigView settings) {
-    int fill = settings.listMaxListpackSize();
+    int fill = settings.get(LIST_MAX_LISTPACK_SIZE);
     return fill >= 0 ? 8192 : 4096 << Math.min(-fill - 1, 4);
   }
 
   /** The maximum number of elements in a node. */
   static int countMax(ConfigView settings) {
-    int fill = settings.listMaxListpackSize();
+    int fill = settings.get(LIST_MAX_LISTPACK_SIZE);
     return fill >= 0 ? Math.max(fill, 1) : Integer.MAX_VALUE;
   }
 

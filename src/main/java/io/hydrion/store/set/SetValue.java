@@ -1,5 +1,9 @@
 package io.hydrion.store.set;
 
+import static io.hydrion.config.Directives.SET_MAX_INTSET_ENTRIES;
+import static io.hydrion.config.Directives.SET_MAX_LISTPACK_ENTRIES;
+import static io.hydrion.config.Directives.SET_MAX_LISTPACK_VALUE;
+
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -39,7 +43,7 @@ public final class SetValue extends CellMap {
 
   @Override
   public long packedMax() {
-    return owner.limits().setMaxListpackEntries();
+    return owner.limits().get(SET_MAX_LISTPACK_ENTRIES);
   }
 
   @Override
@@ -58,7 +62,7 @@ public final class SetValue extends CellMap {
   }
 
   private boolean isSmall(int len) {
-    return len <= owner.limits().setMaxListpackValue();
+    return len <= owner.limits().get(SET_MAX_LISTPACK_VALUE);
   }
 
   private static boolean isInteger(byte[] a, int off, int len) {
@@ -260,7 +264,7 @@ public final class SetValue extends CellMap {
       }
       width = width();
     }
-    if (count >= Math.min(owner.limits().setMaxIntsetEntries(), INTEGERS_MAX)) {
+    if (count >= Math.min(owner.limits().get(SET_MAX_INTSET_ENTRIES), INTEGERS_MAX)) {
       if (count > 0) {
         spellOut();
       }

@@ -1,5 +1,8 @@
 package io.hydrion.store.stream;
 
+import static io.hydrion.config.Directives.STREAM_NODE_MAX_BYTES;
+import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
+
 import io.hydrion.config.ConfigView;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
@@ -114,8 +117,8 @@ public final class StreamBlocks {
         parts.chunk(block),
         parts.offset(block),
         payload,
-        limits.streamNodeMaxBytes(),
-        limits.streamNodeMaxEntries());
+        limits.get(STREAM_NODE_MAX_BYTES),
+        limits.get(STREAM_NODE_MAX_ENTRIES));
   }
 
   private void appendToBlock(int last, long ms, long seq, ByteRanges from, int first, int words) {

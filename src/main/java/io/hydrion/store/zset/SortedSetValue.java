@@ -1,5 +1,8 @@
 package io.hydrion.store.zset;
 
+import static io.hydrion.config.Directives.ZSET_MAX_LISTPACK_ENTRIES;
+import static io.hydrion.config.Directives.ZSET_MAX_LISTPACK_VALUE;
+
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -193,8 +196,8 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   private boolean isSmall(long members, long longest) {
-    return longest <= owner.limits().zsetMaxListpackValue()
-        && members <= Math.min(owner.limits().zsetMaxListpackEntries(), PACKED_MEMBERS_MAX);
+    return longest <= owner.limits().get(ZSET_MAX_LISTPACK_VALUE)
+        && members <= Math.min(owner.limits().get(ZSET_MAX_LISTPACK_ENTRIES), PACKED_MEMBERS_MAX);
   }
 
   /** Writes a cell to its position among the others, which have the given total size. */

@@ -1,6 +1,7 @@
 package io.hydrion.table.service;
 
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.MemoryCheck;
@@ -66,7 +67,7 @@ public final class CodecCommands {
     }
     MemoryCheck.forArguments(request);
     byte[] data = request.copy(2);
-    long max = request.settings().protoMaxBulkLen();
+    long max = request.settings().get(PROTO_MAX_BULK_LEN);
     Query query = tables.query(TableChanges.MILLIS_MAX);
     Packer packer = isOnGpu ? tables.gpu().packer(query) : Packer.CPU;
     TableAccess.await(

@@ -146,4 +146,14 @@ public final class Glob {
     int next = Math.min(p + 1, end);
     return found == negated ? ~next : next;
   }
+
+  /** Whether a string contains wildcards. */
+  public static boolean isPattern(String text) {
+    return text.indexOf('*') >= 0 || text.indexOf('?') >= 0 || text.indexOf('[') >= 0;
+  }
+
+  /** Whether all of a text matches, both in UTF-8. */
+  public static boolean matches(String pattern, String text) {
+    return matches(Bytes.utf8(pattern), Bytes.utf8(text));
+  }
 }

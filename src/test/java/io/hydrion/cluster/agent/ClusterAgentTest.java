@@ -1,5 +1,6 @@
 package io.hydrion.cluster.agent;
 
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -86,7 +87,7 @@ class ClusterAgentTest {
   private void seedAll() {
     String seeds =
         nodes.stream().map(node -> "127.0.0.1:1@" + node.port()).collect(Collectors.joining(" "));
-    settings.values().forEach(own -> own.update("cluster-seeds", seeds));
+    settings.values().forEach(own -> own.update(CLUSTER_SEEDS, seeds));
   }
 
   /** All six have joined, and the first of them has learnt it. */

@@ -1,5 +1,8 @@
 package io.hydrion.server.http.routes;
 
+import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.MAXMEMORY;
+
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
@@ -66,8 +69,8 @@ public final class MetricsRoutes implements Routes {
       spikes.forEach(spike -> addSpike((List<?>) spike, out));
     }
     Settings settings = gateway.backend().settings();
-    out.gauge("config_maxclients", Integer.toString(settings.maxclients()));
-    out.gauge("config_maxmemory", Long.toUnsignedString(settings.maxmemory()));
+    out.gauge("config_maxclients", Integer.toString(settings.get(MAXCLIENTS)));
+    out.gauge("config_maxmemory", Long.toUnsignedString(settings.get(MAXMEMORY)));
     return out.toString();
   }
 

@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -7,27 +7,28 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-class WordsTest {
+class QuotedWordsTest {
   @Test
   void split_plainWords_areApartByBlanks() {
-    assertThat(Words.split("  a\tb  c-d \r\n")).containsExactly("a", "b", "c-d");
-    assertThat(Words.split("")).isEmpty();
-    assertThat(Words.split(" \t ")).isEmpty();
+    assertThat(QuotedWords.split("  a\tb  c-d \r\n")).containsExactly("a", "b", "c-d");
+    assertThat(QuotedWords.split("")).isEmpty();
+    assertThat(QuotedWords.split(" \t ")).isEmpty();
   }
 
   @Test
   void split_quotes_keepBlanksAndEscapes() {
-    assertThat(Words.split("a \"b c\" 'd e' \"\" ''")).containsExactly("a", "b c", "d e", "", "");
-    assertThat(Words.split("\"\\x41\\n\\r\\t\\b\\a\\\\\\\"\\q\\xZZ\""))
+    assertThat(QuotedWords.split("a \"b c\" 'd e' \"\" ''"))
+        .containsExactly("a", "b c", "d e", "", "");
+    assertThat(QuotedWords.split("\"\\x41\\n\\r\\t\\b\\a\\\\\\\"\\q\\xZZ\""))
         .containsExactly("A\n\r\t\b\u0007\\\"qxZZ");
-    assertThat(Words.split("'it\\'s \\n'")).containsExactly("it's \\n");
-    assertThat(Words.split("pre\"fix ed\"")).containsExactly("prefix ed");
+    assertThat(QuotedWords.split("'it\\'s \\n'")).containsExactly("it's \\n");
+    assertThat(QuotedWords.split("pre\"fix ed\"")).containsExactly("prefix ed");
   }
 
   @Test
   void split_unbalancedQuotes_isNull() {
     for (String line : List.of("\"a", "'a", "\"a\"b", "'a'b", "a \"b\\\"", "a'b'c", "\"a\\x4")) {
-      assertThat(Words.split(line)).as(line).isNull();
+      assertThat(QuotedWords.split(line)).as(line).isNull();
     }
   }
 
@@ -45,9 +46,9 @@ class WordsTest {
           word.append((char) random.nextInt(256));
         }
         words.add(word.toString());
-        line.append(Words.quote(word.toString())).append(' ');
+        line.append(QuotedWords.quote(word.toString())).append(' ');
       }
-      assertThat(Words.split(line.toString())).isEqualTo(words);
+      assertThat(QuotedWords.split(line.toString())).isEqualTo(words);
       assertThat(line.chars()).allMatch(c -> c >= ' ' && c < 0x7f);
     }
   }

@@ -1,0 +1,53 @@
+package io.hydrion.config;
+
+import io.hydrion.util.text.Glob;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Finds the files that an {@code include} statement names by a glob pattern. */
+final class FileGlob {
+  private FileGlob() {}
+
+  /** The files that match a pattern, sorted by name; possibly none. */
+  static List<Path> files(Path base, String pattern) throws IOException {
+    Path root = pattern.startsWith("/") ? Path.of("/") : base;
+    List<Path> found = new ArrayList<>(List.of(root));
+    for (String part : pattern.split("/", -1)) {
+      if (part.isEmpty()) {
+        continue;
+      }
+      List<Path> next = new ArrayList<>();
+      for (Path directory : found) {
+        if (Glob.isPattern(part)) {
+          next.addAll(children(directory, part));
+        } else if (Files.exists(directory.resolve(part))) {
+          next.add(directory.resolve(part));
+        }
+      }
+      found = next;
+    }
+    return found;
+  }
+
+  private static List<Path> children(Path directory, String pattern) throws IOException {
+    List<Path> children = new ArrayList<>();
+    if (!Files.isDirectory(directory) || !Files.isReadable(directory)) {
+      return children;
+    }
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory)) {
+      for (Path entry : entries) {
+        String name = entry.getFileName().toString();
+        if (name.startsWith(".") == pattern.startsWith(".")
+            && Glob.matches(pattern.replace("[!", "[^"), name)) {
+          children.add(entry);
+        }
+      }
+    }
+    children.sort(null);
+    return children;
+  }
+}
