@@ -1,11 +1,13 @@
 package io.hydrion;
 
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespReader;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +36,7 @@ public final class HydrionClient implements AutoCloseable {
   /** The maximum number of messages waiting to be fetched; beyond it the oldest are dropped. */
   private static final int MESSAGES_MAX = 10_000;
 
+  private final Backend backend;
   private final Worker worker;
   private final LocalConnection connection;
   private final BlockingQueue<Object> messages = new LinkedBlockingQueue<>(MESSAGES_MAX);
@@ -44,6 +47,7 @@ public final class HydrionClient implements AutoCloseable {
   private volatile boolean closed;
 
   HydrionClient(Backend backend) {
+    this.backend = backend;
     worker = backend.newWorker();
     connection =
         new LocalConnection(
@@ -72,16 +76,37 @@ public final class HydrionClient implements AutoCloseable {
     if (closed || connection.session().isClosing()) {
       throw new IllegalStateException("the client is closed");
     }
-    RespWriter request = new RespWriter();
-    request.array(arguments.length);
-    for (byte[] argument : arguments) {
-      request.bulk(argument);
-    }
-    Object reply = reply(run(request.toBytes()));
+    Object reply = reply(run(encode(arguments)));
     if (reply instanceof RespReader.ReplyError error) {
       throw new CommandException(error.message());
     }
     return reply;
+  }
+
+  private byte[] encode(byte[][] arguments) {
+    long length = headerLength(arguments.length);
+    for (byte[] argument : arguments) {
+      length += headerLength(argument.length) + argument.length + 2L;
+    }
+    byte[] request =
+        length > Integer.MAX_VALUE - 64 || !backend.reclaimer().makeRoomOnHeap(worker, length)
+            ? null
+            : BufferPool.tryAllocate((int) length);
+    if (request == null) {
+      throw new CommandException(Errors.OUT_OF_MEMORY);
+    }
+    ByteBuffer to = ByteBuffer.wrap(request).put(Bytes.of("*" + arguments.length + "\r\n"));
+    for (byte[] argument : arguments) {
+      to.put(Bytes.of("$" + argument.length + "\r\n"))
+          .put(argument)
+          .put((byte) '\r')
+          .put((byte) '\n');
+    }
+    return request;
+  }
+
+  private static int headerLength(int count) {
+    return Bytes.decimalLength(count) + 3;
   }
 
   /**

@@ -249,7 +249,7 @@ class ArchitectureTest {
   }
 
   private static boolean isIn(JavaClass type, String name) {
-    return (packageOf(type) + ".").startsWith(name + ".");
+    return isOurs(type) && (packageOf(type) + ".").startsWith(name + ".");
   }
 
   /** The name of a class's package below ours; a dot for our own. */

@@ -5,23 +5,33 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cli.Main;
+import io.hydrion.config.Config;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
+import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
+import redis.clients.jedis.params.SortingParams;
+import redis.clients.jedis.params.XReadGroupParams;
 
 /**
  * A server whose heap is hardly larger than its data. No test may cause a forced full collection.
@@ -35,12 +45,17 @@ class FullCacheTest {
   private Process process;
   private Jedis client;
   private int keys;
+  private int port;
 
   /**
    * Starts a server with the launcher's collector settings, or with those of a host application.
    */
   private void start(boolean isLaunched, String options) throws IOException {
-    int port = RealRedis.freePort();
+    start(isLaunched, "", options);
+  }
+
+  private void start(boolean isLaunched, String jvmOptions, String options) throws IOException {
+    port = RealRedis.freePort();
     List<String> command = new ArrayList<>();
     command.add(ProcessHandle.current().info().command().orElse("java"));
     command.addAll(
@@ -48,6 +63,9 @@ class FullCacheTest {
     if (isLaunched) {
       command.addAll(words("-Xmn16m -XX:+ExplicitGCInvokesConcurrent -XX:+ExitOnOutOfMemoryError"));
       command.addAll(words("-XX:MinHeapFreeRatio=1 -XX:MaxHeapFreeRatio=2"));
+    }
+    if (!jvmOptions.isEmpty()) {
+      command.addAll(words(jvmOptions));
     }
     command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
     command.addAll(List.of("server", "--save", "", "--http-port", "0", "--port", "" + port));
@@ -207,5 +225,209 @@ class FullCacheTest {
       transaction.set(key(0), value(0, 45 * MB));
       assertThat(transaction.exec()).containsExactly("OK");
     }
+  }
+
+  /** The launcher's settings for {@code --dev}. */
+  @Test
+  void tinyServer_thatIsFull_canSave() throws IOException {
+    start(true, "-XX:-UseG1GC -XX:+UseSerialGC -Xms16m -Xmn6m -Xmx48m", "");
+    assertThat(write(40 * MB, 1000)).isPositive();
+    assertThat(client.save()).isEqualTo("OK");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"5, false", "5, true", "53, false", "53, true"})
+  void fullServer_startsAgainWithTheSameSettings(int megabytes, boolean isCompressible)
+      throws Exception {
+    start(true, "");
+    byte[] piece = new byte[MB];
+    new SplittableRandom(megabytes).nextBytes(piece);
+    Arrays.fill(piece, 0, isCompressible ? MB / 4 : 0, (byte) 0);
+    assertThatThrownBy(
+            () -> {
+              for (; keys < 100; keys++) {
+                client.setrange(key(keys), (megabytes - 1L) * MB, piece);
+                for (long i = 0; i < megabytes - 1; i++) {
+                  client.setrange(key(keys), i * MB, piece);
+                }
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    long saved = client.dbSize();
+    client.save();
+    client.close();
+    process.destroyForcibly().waitFor();
+    start(true, "");
+    assertThat(client.dbSize()).isEqualTo(saved);
+    assertThat(client.getrange(key(0), (megabytes - 1L) * MB, -1)).isEqualTo(piece);
+  }
+
+  @Test
+  void scriptsAndTransactions_inACacheThatFillsTheHeap_evictAsTheyGo() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy allkeys-lru --busy-reply-threshold 0");
+    write(220 * MB, 1000);
+    String sets =
+        "local v = ('x'):rep(10000) for i = 1, 6000 do redis.call('set', 's' .. i, v) end";
+    assertThat(client.eval(sets + " return 1")).isEqualTo(1L);
+    String pushes =
+        "local v = ('x'):rep(10000) for i = 1, 5000 do redis.call('rpush', KEYS[1], v) end";
+    assertThat(client.eval(pushes + " return redis.call('llen', KEYS[1])", 1, "list"))
+        .isEqualTo(5000L);
+    client.del("list");
+    write(100 * MB, 1000);
+    try (Transaction transaction = client.multi()) {
+      for (int i = 0; i < 150; i++) {
+        transaction.setrange("sparse" + i, i == 100 ? 20 * MB : 500_000, "x");
+      }
+      assertThat(transaction.exec()).allMatch(reply -> reply instanceof Long);
+    }
+    assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 10 * 9);
+  }
+
+  @Test
+  void evictionsWithinAScript_reachTheReplicaInOrder() throws IOException {
+    start(
+        true,
+        "--maxmemory 100% --maxmemory-policy allkeys-random --busy-reply-threshold 0"
+            + " --enable-debug-command yes");
+    write(220 * MB, 10_000);
+    Config config =
+        Config.builder()
+            .port(0)
+            .set("enable-debug-command", "yes")
+            .set("replicaof", "127.0.0.1", "" + port)
+            .build();
+    try (Hydrion replica = Hydrion.start(config)) {
+      await().atMost(TIMEOUT).until(() -> client.info().contains("state=online"));
+      for (int round = 0; round < 3; round++) {
+        client.eval(
+            "local v = ('x'):rep(10000) for i = 1, 600 do redis.call('append', 's' .. i % 200, v)"
+                + " end");
+      }
+      client.configSet("maxmemory-policy", "noeviction");
+      await()
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () ->
+                  assertThat(replica.client().call("DEBUG", "DIGEST"))
+                      .isEqualTo(
+                          Bytes.string(
+                              (byte[]) client.sendCommand(() -> Bytes.of("DEBUG"), "DIGEST"))));
+    }
+  }
+
+  @Test
+  void commandsThatStoreALargeResult_inACacheThatFillsTheHeap_evict() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy volatile-random");
+    client.eval(
+        "for i = 1, 250000 do redis.call('sadd', KEYS[1], ('x'):rep(100) .. i) end", 1, "set");
+    for (Runnable store :
+        List.<Runnable>of(
+            () -> client.copy("set", "to", true),
+            () -> client.sunionstore("to", "set"),
+            () -> client.zunionstore("to", "set"),
+            () -> client.sort("set", new SortingParams().alpha(), "to"))) {
+      try (Pipeline pipeline = client.pipelined()) {
+        for (int i = 0; i < 18_000; i++) {
+          pipeline.setex(key(keys++), 1000, value(0, 10_000));
+        }
+      }
+      store.run();
+      assertThat(client.del("to")).isOne();
+    }
+  }
+
+  @Test
+  void clients_withManyBlockedKeysOrLongNames_areClosedBeforeTheHeapIsFull() throws Exception {
+    start(true, "--maxmemory 64mb --maxmemory-policy allkeys-lru");
+    write(80 * MB, 1000);
+    List<Socket> sockets = new ArrayList<>();
+    try {
+      for (int i = 0; i < 400; i++) {
+        RespWriter command = new RespWriter();
+        if (i % 4 == 0) {
+          command.array(20_002);
+          command.bulk("BLPOP");
+          for (int j = 0; j < 20_000; j++) {
+            command.bulk(i + ":" + j);
+          }
+          command.bulk("0");
+        } else {
+          command.array(3);
+          List.of("CLIENT", "SETNAME", "x".repeat(900_000)).forEach(command::bulk);
+        }
+        sockets.add(new Socket("127.0.0.1", port));
+        try {
+          sockets.getLast().getOutputStream().write(command.toBytes());
+        } catch (SocketException closed) { // it was the largest client
+        }
+        assertThat(client.ping()).isEqualTo("PONG");
+      }
+      assertThat(info("evicted_clients")).isPositive();
+    } finally {
+      for (Socket socket : sockets) {
+        socket.close();
+      }
+    }
+  }
+
+  @Test
+  void elementsThatShrink_freeTheirMemory() throws IOException {
+    start(true, "");
+    String loop = "local v = ('x'):rep(ARGV[1]) for i = 0, 4999 do redis.call('hset', 'h', i, v) ";
+    client.eval(
+        loop + "redis.call('rpush', 'l', v, v) redis.call('arset', 'a', i, v) end", 0, "1000");
+    long before = info("used_memory_dataset");
+    client.eval(
+        loop
+            + "redis.call('lset', 'l', i, v) redis.call('lset', 'l', -1 - i, v) redis.call('arset',"
+            + " 'a', i, v) end",
+        0,
+        "1");
+    assertThat(info("used_memory_dataset")).isLessThan(before / 8);
+  }
+
+  @Test
+  void pendingEntries_cannotFillTheHeap() throws IOException {
+    start(true, "");
+    client.eval("for i = 1, 100000 do redis.call('xadd', KEYS[1], '*', 'f', 'v') end", 1, "s");
+    write(160 * MB, 10_000);
+
+    assertThatThrownBy(
+            () -> {
+              for (int group = 0; group < 100; group++) {
+                client.xgroupCreate("s", "g" + group, new StreamEntryID(), false);
+              }
+              for (int i = 0; i < 10_000; i++) {
+                client.xreadGroup(
+                    "g" + i / 100,
+                    "c",
+                    XReadGroupParams.xReadGroupParams().count(1000),
+                    Map.of("s", StreamEntryID.XREADGROUP_UNDELIVERED_ENTRY));
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    assertThat(info("used_memory")).isLessThan(info("maxmemory_effective") / 20 * 21);
+    assertThat(client.save()).isEqualTo("OK");
+  }
+
+  @Test
+  void dataThatFunctionsKeep_andUsers_countOrAreRefused() throws IOException {
+    start(true, "");
+    client.functionLoad(
+        "#!lua name=l\n"
+            + "local t = {} redis.register_function('f', function() t[#t + 1] = ('x'):rep(100000)"
+            + " .. #t end)");
+    for (int i = 0; i < 200; i++) {
+      client.fcall("f", List.of(), List.of());
+    }
+    await().atMost(TIMEOUT).until(() -> info("used_memory") > 15 * MB);
+    assertThatThrownBy(
+            () -> {
+              for (int i = 0; i < 3000; i++) {
+                client.aclSetUser("u" + i, "~" + "x".repeat(100_000));
+              }
+            })
+        .hasMessageStartingWith("OOM");
   }
 }

@@ -10,13 +10,13 @@ import static io.hydrion.config.Directives.USER;
 
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.ConfigException;
-import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.config.UserStatement;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.AtomicFile;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
 import java.io.IOException;
 import java.nio.file.Files;

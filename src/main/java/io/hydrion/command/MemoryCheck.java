@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.store.arena.StoreFullException;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
@@ -34,7 +35,7 @@ public final class MemoryCheck {
    */
   public static void forBytes(long bytes) {
     if (bytes > 2 * LARGE && !Heap.hasRoomFor(bytes)) {
-      throw new StoreFullException(bytes);
+      throw StoreFullException.beforeChanges(bytes);
     }
   }
 
@@ -42,5 +43,20 @@ public final class MemoryCheck {
   public static boolean isTooLong(Request request, long length, long more) {
     long max = Math.min(request.settings().get(PROTO_MAX_BULK_LEN), LENGTH_MAX);
     return length > max || more > max - length;
+  }
+
+  /**
+   * Refuses a command that may grow the data beyond maxmemory, as in Redis, before it fills the
+   * heap. The margin lets consumers drain a full server.
+   *
+   * @throws StoreFullException in that case
+   */
+  public static void forGrowth(Request request) {
+    MemoryBudget budget = request.worker().environment().budget();
+    if (!request.isReplaying()
+        && !request.session().isPrimary()
+        && budget.heapExcess() > budget.capacity() / 32) {
+      throw new StoreFullException("the heap is full");
+    }
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
 import java.util.ArrayList;
 import java.util.List;

@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.LOGFILE;
 import static io.hydrion.config.Directives.REPLICAOF;
 
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

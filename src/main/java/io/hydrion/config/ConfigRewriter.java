@@ -1,6 +1,7 @@
 package io.hydrion.config;
 
 import io.hydrion.util.io.AtomicFile;
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,8 @@
 package io.hydrion.config;
 
 import io.hydrion.util.io.ProcessStats;
+import io.hydrion.util.text.CNumbers;
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.QuotedWords;
 import java.util.Collections;
 import java.util.EnumSet;

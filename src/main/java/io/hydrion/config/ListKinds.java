@@ -2,6 +2,7 @@ package io.hydrion.config;
 
 import io.hydrion.config.OutputBufferLimits.Limit;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.CNumbers;
 import io.hydrion.util.text.DoubleText;
 import java.math.BigDecimal;
 import java.math.RoundingMode;

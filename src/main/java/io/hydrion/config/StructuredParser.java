@@ -8,6 +8,7 @@ import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.ConfigText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

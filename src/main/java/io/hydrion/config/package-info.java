@@ -8,7 +8,7 @@
  * {@link io.hydrion.config.Config} is the immutable configuration that a server starts with; {@code
  * ConfigLoader} creates it. {@link io.hydrion.config.Settings} holds the current values of a
  * running server: writers take one lock, readers read volatile fields. Texts are kept as strings
- * that preserve every byte, see {@link io.hydrion.config.ConfigText}.
+ * that preserve every byte, see {@link io.hydrion.util.text.ConfigText}.
  */
 @NullMarked
 package io.hydrion.config;

@@ -136,6 +136,7 @@ public final class Engine implements AutoCloseable {
     execution = new CommandExecutor(environment, pause, cron);
     eviction = new Eviction(environment, execution, cron);
     reclaimer = new Reclaimer(environment, eviction, memoryThread);
+    execution.setDirectReclaim(reclaimer);
     transactions = new Transactions(environment, execution);
     expiry = new ActiveExpiry(environment, execution);
     scripts = new Scripts(environment, execution, eviction, cron);

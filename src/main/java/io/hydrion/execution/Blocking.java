@@ -38,6 +38,9 @@ public final class Blocking {
    */
   private static final long CHECK_MILLIS_MAX = 100;
 
+  /** A wait that takes less memory is counted only by the periodic check of all clients. */
+  private static final int UNCOUNTED_MAX = 4096;
+
   private final ServerContext environment;
   private final CommandExecutor execution;
   private final Scheduler timers;
@@ -85,6 +88,9 @@ public final class Blocking {
     session.setHalt(Session.Halt.BLOCKED);
     session.setWaiter(waiter);
     waiters.add(waiter);
+    if (waiter.memory() > UNCOUNTED_MAX) {
+      environment.clientMemory().update(session);
+    }
     if (deadline != Long.MAX_VALUE) {
       scheduleCheck();
     }

@@ -57,6 +57,9 @@ public final class CommandExecutor {
   /** When to try again what the guard holds. */
   private static final long HELD_MILLIS = 10;
 
+  /** How often a command runs again after it has found no memory. */
+  public static final int REPEATS_MAX = 5;
+
   /** The outcome of a client's command. */
   public enum Outcome {
     /** It has run, and replied unless it blocks its client. */
@@ -82,6 +85,7 @@ public final class CommandExecutor {
   private final Pause pause;
   private final LocalExpiries localExpiries;
   private volatile @Nullable CommandInterceptor guard;
+  private volatile @Nullable DirectReclaim reclaim;
 
   public CommandExecutor(ServerContext environment, Pause pause, Scheduler timers) {
     this.pause = pause;
@@ -102,6 +106,20 @@ public final class CommandExecutor {
   public void define(CommandDefinition row) {
     handlers[row.command().id()] = row.handler();
     row.subcommands().forEach(this::define);
+  }
+
+  public void setDirectReclaim(DirectReclaim value) {
+    reclaim = value;
+  }
+
+  /** See {@link DirectReclaim#makeRoomOnHeap}. */
+  public boolean makeRoomOnHeap(Worker worker, long bytes) {
+    DirectReclaim direct = reclaim;
+    return direct == null ? Heap.hasRoomFor(bytes) : direct.makeRoomOnHeap(worker, bytes);
+  }
+
+  public WorkerPool workers() {
+    return workers;
   }
 
   public Blocking blocking() {
@@ -259,8 +277,22 @@ public final class CommandExecutor {
     if (missing != 0) {
       worker.locks().holdMore(missing);
     }
-    worker.timer().calling(request.command());
-    invoke(worker, request, handlers[request.command().id()], out);
+    DirectReclaim direct = reclaim;
+    boolean mayEvict =
+        direct != null && request.command().has(CommandFlags.DENYOOM) && !worker.isReplaying();
+    long lacking = 0;
+    for (int failures = 0; ; failures++) {
+      if (direct != null && mayEvict && (lacking > 0 || environment.budget().heapExcess() > 0)) {
+        direct.makeRoomNested(worker, lacking);
+      }
+      worker.timer().calling(request.command());
+      boolean mayRepeat = mayEvict && failures < REPEATS_MAX;
+      if (invoke(worker, request, handlers[request.command().id()], out, mayRepeat)
+          == Outcome.DONE) {
+        break;
+      }
+      lacking = worker.lackingBytes * (failures + 1);
+    }
     worker.effects().endNested();
   }
 
@@ -455,7 +487,9 @@ public final class CommandExecutor {
     effects.begin();
     long changes = worker.stats().dirty;
     if (!handle(request, handler, out, effects, mayRepeat)) {
-      effects.append(); // keys that it found expired
+      if (!worker.isNested()) {
+        effects.append(); // keys that it found expired
+      }
       return Outcome.NO_MEMORY;
     }
     if (effects.hasSource() && !worker.isNested()) {
@@ -570,9 +604,11 @@ public final class CommandExecutor {
       }
     } catch (StoreFullException e) {
       effects.dropUnfinished();
-      // A large allocation is a command's first change; a small one may follow uncounted others.
+      // A large allocation is a command's first change, and a draft precedes it. A small one may
+      // follow uncounted others.
+      long drafted = request.db().draftedBytes();
       boolean isUntouched =
-          e.bytes() > SlabAllocator.SMALL_MAX
+          (e.bytes() > SlabAllocator.SMALL_MAX || drafted > 0)
               && request.worker().stats().dirty == changes
               && out.drained() == drained;
       if (mayRepeat
@@ -580,7 +616,7 @@ public final class CommandExecutor {
           && request.command().has(CommandFlags.DENYOOM)
           && !session.isPrimary()) {
         out.truncate(length);
-        request.worker().lackingBytes = e.bytes();
+        request.worker().lackingBytes = e.bytes() + 2 * drafted;
         return false;
       }
       replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);

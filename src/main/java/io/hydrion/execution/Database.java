@@ -485,6 +485,11 @@ public final class Database implements AggregateValue.Owner {
     return drafts.getLast();
   }
 
+  /** The memory of the values under construction, in bytes. */
+  long draftedBytes() {
+    return drafts.stream().mapToLong(draft -> draft.partition().reservedBytes()).sum();
+  }
+
   void closeDrafts() {
     while (!drafts.isEmpty()) {
       drafts.removeLast().close();

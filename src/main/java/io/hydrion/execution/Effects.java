@@ -192,7 +192,7 @@ public final class Effects {
   }
 
   /** Called after a nested command: the outer one is not logged as well. */
-  void endNested() {
+  public void endNested() {
     isNamed = true;
   }
 

@@ -103,7 +103,7 @@ public final class HeldLocks {
   }
 
   /** The shards that are held. */
-  long held() {
+  public long held() {
     return single == NONE ? set : set | 1L << single;
   }
 

@@ -21,12 +21,13 @@ import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.random.RandomGenerator;
@@ -505,14 +506,11 @@ public final class Request implements Arguments {
     if (isRetry()) {
       return;
     }
-    List<DatabaseKey> keys = new ArrayList<>();
+    Set<DatabaseKey> keys = new LinkedHashSet<>();
     for (int i = firstKey; i <= lastKey; i++) {
-      DatabaseKey key = new DatabaseKey(database.index(), new ByteKey(copy(i)));
-      if (!keys.contains(key)) {
-        keys.add(key);
-      }
+      keys.add(new DatabaseKey(database.index(), new ByteKey(copy(i))));
     }
-    wait = new Wait(keys, queue(rewritten), timeoutMillis, timeoutReply);
+    wait = new Wait(List.copyOf(keys), queue(rewritten), timeoutMillis, timeoutReply);
   }
 
   /**

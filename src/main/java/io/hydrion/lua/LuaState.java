@@ -133,6 +133,11 @@ public final class LuaState {
     return object;
   }
 
+  /** The estimated bytes that have outlived their programs. Any thread may call this. */
+  public long retainedBytes() {
+    return account.retained();
+  }
+
   /** The estimated number of bytes that programs hold. Any thread may call this. */
   public long heldBytes() {
     return account.held();

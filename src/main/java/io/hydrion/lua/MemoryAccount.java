@@ -45,6 +45,9 @@ final class MemoryAccount {
   /** This account's part of {@link LuaMemory#claimed}. */
   private long claimed;
 
+  /** What had survived when the last program ended. */
+  private volatile long retained;
+
   private static final class Sample extends WeakReference<Object> {
     final long bytes;
 
@@ -68,6 +71,7 @@ final class MemoryAccount {
     samples.clear();
     sampled = 0;
     survived = 0;
+    retained = 0;
   }
 
   /** A program has ended. */
@@ -78,6 +82,7 @@ final class MemoryAccount {
     futileCollections = 0;
     forgiven = 0;
     claim(0);
+    retained = survived;
   }
 
   /**
@@ -160,6 +165,10 @@ final class MemoryAccount {
     if (bytes > shared.limit()) {
       throw LuaError.outOfMemory();
     }
+  }
+
+  long retained() {
+    return retained;
   }
 
   /** The estimate, in bytes. */

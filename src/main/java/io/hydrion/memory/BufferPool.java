@@ -39,11 +39,14 @@ public final class BufferPool {
   /** An array of at least this length, with undefined content; null when there is no room. */
   public static byte @Nullable [] tryTake(int length) {
     byte[] array = reuse(length);
-    return array != null ? array : allocate(rounded(length));
+    return array != null ? array : tryAllocate(rounded(length));
   }
 
-  /** Buffers may use the heap's reserve: a full server has to stay usable. */
-  private static byte @Nullable [] allocate(int length) {
+  /**
+   * A new array of exactly this length. It may use the heap's reserve: a full server has to stay
+   * usable.
+   */
+  public static byte @Nullable [] tryAllocate(int length) {
     return length < POOLED_MIN ? new byte[length] : Heap.tryBytes(length, true);
   }
 

@@ -31,7 +31,7 @@ public final class MemoryBudget implements AutoCloseable {
     CLIENTS(Charge.TRANSIENT),
     /** The bodies of HTTP and gRPC requests and responses. */
     HTTP(Charge.TRANSIENT),
-    /** The data of running scripts. */
+    /** The data of running scripts, and what functions keep between calls. */
     LUA(Charge.TRANSIENT),
     /** The cache of decoded tables. */
     TABLES(Charge.TRANSIENT),
@@ -82,7 +82,7 @@ public final class MemoryBudget implements AutoCloseable {
   /** A budget within the heap. A tenth of that is left for fragmentation and buffers. */
   public MemoryBudget(SlabAllocator slabs) {
     this.slabs = slabs;
-    capacity = (Heap.capacity() - Math.min(BASE_BYTES, Heap.capacity() / 3)) / 10 * 9;
+    capacity = (Heap.capacity() - Math.min(BASE_BYTES, Heap.capacity() / 2)) / 10 * 9;
   }
 
   /** Tells {@link Heap} what this server holds, until {@link #close}. */
@@ -171,12 +171,23 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** The limit in force: maxmemory, or less when the heap is too small or others have filled it. */
   public long limit() {
-    long limit = configuredLimit();
-    return slabs.isStarved() ? Math.min(limit, slabs.reservedBytes() / 10 * 9) : limit;
+    return Math.min(configuredLimit(), heapLimit());
   }
 
   public boolean isWithinLimit() {
     return (slabs.activeBytes() < slabsSafe && !slabs.isStarved()) || charged() <= limit();
+  }
+
+  /** By how much the data exceeds what the heap can hold, whatever maxmemory is; else 0. */
+  public long heapExcess() {
+    if (slabs.activeBytes() < capacity / 10 * 9 && !slabs.isStarved()) {
+      return 0;
+    }
+    return Math.max(0, charged() - heapLimit());
+  }
+
+  private long heapLimit() {
+    return slabs.isStarved() ? Math.min(capacity, slabs.reservedBytes() / 10 * 9) : capacity;
   }
 
   /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */

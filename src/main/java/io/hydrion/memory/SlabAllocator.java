@@ -92,6 +92,7 @@ public final class SlabAllocator {
   private volatile long reservedBytes;
   private volatile long activeBytes;
   private volatile boolean isStarved;
+  private volatile boolean isLoading;
 
   public SlabAllocator() {
     this(Heap::tryBytes);
@@ -113,6 +114,11 @@ public final class SlabAllocator {
   /** Sets where slabs are allocated in advance; by default none is. */
   public synchronized void prepareOn(Executor executor) {
     background = executor;
+  }
+
+  /** While saved data is loaded, any span may use the heap's reserve: what was saved has to fit. */
+  public void setLoading(boolean value) {
+    isLoading = value;
   }
 
   /** Bytes of all slabs. */
@@ -175,7 +181,7 @@ public final class SlabAllocator {
     if (span == null && length <= SMALL_MAX) {
       isStarved = true;
     }
-    return span != null ? span : fromNewSlab(length, least, length <= SMALL_MAX);
+    return span != null ? span : fromNewSlab(length, least, length <= SMALL_MAX || isLoading);
   }
 
   private @Nullable Span fromNewSlab(int length, int slabBytes, boolean usesReserve) {

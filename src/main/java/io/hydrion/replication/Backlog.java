@@ -112,6 +112,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private boolean isClosed;
 
+  /** The longest record since the disk last caught up: none of it can spill while it is added. */
+  @GuardedBy("this")
+  private long burst;
+
   private final Supplier<BacklogSpill> newOverflow;
   private volatile long size;
   private volatile long limit = Long.MAX_VALUE;
@@ -157,6 +161,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   public void take(byte[] a, int off, int len, long offset) {
     synchronized (this) {
       assert end == offset - len;
+      burst = memory() - size > SPARE ? Math.max(burst, len) : len;
       for (int done = 0; done < len; ) {
         int at = (int) (end % BLOCK);
         int n = Math.min(len - done, BLOCK - at);
@@ -197,8 +202,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** Whether memory can take another block; otherwise the disk is not used, or too slow. */
   @GuardedBy("this")
   private boolean hasRoom() {
-    return Heap.hasRoomFor(BLOCK)
-        && (diskLimit == 0 || memory() - size <= Math.max(limit, 2L * SPARE + UNACKNOWLEDGED_MAX));
+    return !Heap.isExhausted()
+        && (diskLimit == 0
+            || memory() - size - burst <= Math.max(limit, 2L * SPARE + UNACKNOWLEDGED_MAX));
   }
 
   /** Whether blocks should move to disk: only when a reader is behind. */
@@ -213,7 +219,16 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private void giveUpSlow() {
     long allowed = diskLimit > 0 ? diskLimit : limit;
-    giveUp(end - Math.max(size, hasRoom() ? allowed : 0));
+    boolean hasRoom = hasRoom();
+    int before = positions.size();
+    giveUp(end - Math.max(size, hasRoom ? allowed : 0));
+    if (positions.size() < before) {
+      LOG.warn(
+          "A replica needs a full sync: {}.",
+          hasRoom
+              ? "it is more than " + allowed + " bytes behind"
+              : "the backlog has no room for what it lacks");
+    }
   }
 
   /** Drops the positions before an offset. */

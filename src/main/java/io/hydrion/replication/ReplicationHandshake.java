@@ -7,11 +7,11 @@ import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
 
 import io.hydrion.acl.Users;
-import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.text.ConfigText;
 import java.io.EOFException;
 import java.io.IOException;
 import java.util.Arrays;

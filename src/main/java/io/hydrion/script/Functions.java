@@ -125,6 +125,12 @@ public final class Functions {
     return state.codeBytes;
   }
 
+  /** The data that functions keep between calls, in bytes; an estimate. */
+  long keptBytes() {
+    LuaHost host = state.host;
+    return host == null ? 0 : host.lua().retainedBytes();
+  }
+
   /** The size of the function table and of the data that functions keep between calls, in bytes. */
   public long dataBytes() {
     LuaHost host = state.host;

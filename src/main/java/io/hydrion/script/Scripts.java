@@ -56,7 +56,7 @@ public final class Scripts {
     running = new RunningScripts(environment, timers);
     functions = new Functions(this, timers);
     environment.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
-    environment.budget().register(Part.LUA, memory::claimed);
+    environment.budget().register(Part.LUA, () -> memory.claimed() + functions.keptBytes());
   }
 
   /** The functions that FCALL runs. */

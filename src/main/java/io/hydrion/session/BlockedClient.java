@@ -46,4 +46,9 @@ public final class BlockedClient {
     this.timeoutReply = timeoutReply;
     this.order = order;
   }
+
+  /** The estimated size in bytes: the command, a copy of each key, and its place in a queue. */
+  public long memory() {
+    return 2L * command.memory() + (long) Session.NAME_BYTES * keys.size();
+  }
 }

@@ -38,6 +38,8 @@ public final class ClientMemory {
   /** What {@link Session#heldBytes} says of a client that counts no more. */
   private static final long GONE = -1;
 
+  private static final int LOGGED_NAME_MAX = 128;
+
   private record Holder(Session session, long bytes) {}
 
   private final Settings settings;
@@ -182,7 +184,7 @@ public final class ClientMemory {
           "Evicting client: id={} addr={} name={} tot-mem={}",
           session.id(),
           session.address(),
-          session.name(),
+          session.name().substring(0, Math.min(session.name().length(), LOGGED_NAME_MAX)),
           holder.bytes);
       session.cutOff();
       forget(session);

@@ -44,7 +44,7 @@ public final class Session {
    * The overhead of a watched key or a subscription besides its name: lists, maps and their
    * entries.
    */
-  private static final int NAME_BYTES = 200;
+  static final int NAME_BYTES = 200;
 
   /** The mode set by CLIENT REPLY. */
   enum ReplyMode {
@@ -558,9 +558,13 @@ public final class Session {
     return t == null ? 0 : t.memory();
   }
 
-  /** The memory of the client's watched keys and subscriptions, in bytes. */
+  /**
+   * The memory of the client's own names, watched and awaited keys, and subscriptions, in bytes.
+   */
   public long namesBytes() {
-    return namesBytes;
+    BlockedClient blocked = waiter;
+    long own = (long) name.length() + libraryName.length() + libraryVersion.length();
+    return namesBytes + own + (blocked == null ? 0 : blocked.memory());
   }
 
   /** Counts a watched key or a subscription that has been added or removed. */

@@ -846,7 +846,11 @@ public final class Partition {
     AggregateValue value = AggregateValue.of(fromPartition, from);
     OverflowBlocks built = new OverflowBlocks(this, to);
     built.build(this, value.parts.isOwn() ? newArena() : arena, value.rootBytes());
-    value.copyTo(built);
+    try {
+      value.copyTo(built);
+    } catch (StoreFullException full) { // nothing has changed, and the whole copy needs room
+      throw StoreFullException.beforeChanges(value.parts.bytes());
+    }
     try {
       int n = value.rootBytes();
       long fieldsAt = from.fieldsExpireAt();

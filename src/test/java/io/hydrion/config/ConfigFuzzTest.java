@@ -2,6 +2,7 @@ package io.hydrion.config;
 
 import com.code_intelligence.jazzer.api.FuzzedDataProvider;
 import com.code_intelligence.jazzer.junit.FuzzTest;
+import io.hydrion.util.text.ConfigText;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

@@ -39,6 +39,7 @@ class RedisDifferentialTest {
           "oom-score-adj",
           "oom-score-adj-values",
           "watchdog-period",
+          "activedefrag", // Debian's Redis is built without it
           "jemalloc-bg-thread",
           "maxclients",
           "maxmemory-samples",

@@ -155,4 +155,14 @@ class BacklogTest {
       assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(200L * block.length);
     }
   }
+
+  @Test
+  void recordThatIsLongerThanTheLimitOfMemory_dropsNoReplica() throws Exception {
+    backlog.limit(1);
+    backlog.diskLimit(Long.MAX_VALUE);
+    Backlog.Position position = backlog.open(0);
+    byte[] record = new byte[2 * (Backlog.SPARE + Backlog.UNACKNOWLEDGED_MAX)];
+    backlog.take(record, 0, record.length, record.length);
+    assertThat(position.isLost()).isFalse();
+  }
 }

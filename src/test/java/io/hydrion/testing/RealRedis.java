@@ -2,8 +2,8 @@ package io.hydrion.testing;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.hydrion.config.ConfigText;
 import io.hydrion.config.Settings;
+import io.hydrion.util.text.ConfigText;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.File;

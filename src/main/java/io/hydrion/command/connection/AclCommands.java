@@ -16,6 +16,7 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import java.io.IOException;
@@ -42,6 +43,9 @@ public final class AclCommands {
       "ERR This Redis instance is not configured to use an ACL file. You may want to specify users"
           + " via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a"
           + " Redis configuration file set) in order to store users in the Redis configuration.";
+
+  /** A user is not added to a heap with less room than this, in bytes. */
+  private static final int HEADROOM = 64 << 10;
 
   private static final String HELP =
       """
@@ -329,11 +333,15 @@ public final class AclCommands {
 
   private void set(Request request, RespWriter out) {
     redactNames(request);
+    if (!Heap.hasRoomFor(HEADROOM + 4L * request.byteCount())) {
+      out.error(Errors.OUT_OF_MEMORY);
+      return;
+    }
     List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
     String name = request.text(2);
     SharedState shared = sharedState.get();
     if (shared == null) {
-      out.okOr(users().set(name, rules));
+      replyOk(users().set(name, rules), out);
     } else {
       Offload.replyOk(request, out, () -> shared.setUser(name, rules));
     }
@@ -374,7 +382,7 @@ public final class AclCommands {
     } else if (shared != null) {
       Offload.replyOk(request, out, shared::loadUsers);
     } else {
-      out.okOr(users().load());
+      replyOk(users().load(), out);
     }
   }
 

@@ -114,7 +114,7 @@ final class GeoHits {
 
   private static void reserve(long bytes) {
     if (bytes > LARGE && !Heap.hasRoomFor(bytes)) {
-      throw new StoreFullException(bytes);
+      throw StoreFullException.beforeChanges(bytes);
     }
   }
 

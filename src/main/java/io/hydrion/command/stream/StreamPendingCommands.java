@@ -3,6 +3,7 @@ package io.hydrion.command.stream;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
@@ -120,6 +121,7 @@ public final class StreamPendingCommands {
   // ---- claiming
 
   private static void autoClaim(Request request, RespWriter out) {
+    MemoryCheck.forGrowth(request);
     Entry entry = request.key(1);
     request.db().read(entry);
     if (!request.isLong(4)) {
@@ -212,6 +214,7 @@ public final class StreamPendingCommands {
   }
 
   private static void claim(Request request, RespWriter out) {
+    MemoryCheck.forGrowth(request);
     Entry entry = request.key(1);
     request.db().read(entry);
     StreamValue stream = request.db().stream(entry);

@@ -14,8 +14,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +28,9 @@ public final class EventIndex {
    * flushed to a file when they reach a limit. Eight adjacent files of similar size are merged into
    * one, so there are at most seven files of each size. Each file has an in-memory filter that
    * rules out most lookups.
+   *
+   * The tombstone of a deleted stream is an entry without events, whose first version is the
+   * stream's next one at that time. So it takes memory only until its part is flushed.
    *
    * The whole index can be rebuilt from the events, which happens when a file is missing or
    * damaged.
@@ -64,8 +65,7 @@ public final class EventIndex {
   /** The last part; accessed only by the thread that adds events. */
   private MemoryIndex recent;
 
-  /** The deleted streams, each with its next version at the time of deletion. Thread-safe. */
-  private final Map<Digest, Long> deletions = new ConcurrentHashMap<>();
+  private volatile boolean hasTombstones;
 
   /**
    * Opens the existing files.
@@ -96,7 +96,7 @@ public final class EventIndex {
           && file.end() <= logEnd
           && (sharedSeed == null || sharedSeed.equals(file.seed()))) {
         found.add(file);
-        deletions.putAll(file.deletions());
+        hasTombstones = hasTombstones || file.hasTombstones();
         end = file.end();
         sharedSeed = file.seed();
       } else {
@@ -165,12 +165,12 @@ public final class EventIndex {
   }
 
   /** The first version of a stream that is not deleted. */
-  public long deletedBefore(Digest stream) {
-    return deletions.isEmpty() ? 0 : deletions.getOrDefault(stream, 0L);
+  public long deletedBefore(Digest stream) throws IOException {
+    return hasTombstones ? OpenFiles.read(() -> nextVersion(stream.ofTombstone())) : 0;
   }
 
   public boolean hasDeletions() {
-    return !deletions.isEmpty();
+    return hasTombstones;
   }
 
   /**
@@ -245,7 +245,7 @@ public final class EventIndex {
   /** Records that a stream was deleted. For the thread that adds events. */
   public void delete(Digest stream, long nextVersion) {
     recent.delete(stream, nextVersion);
-    deletions.put(stream, nextVersion);
+    hasTombstones = true;
   }
 
   /**
@@ -359,7 +359,6 @@ public final class EventIndex {
 
   /** The estimated size in memory, in bytes; for any thread. */
   public long memory() {
-    return parts.stream().mapToLong(IndexPart::memory).sum()
-        + (long) STREAM_BYTES * deletions.size();
+    return parts.stream().mapToLong(IndexPart::memory).sum();
   }
 }

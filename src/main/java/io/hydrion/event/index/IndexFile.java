@@ -7,18 +7,16 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable on-disk part of the index. Thread-safe. The filter, the fences and the deletions are
- * kept in memory; the fences let a lookup read a single page.
+ * An immutable on-disk part of the index. Thread-safe. The filter and the fences are kept in
+ * memory; the fences let a lookup read a single page.
  *
  * <pre>
  *   streams     digest 2 × u64, first version u64, count u32, count × position u32
  *   ids         {@link Digest#idHash} u64, position u32
- *   deletions   count u32; digest 2 × u64, version u64
+ *   tombstones  u32: whether any of the streams is one
  *   fences      of the streams, of the ids: count u32; hash u64, address u64
  *   filter      words u32; u64 each
  *   last page   {@link Footer}
@@ -37,10 +35,10 @@ final class IndexFile implements IndexPart {
    * @param end the position after the last
    * @param seed of all digests
    * @param ids the address of the ids; the streams begin at 0
-   * @param idsEnd the address after them, where the deletions are
+   * @param idsEnd the address after them, where the rest begins
    */
   record Footer(long first, long end, Digest seed, long ids, long idsEnd) {
-    private static final long MAGIC = 0x3158444e49445948L; // HYDINDX1
+    private static final long MAGIC = 0x3258444e49445948L; // HYDINDX2
     private static final byte[] PROBE = Bytes.of("Hydrion: long enough for every step of the hash");
 
     /** Tells whether hashes are still computed as when the file was written. */
@@ -74,7 +72,7 @@ final class IndexFile implements IndexPart {
   private final OpenFiles files;
   private final Path path;
   private final Footer footer;
-  private final Map<Digest, Long> deletions = new LinkedHashMap<>();
+  private final boolean hasTombstones;
   private final FencePointers streamFences;
   private final FencePointers idFences;
   private final BloomFilter filter;
@@ -84,10 +82,7 @@ final class IndexFile implements IndexPart {
     this.path = path;
     this.footer = footer;
     in.seek(footer.idsEnd);
-    int count = in.nextInt();
-    for (int i = 0; i < count; i++) {
-      deletions.put(new Digest(in.nextLong(), in.nextLong()), in.nextLong());
-    }
+    hasTombstones = in.nextInt() != 0;
     streamFences = FencePointers.read(in);
     idFences = FencePointers.read(in);
     long[] words = new long[in.nextInt()];
@@ -136,8 +131,8 @@ final class IndexFile implements IndexPart {
   }
 
   @Override
-  public Map<Digest, Long> deletions() {
-    return deletions;
+  public boolean hasTombstones() {
+    return hasTombstones;
   }
 
   // ---- looking up

@@ -2,7 +2,6 @@ package io.hydrion.event.index;
 
 import io.hydrion.event.segment.Digest;
 import java.io.IOException;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The index for the events in a range of positions. */
@@ -25,8 +24,8 @@ interface IndexPart {
   /** All ids, by their hashes in order. */
   IdCursor ids() throws IOException;
 
-  /** The deleted streams, each with its next version at its latest deletion. */
-  Map<Digest, Long> deletions();
+  /** Whether a stream was deleted in the range. */
+  boolean hasTombstones();
 
   /** The positions of a stream's events, whose versions are contiguous. */
   interface Versions {

@@ -7,9 +7,7 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Writes an {@link IndexFile} from consecutive parts. Not thread-safe. */
@@ -49,7 +47,7 @@ final class IndexWriter {
     long ids = out.address();
     FencePointers idFences = ids();
     long idsEnd = out.address();
-    deletions();
+    out.putInt(parts.stream().anyMatch(IndexPart::hasTombstones) ? 1 : 0);
     streamFences.write(out);
     idFences.write(out);
     out.putInt(filter.words.length);
@@ -80,7 +78,7 @@ final class IndexWriter {
       filter.add(least.high());
       out.putLong(least.high());
       out.putLong(least.low());
-      out.putLong(same.getFirst().firstVersion());
+      out.putLong((count == 0 ? same.getLast() : same.getFirst()).firstVersion());
       out.putInt(count);
       for (StreamCursor cursor : same) {
         for (int i = cursor.count(); i > 0; i--) {
@@ -137,16 +135,5 @@ final class IndexWriter {
       }
     }
     return fences;
-  }
-
-  private void deletions() throws IOException {
-    Map<Digest, Long> all = new LinkedHashMap<>();
-    parts.forEach(part -> all.putAll(part.deletions()));
-    out.putInt(all.size());
-    for (Map.Entry<Digest, Long> deletion : all.entrySet()) {
-      out.putLong(deletion.getKey().high());
-      out.putLong(deletion.getKey().low());
-      out.putLong(deletion.getValue());
-    }
   }
 }

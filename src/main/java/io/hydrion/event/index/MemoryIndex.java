@@ -3,7 +3,6 @@ package io.hydrion.event.index;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.segment.Digest;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -11,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The index of the newest events, in memory. One thread at a time changes it, while others read the
- * streams' positions; ids and deletions are read by others only when nobody changes it any more.
+ * streams' positions; ids are read by others only when nobody changes it any more.
  */
 public final class MemoryIndex implements IndexPart {
   /** A position and an ID, with the free room of their tables. */
@@ -21,7 +20,7 @@ public final class MemoryIndex implements IndexPart {
   private volatile long end;
   private final ConcurrentHashMap<Digest, Positions> streams;
   private final IdTable ids;
-  private final Map<Digest, Long> deletions = new LinkedHashMap<>();
+  private volatile boolean hasTombstones;
 
   /** A stream's events. The array grows before the count is increased. */
   private static final class Positions implements Versions {
@@ -112,7 +111,8 @@ public final class MemoryIndex implements IndexPart {
   }
 
   void delete(Digest stream, long nextVersion) {
-    deletions.put(stream, nextVersion);
+    hasTombstones = true;
+    streams.put(stream.ofTombstone(), new Positions(nextVersion));
   }
 
   /** Rolls back the newest event of a stream. */
@@ -138,8 +138,8 @@ public final class MemoryIndex implements IndexPart {
   // ---- reading all of it
 
   @Override
-  public Map<Digest, Long> deletions() {
-    return deletions;
+  public boolean hasTombstones() {
+    return hasTombstones;
   }
 
   @Override

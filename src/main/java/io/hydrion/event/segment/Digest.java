@@ -11,6 +11,7 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   public static final int SPARE_BITS = 18;
 
   private static final long SNAPSHOT = 0x9e3779b97f4a7c15L;
+  private static final long TOMBSTONE = 0xc2b2ae3d27d4eb4fL;
 
   public static Digest of(byte[] a, int off, int len, Digest seed) {
     return new Digest(
@@ -20,6 +21,11 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   /** The digest that identifies this stream's snapshots. */
   public Digest ofSnapshots() {
     return new Digest(high ^ SNAPSHOT, low);
+  }
+
+  /** The digest under which the index has this stream's tombstone. */
+  public Digest ofTombstone() {
+    return new Digest(high ^ TOMBSTONE, low);
   }
 
   /** The sort key for ids: the upper half, without the bits reserved for other data. */

@@ -441,7 +441,7 @@ final class Appender {
     return isSame ? new AppendResult(position, found.version(), true) : null;
   }
 
-  private long deletedBefore(Digest stream) {
+  private long deletedBefore(Digest stream) throws IOException {
     Long deletedNow = deletions.get(stream);
     return deletedNow != null ? deletedNow : index.deletedBefore(stream);
   }
@@ -458,7 +458,7 @@ final class Appender {
     }
   }
 
-  private void check(AppendRequest request, long nextVersion) {
+  private void check(AppendRequest request, long nextVersion) throws IOException {
     boolean exists = nextVersion > deletedBefore(request.stream);
     long current = exists ? nextVersion : 0;
     long expected = request.version;

@@ -87,7 +87,7 @@ final class EventReader {
     return new Page(events, next, false);
   }
 
-  private boolean isSeen(EventRecord record, boolean includesDeleted) {
+  private boolean isSeen(EventRecord record, boolean includesDeleted) throws IOException {
     return switch (record.kind()) {
       case EVENT -> includesDeleted || !isDeleted(record);
       case DELETION -> includesDeleted;
@@ -95,7 +95,7 @@ final class EventReader {
     };
   }
 
-  boolean isDeleted(EventRecord record) {
+  boolean isDeleted(EventRecord record) throws IOException {
     return index.hasDeletions()
         && record.version() < index.deletedBefore(record.stream(index.seed()));
   }

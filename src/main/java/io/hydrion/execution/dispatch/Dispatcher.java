@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  * read them. Thread-safe.
  */
 public final class Dispatcher {
-  /** How often a command runs again after it has found no memory. */
-  private static final int REPEATS_MAX = 3;
+  /** What a client keeps of fewer bytes is counted by the periodic check of all clients. */
+  private static final int COUNTED_FROM = 64 << 10;
 
   private final ServerContext environment;
   private final CommandExecutor execution;
@@ -116,6 +116,9 @@ public final class Dispatcher {
             sessions.replyPeakResetMs());
       }
       worker.end();
+      if (end - from > COUNTED_FROM) {
+        environment.clientMemory().update(session); // it may have kept some of that
+      }
       if (worker.stats().dirty != changes) {
         reclaimer.assist(worker, end - from);
       }
@@ -217,7 +220,7 @@ public final class Dispatcher {
         }
         case NO_MEMORY -> {
           // A command may need several such allocations at once.
-          if (++failures > REPEATS_MAX
+          if (++failures > CommandExecutor.REPEATS_MAX
               || !reclaimer.makeRoomOnHeap(
                   worker, failures * (worker.lackingBytes + Reclaimer.LARGE_BYTES))) {
             gate.reject(session, worker, passed, Errors.OUT_OF_MEMORY);

@@ -24,10 +24,11 @@ import io.hydrion.util.Scheduler;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps memory use within the budget, with Redis's eviction policies. Thread-safe; callers are not
- * in the middle of a command.
+ * in the middle of a command, but may be between those of a transaction or script.
  */
 public final class Eviction {
   /*
@@ -41,6 +42,9 @@ public final class Eviction {
 
   /** After this many attempts that found their shards locked, a worker waits for the lock. */
   private static final int ATTEMPTS_WITHOUT_WAITING = 16;
+
+  /** A worker that holds locks never waits for another; it gives up after this many attempts. */
+  private static final int NESTED_ATTEMPTS_MAX = 256;
 
   /** How many partitions are sampled for one eviction while the pool is nearly empty. */
   private static final int DRAWS_MAX = 16;
@@ -153,6 +157,27 @@ public final class Eviction {
     return evict(worker, bytes, true) && conditions.expiresKeys();
   }
 
+  /** Evicts this many bytes between two nested commands; the worker keeps its locks. */
+  void evictNested(Worker outer, long bytes) {
+    MaxmemoryPolicy policy = settings.get(MAXMEMORY_POLICY);
+    if (!isEnabled()) {
+      return;
+    }
+    Worker worker = execution.workers().take();
+    try {
+      worker.readClock();
+      outer.effects().begin();
+      for (long owed = bytes, freed = 0; owed > 0 && freed >= 0 && conditions.expiresKeys(); ) {
+        freed = evictOne(worker, policy, true, outer);
+        owed -= freed;
+      }
+    } finally {
+      outer.effects().endNested();
+      outer.changes().takeOver(worker.changes());
+      execution.workers().giveBack(worker);
+    }
+  }
+
   private boolean isNeeded() {
     return !isWithinLimit() && conditions.expiresKeys();
   }
@@ -170,7 +195,7 @@ public final class Eviction {
     for (int i = 1;
         freed >= 0 && (isForced ? owed > 0 && conditions.expiresKeys() : isNeeded());
         i++) {
-      freed = evictOne(worker, policy, isForced);
+      freed = evictOne(worker, policy, isForced, null);
       owed -= freed;
       if (i % EVICTIONS_PER_LOOK == 0 && owed <= 0 && isTimeUp(began)) {
         shrinkSoon();
@@ -198,10 +223,14 @@ public final class Eviction {
   }
 
   /** Evicts a key, unless that has become unnecessary; returns its size, or NOTHING_LEFT. */
-  private long evictOne(Worker worker, MaxmemoryPolicy policy, boolean isForced) {
+  private long evictOne(
+      Worker worker, MaxmemoryPolicy policy, boolean isForced, @Nullable Worker outer) {
     EvictionPool pool = worker.evictionPool();
     for (int attempt = 0; ; attempt++) {
-      boolean waits = attempt >= ATTEMPTS_WITHOUT_WAITING;
+      if (outer != null && attempt == NESTED_ATTEMPTS_MAX) {
+        return NOTHING_LEFT;
+      }
+      boolean waits = outer == null && attempt >= ATTEMPTS_WITHOUT_WAITING;
       boolean samples = pool.isSampleDue();
       for (int draws = 1; samples; draws++) {
         if (!pool.drawPartition(!policy.allKeys())) {
@@ -211,7 +240,7 @@ public final class Eviction {
         samples = pool.isLow() && !isRandom(policy) && draws < DRAWS_MAX;
       }
       Candidate best = pool.poll();
-      long freed = best == null ? TRY_AGAIN : remove(worker, best, policy, waits, isForced);
+      long freed = best == null ? TRY_AGAIN : remove(worker, best, policy, waits, isForced, outer);
       if (freed != TRY_AGAIN) {
         return freed;
       }
@@ -266,7 +295,12 @@ public final class Eviction {
 
   /** Evicts a candidate, if it still is one; returns its size, or TRY_AGAIN. */
   private long remove(
-      Worker worker, Candidate candidate, MaxmemoryPolicy policy, boolean waits, boolean isForced) {
+      Worker worker,
+      Candidate candidate,
+      MaxmemoryPolicy policy,
+      boolean waits,
+      boolean isForced,
+      @Nullable Worker outer) {
     Shard shard = keyspace.shardOfSlot(candidate.slot);
     if (!lock(worker, shard, waits)) {
       return TRY_AGAIN;
@@ -287,7 +321,10 @@ public final class Eviction {
         return 0;
       }
       long before = shard.memory();
-      Database db = worker.request().db();
+      // The deletion must follow what the outer command has done to the shard, in its record.
+      Worker logger =
+          outer != null && (outer.locks().held() >>> shard.index() & 1) != 0 ? outer : worker;
+      Database db = logger.request().db();
       int selected = db.index();
       db.select(candidate.database);
       db.noteEvicted(key);

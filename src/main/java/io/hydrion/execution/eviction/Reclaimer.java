@@ -3,6 +3,7 @@ package io.hydrion.execution.eviction;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 
+import io.hydrion.execution.DirectReclaim;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
@@ -27,7 +28,7 @@ import org.apache.logging.log4j.Logger;
  * writers assist when it falls behind, and a request that finds no room reclaims directly, as in
  * Linux. Thread-safe; callers are not in the middle of a command.
  */
-public final class Reclaimer {
+public final class Reclaimer implements DirectReclaim {
   private static final Logger LOG = LogManager.getLogger(Reclaimer.class);
 
   /** Requests above this size are checked for room before they run. */
@@ -190,6 +191,10 @@ public final class Reclaimer {
 
   /** Makes a client that has written this many bytes help, if that is needed. */
   public void assist(Worker worker, int bytes) {
+    long excess = budget.heapExcess();
+    if (excess > budget.capacity() / 32) { // a command has stored much more than it was sent
+      boolean unused = eviction.evictBytes(worker, excess);
+    }
     if (isOutOfSlabs() && (budget.isWithinLimit() || eviction.makeRoom(worker))) {
       boolean unused = makeRoom(worker, LARGE_BYTES, 0);
     }
@@ -216,7 +221,7 @@ public final class Reclaimer {
     return makeRoom(worker, bytes + bytes / 16, readers == 0 ? 0 : (1 + readers) * bytes);
   }
 
-  /** Makes room on the heap for a large array; false when there is none. */
+  @Override
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
     return makeRoom(worker, 0, bytes);
   }
@@ -253,6 +258,19 @@ public final class Reclaimer {
     }
     hasRefused = true;
     return false;
+  }
+
+  @Override
+  public void makeRoomNested(Worker worker, long bytes) {
+    long keys = environment.keyspace().memory();
+    long wanted = budget.heapExcess() + bytes;
+    if (wanted < keys - keys / 4) {
+      eviction.evictNested(worker, wanted + LARGE_BYTES);
+    }
+    if (bytes > 0 || budget.isOverdrawn() || slabs.isStarved()) {
+      defragmenter.request(Effort.URGENT);
+      runSteps(DIRECT_STEPS_MAX);
+    }
   }
 
   private long heapBytes(long spanBytes, long arrayBytes) {

@@ -10,7 +10,6 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
@@ -209,7 +208,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
       if (kept + (long) more > environment.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
           || wanted > Integer.MAX_VALUE - 128
-          || (wanted > KEPT_MAX && !Heap.hasRoomFor(COPIES * wanted))) {
+          || (wanted > KEPT_MAX && !execution.makeRoomOnHeap(worker, COPIES * wanted))) {
         throw new IOException("no room for a command of the primary");
       }
       buffer = BufferPool.take((int) wanted);

@@ -61,6 +61,7 @@ public final class DatasetLoader {
   /** Refuses commands until {@link #end}. */
   public void begin() {
     running = true;
+    environment.keyspace().slabs().setLoading(true);
     environment.conditions().restrict(ServerFlags.LOADING, true);
     environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, true);
   }
@@ -110,6 +111,7 @@ public final class DatasetLoader {
    */
   public void end(Runnable before) {
     running = false;
+    environment.keyspace().slabs().setLoading(false);
     environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, false);
     before.run();
     environment.conditions().restrict(ServerFlags.LOADING, false);

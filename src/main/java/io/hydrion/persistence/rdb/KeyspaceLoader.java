@@ -3,6 +3,7 @@ package io.hydrion.persistence.rdb;
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
 
 import io.hydrion.config.ConfigView;
+import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -15,6 +16,7 @@ import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -194,6 +196,13 @@ public final class KeyspaceLoader
     } else {
       value().string(value);
     }
+  }
+
+  @Override
+  public @Nullable ByteBuffer longString(int length) {
+    // A primary may send slowly, and clients that are served meanwhile would wait for the lock.
+    boolean isServing = firstDatabase > 0;
+    return isServing && Heap.hasRoomFor(4L * length) ? null : value().longString(length);
   }
 
   /** The destination of the current key's value; locks its shard on the first call. */

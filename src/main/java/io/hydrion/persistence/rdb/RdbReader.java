@@ -74,8 +74,9 @@ public final class RdbReader {
   private boolean readValue(int type) {
     return switch (type) {
       case RdbType.STRING -> {
-        in.string(first);
-        sink.string(first);
+        if (in.string(first, sink::longString)) {
+          sink.string(first);
+        }
         yield true;
       }
       case RdbType.LIST -> list() > 0;

@@ -18,6 +18,7 @@ import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
+import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** Builds a value that is being read in an entry without a record. */
@@ -73,6 +74,12 @@ public final class ValueBuilder implements ValueSink {
     boolean isNumber = n <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, value.offset(), n);
     owner.store(entry, ValueType.STRING, isNumber ? Encoding.INT : Encoding.RAW, n);
     System.arraycopy(a, value.offset(), entry.bytes(), entry.valueOffset(), n);
+  }
+
+  @Override
+  public ByteBuffer longString(int length) {
+    owner.store(entry, ValueType.STRING, Encoding.RAW, length);
+    return ByteBuffer.wrap(entry.bytes(), entry.valueOffset(), length).slice();
   }
 
   @Override

@@ -3,6 +3,8 @@ package io.hydrion.persistence.rdb;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Receives a value that is being read, piece by piece. Strings are valid only during the call. Any
@@ -13,6 +15,11 @@ public interface ValueSink {
   long UNSPECIFIED = -2;
 
   void string(RdbString value);
+
+  /** The place for a long string, to be filled by the caller; null: it wants {@link #string}. */
+  default @Nullable ByteBuffer longString(int length) {
+    return null;
+  }
 
   void listElement(RdbString element);
 

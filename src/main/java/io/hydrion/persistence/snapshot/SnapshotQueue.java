@@ -57,7 +57,7 @@ final class SnapshotQueue {
   /** A queue for a snapshot of this many bytes. */
   SnapshotQueue(long dataBytes) {
     for (int i = 0; i < CHUNKS; i++) {
-      byte[] large = dataBytes > 2L * CHUNKS * LARGE_CHUNK ? BufferPool.tryTake(LARGE_CHUNK) : null;
+      byte[] large = dataBytes > 8L * CHUNKS * LARGE_CHUNK ? BufferPool.tryTake(LARGE_CHUNK) : null;
       spare.add(new Chunk(large != null ? large : new byte[SMALL_CHUNK]));
     }
     last = spare.remove();

@@ -7,6 +7,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.ReplicaAckTracker;
@@ -286,6 +287,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       return null;
     }
     byte[] array = idle == null ? BufferPool.tryTake(size) : idle;
+    if (array == null
+        && size < SlabAllocator.SMALL_MAX
+        && backend.reclaimer().makeRoomOnHeap(loop.worker, SlabAllocator.SMALL_MAX)) {
+      array = BufferPool.tryTake(size); // short arrays are not checked in advance
+    }
     if (array == null || array.length < needed) {
       LOG.warn("Closing client {}: no room for its query buffer", session.address());
       session.cutOff();

@@ -1,5 +1,7 @@
 package io.hydrion.store.arena;
 
+import io.hydrion.memory.SlabAllocator;
+
 /** The heap has no room for what a command needs to store; nothing has changed. */
 public final class StoreFullException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -21,5 +23,13 @@ public final class StoreFullException extends RuntimeException {
   /** How many bytes could not be allocated; 0 when that is not the reason. */
   public long bytes() {
     return bytes;
+  }
+
+  /**
+   * For memory that a command needs before its first change. Like any large allocation, it makes
+   * the command run again once there is room.
+   */
+  public static StoreFullException beforeChanges(long bytes) {
+    return new StoreFullException(Math.max(bytes, SlabAllocator.SMALL_MAX + 1));
   }
 }

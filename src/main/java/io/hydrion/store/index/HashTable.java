@@ -510,16 +510,22 @@ public abstract class HashTable {
    */
   void resize(long ofHash, byte[] key, int off, int len, int payload) {
     int far = payload > NEAR_MAX ? parts.allocate(payload) : 0;
-    try {
-      makeRoom(ofHash, cellBytes(payload));
-    } catch (StoreFullException full) {
-      if (far != 0) {
-        parts.free(far, payload);
-      }
-      throw full;
-    }
     find(ofHash, key, off, len);
-    cut();
+    if (cellBytes(payload) <= cellBytes(payloadLength)) {
+      cut();
+      shrinkPage(cellBytes(payload));
+    } else {
+      try {
+        makeRoom(ofHash, cellBytes(payload));
+      } catch (StoreFullException full) {
+        if (far != 0) {
+          parts.free(far, payload);
+        }
+        throw full;
+      }
+      find(ofHash, key, off, len);
+      cut();
+    }
     put(ofHash, payload, far);
   }
 
@@ -763,15 +769,25 @@ public abstract class HashTable {
     }
     try {
       int cells = cells(chunk, base);
-      int data = dataBytes(chunk, base);
       if (levels > 0 && cells <= MERGED_CELLS_MAX / 2 && merge()) {
         return;
       }
-      int slots = roundSlots(cells + 1);
-      if (2 * (dataStart(slots) + data) < blockBytes(chunk, base)) {
+    } catch (StoreFullException full) { // they stay separate
+      return;
+    }
+    shrinkPage(0);
+  }
+
+  /** Moves the current page to a smaller block if it is half empty, leaving room for a cell. */
+  private void shrinkPage(int cellBytes) {
+    int cells = cells(chunk, base);
+    int data = dataBytes(chunk, base) + cellBytes;
+    int slots = roundSlots(cells + 1);
+    if (2 * (dataStart(slots) + data) < blockBytes(chunk, base)) {
+      try {
         rebuild(slots, dataFor(cells + 1, data));
+      } catch (StoreFullException full) { // it stays as it is
       }
-    } catch (StoreFullException full) { // it stays as it is
     }
   }
 

@@ -470,6 +470,9 @@ final class ListNodes {
     if (size <= old || (long) HEAD + used(node) - old + size <= bytesMax) {
       open(node, at, old, size);
       write(a, off, n);
+      if (size < old) {
+        shrink(node);
+      }
       return;
     }
     insert(a, off, n, true);
@@ -542,6 +545,7 @@ final class ListNodes {
     if (used(node) < bytesMax / 4) {
       mergeSmall(node);
     }
+    shrink(node);
     if (!forward) {
       return previous();
     }
@@ -550,6 +554,17 @@ final class ListNodes {
     }
     pointAt(node, at);
     return true;
+  }
+
+  /** Moves a node that is mostly empty to a smaller block. */
+  private void shrink(int sparse) {
+    int bytes = HEAD + used(sparse);
+    if (get(sparse, CAPACITY) > CAPACITY_MIN && bytes < get(sparse, CAPACITY) / 4) {
+      try {
+        rebuild(sparse, bytes + bytes / 2, HEAD + bytes / 4);
+      } catch (StoreFullException full) { // it stays as it is
+      }
+    }
   }
 
   /** Merges a node with a neighbor if both are small. */

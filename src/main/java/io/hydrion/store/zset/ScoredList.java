@@ -127,7 +127,7 @@ public final class ScoredList implements ScoredSource {
   private void growMembers() {
     int n = size * 2;
     if (n < 0 || !Heap.hasRoomFor((long) n * BYTES_A_MEMBER)) {
-      throw new StoreFullException(2L * size * BYTES_A_MEMBER);
+      throw StoreFullException.beforeChanges(2L * size * BYTES_A_MEMBER);
     }
     starts = Arrays.copyOf(starts, n + 1);
     scores = Arrays.copyOf(scores, n);
@@ -145,7 +145,7 @@ public final class ScoredList implements ScoredSource {
             ? null
             : Heap.tryBytes((int) Math.min(wanted, Arena.BLOCK_MAX));
     if (grown == null) {
-      throw new StoreFullException(wanted);
+      throw StoreFullException.beforeChanges(wanted);
     }
     System.arraycopy(text, 0, grown, 0, textLength);
     text = grown;

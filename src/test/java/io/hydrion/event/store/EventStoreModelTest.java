@@ -1,5 +1,9 @@
 package io.hydrion.event.store;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.event.Selection;
+import io.hydrion.event.SyncPolicy;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -35,5 +39,18 @@ class EventStoreModelTest {
         throw new AssertionError("seed " + seed + ", " + work, e);
       }
     }
+  }
+
+  @Test
+  void deletedStreams_takeLittleMemory_andStayDeleted() throws IOException {
+    TestStore test = TestStore.open();
+    int streams = 2000;
+    for (int i = 0; i < streams; i++) {
+      test.append("s" + i, "e" + i);
+      test.done(test.store.delete("s" + i, EventStore.ANY_VERSION));
+    }
+    assertThat(test.store.memory()).isLessThan(32L * streams);
+    test.kill(SyncPolicy.everyWrite());
+    assertThat(test.store.read(Selection.all(0), 10)).isEmpty();
   }
 }

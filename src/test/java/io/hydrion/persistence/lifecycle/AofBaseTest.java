@@ -6,10 +6,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
-import io.hydrion.config.ConfigText;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.ConfigText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.rdb.encoding;
 
+import java.nio.ByteBuffer;
+
 /**
  * The LZF compression format: literal runs, and references to earlier output. {@link LzfCompressor}
  * writes it.
@@ -18,14 +20,28 @@ final class Lzf {
    * @throws RdbFormatException when the input does not yield them
    */
   static void expand(byte[] in, int off, int len, byte[] out, int outLength) {
+    int unused = expand(in, off, len, ByteBuffer.wrap(out, 0, outLength), true);
+  }
+
+  /**
+   * Expands a piece of the input into a buffer, whose position is the length of the output so far.
+   *
+   * @param isLast whether the input ends here, and so must fill the buffer
+   * @return how many bytes at the piece's end have to begin the next piece
+   * @throws RdbFormatException when the input is invalid
+   */
+  static int expand(byte[] in, int off, int len, ByteBuffer to, boolean isLast) {
+    byte[] out = to.array();
+    int start = to.arrayOffset();
+    int outEnd = start + to.limit();
+    int o = start + to.position();
     int i = off;
     int end = off + len;
-    int o = 0;
-    while (i < end) {
+    while (i < (isLast ? end : end - LITERALS_MAX)) {
       int control = in[i++] & 0xff;
       if (control < LITERALS_MAX) {
         int n = control + 1;
-        check(n <= end - i && n <= outLength - o);
+        check(n <= end - i && n <= outEnd - o);
         System.arraycopy(in, i, out, o, n);
         i += n;
         o += n;
@@ -39,13 +55,15 @@ final class Lzf {
       n += 2;
       check(i < end);
       int from = o - ((control & 0x1f) << 8 | in[i++] & 0xff) - 1;
-      check(from >= 0 && n <= outLength - o);
+      check(from >= start && n <= outEnd - o);
       for (int k = 0; k < n; k++) { // byte by byte, since the ranges may overlap
         out[o + k] = out[from + k];
       }
       o += n;
     }
-    check(o == outLength);
+    check(!isLast || o == outEnd);
+    to.position(o - start);
+    return end - i;
   }
 
   private static void check(boolean holds) {

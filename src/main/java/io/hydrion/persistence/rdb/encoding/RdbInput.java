@@ -2,12 +2,14 @@ package io.hydrion.persistence.rdb.encoding;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +25,9 @@ public final class RdbInput {
    * original size as soon as the rest fits.
    */
   public static final int WINDOW = 256 * 1024;
+
+  /** A long string goes to its place in pieces of this length. */
+  private static final int PIECE = 64 * 1024;
 
   private static final int HELD_MAX = 2;
 
@@ -183,7 +188,7 @@ public final class RdbInput {
   private void grow(int n) {
     int from = keptFrom();
     long wanted = Math.min(2L * a.length, (long) at - from + n);
-    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
+    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
     if (larger == null) {
       throw new StoreFullException("no room on the heap for a string of over " + a.length);
     }
@@ -294,11 +299,29 @@ public final class RdbInput {
   }
 
   public void string(RdbString s) {
+    boolean unused = string(s, length -> null);
+  }
+
+  /**
+   * Reads a string. A long one of a file goes straight to its place, so that it is in memory once.
+   *
+   * @param place returns a buffer of the given length for that; null if it has none
+   * @return false when the string has gone there, and not into {@code s}
+   */
+  public boolean string(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
     long n = lengthOrEncoding();
     if (!isEncoded) {
-      int from = skip(n);
-      s.set(a, from, (int) n);
-      return;
+      ByteBuffer to = placeFor(n, n, place);
+      for (long left = n; to != null && left > 0; left -= PIECE) {
+        int piece = (int) Math.min(left, PIECE);
+        int from = skip(piece);
+        to.put(a, from, piece);
+      }
+      if (to == null) {
+        int from = skip(n);
+        s.set(a, from, (int) n);
+      }
+      return to == null;
     }
     switch ((int) n) {
       case INT8 -> s.set((byte) u8());
@@ -307,26 +330,54 @@ public final class RdbInput {
         s.set((short) Bytes.getShort(a, from));
       }
       case INT32 -> s.set(int32());
-      case LZF -> expand(s);
+      case LZF -> {
+        return expand(s, place);
+      }
       default -> throw new RdbFormatException("unknown string encoding " + n);
     }
+    return true;
   }
 
-  private void expand(RdbString s) {
+  private @Nullable ByteBuffer placeFor(
+      long stored, long length, IntFunction<@Nullable ByteBuffer> place) {
+    if (stored < 0 || stored > end - at + unfetched) {
+      throw tooShort();
+    }
+    return file != null && length > WINDOW && length <= Integer.MAX_VALUE - WINDOW
+        ? place.apply((int) length)
+        : null;
+  }
+
+  private boolean expand(RdbString s, IntFunction<@Nullable ByteBuffer> place) {
     long n = length();
     long expanded = length();
-    int from = skip(n);
+    if (n < 0 || n > end - at + unfetched) {
+      throw tooShort();
+    }
     if (expanded < 0 || expanded > n * Lzf.RATIO_MAX || expanded > Integer.MAX_VALUE - 64) {
       throw new RdbFormatException("invalid LZF compressed string");
     }
+    ByteBuffer to = placeFor(n, expanded, place);
+    if (to != null) {
+      for (long left = n; left > 0; ) {
+        int piece = (int) Math.min(left, PIECE);
+        int from = skip(piece);
+        int rest = Lzf.expand(a, from, piece, to, piece == left);
+        at -= rest;
+        left -= piece - rest;
+      }
+      return false;
+    }
+    int from = skip(n);
     byte[] out = s.room((int) expanded);
     if (out == null) {
-      out = Heap.tryBytes((int) expanded);
+      out = BufferPool.tryAllocate((int) expanded);
     }
     if (out == null) {
       throw new StoreFullException(expanded);
     }
     Lzf.expand(a, from, (int) n, out, (int) expanded);
     s.set(out, 0, (int) expanded);
+    return true;
   }
 }

@@ -1,11 +1,10 @@
-package io.hydrion.config;
+package io.hydrion.util.text;
 
-import io.hydrion.util.text.QuotedWords;
 import java.math.BigInteger;
 import java.util.OptionalLong;
 
 /** Parses numbers as the C library and Redis do, including on overflow. */
-final class CNumbers {
+public final class CNumbers {
   private static final BigInteger UNSIGNED_MAX = BigInteger.TWO.pow(64).subtract(BigInteger.ONE);
   private static final int DIGITS_MAX = 127;
 
@@ -18,9 +17,9 @@ final class CNumbers {
    * @param whole whether nothing follows the number (also true for an empty string: 0)
    * @param overflow whether {@code value} was clamped
    */
-  record Scanned(long value, boolean whole, boolean overflow) {}
+  public record Scanned(long value, boolean whole, boolean overflow) {}
 
-  static Scanned scanLong(String text, int radix) {
+  public static Scanned scanLong(String text, int radix) {
     int at = 0;
     while (at < text.length() && QuotedWords.isSpace(text.charAt(at))) {
       at++;
@@ -46,7 +45,7 @@ final class CNumbers {
   /**
    * A decimal integer in canonical form, as Redis prints it: no plus, no leading zeros, no spaces.
    */
-  static OptionalLong parseLong(String text) {
+  public static OptionalLong parseLong(String text) {
     int start = text.startsWith("-") ? 1 : 0;
     if (text.length() == start || text.length() > 20) {
       return OptionalLong.empty();
@@ -68,7 +67,7 @@ final class CNumbers {
    * zero; a number of more than 64 unsigned bits is clamped before it is multiplied by the unit,
    * modulo 2^64.
    */
-  static OptionalLong parseMemory(String text) {
+  public static OptionalLong parseMemory(String text) {
     int at = 0;
     while (at < text.length() && digit(text.charAt(at), 10) >= 0) {
       at++;
@@ -92,7 +91,7 @@ final class CNumbers {
   }
 
   /** Formats bytes in the largest unit of gb, mb and kb that divides them. */
-  static String formatMemory(long bytes) {
+  public static String formatMemory(long bytes) {
     if (bytes != 0 && bytes % (1L << 30) == 0) {
       return (bytes >> 30) + "gb";
     } else if (bytes != 0 && bytes % (1L << 20) == 0) {

@@ -1,8 +1,8 @@
-package io.hydrion.config;
+package io.hydrion.util.text;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.hydrion.config.CNumbers.Scanned;
+import io.hydrion.util.text.CNumbers.Scanned;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Random;

@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.util.text;
 
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;

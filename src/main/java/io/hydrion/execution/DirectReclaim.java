@@ -1,0 +1,19 @@
+package io.hydrion.execution;
+
+/** Frees memory on the thread that needs it, when the heap is the limit. */
+public interface DirectReclaim {
+  /**
+   * Makes room on the heap for a large array, between commands.
+   *
+   * @return false when there is none
+   */
+  boolean makeRoomOnHeap(Worker worker, long bytes);
+
+  /**
+   * Makes room between two commands of a transaction or script, which must not fail half-way. The
+   * worker keeps its locks.
+   *
+   * @param bytes how much the next command has failed to allocate; 0 if it has not run yet
+   */
+  void makeRoomNested(Worker worker, long bytes);
+}
