@@ -418,7 +418,7 @@ class FullCacheTest {
         "#!lua name=l\n"
             + "local t = {} redis.register_function('f', function() t[#t + 1] = ('x'):rep(100000)"
             + " .. #t end)");
-    for (int i = 0; i < 200; i++) {
+    for (int i = 0; i < 400; i++) {
       client.fcall("f", List.of(), List.of());
     }
     await().atMost(TIMEOUT).until(() -> info("used_memory") > 15 * MB);

@@ -1,6 +1,7 @@
 package io.hydrion.cli;
 
 import io.hydrion.config.Config;
+import io.hydrion.engine.ObjectTypes;
 import io.hydrion.persistence.rdb.IgnoredValue;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbFileSink;
@@ -12,7 +13,6 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.type.ValueDraft;
-import io.hydrion.store.type.ValueTypes;
 import io.hydrion.time.Clock;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.io.Disk;
@@ -110,7 +110,7 @@ public final class CheckRdb {
     private int database = -1;
     private String key = "";
     private boolean isInKey;
-    private final Keyspace scratch = new Keyspace(1, 1, SeededHash.newSeed(), ValueTypes.BUILT_IN);
+    private final Keyspace scratch = new Keyspace(1, 1, SeededHash.newSeed(), ObjectTypes.ALL);
     private ValueDraft draft = new ValueDraft(Config.defaults(), scratch);
     private String typeName = "";
     private long keys;

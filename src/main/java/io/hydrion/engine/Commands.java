@@ -152,7 +152,7 @@ public final class Commands {
             new ConfigCommands(engine.sources::reset, engine::cluster, engine::shared).table(),
             new InfoCommands(engine.sources).table(),
             new CommandLogCommands(engine.environment.observation()).table(),
-            new DiagnosticCommands(engine.sources, engine.tables).table(),
+            new DiagnosticCommands(engine.sources).table(),
             new HotKeysCommands(engine.environment.observation()).table(),
             new DebugCommands(
                     engine.environment, engine.persistence, engine.replication, engine.expiry)

@@ -64,7 +64,6 @@ import io.hydrion.session.PubSub;
 import io.hydrion.session.Sessions;
 import io.hydrion.session.Watches;
 import io.hydrion.store.Keyspace;
-import io.hydrion.store.type.ValueTypes;
 import io.hydrion.table.service.TableService;
 import io.hydrion.time.Clock;
 import io.hydrion.util.SeededHash;
@@ -217,7 +216,7 @@ public final class Engine implements AutoCloseable {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed = Long.getLong("hydrion.hash.seed", SeededHash.newSeed());
     Keyspace keyspace =
-        new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ValueTypes.BUILT_IN);
+        new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
     MemoryBudget budget = new MemoryBudget(keyspace.slabs());
     ServerFlags conditions = new ServerFlags(settings);
     SharedRandom shared = new SharedRandom(random);

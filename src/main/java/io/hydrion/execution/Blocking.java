@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.metrics.WorkerStats;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
 import io.hydrion.session.BlockedClients;
@@ -85,6 +86,10 @@ public final class Blocking {
             deadline,
             wait.timeoutReply(),
             order.getAndIncrement());
+    if (waiter.memory() > UNCOUNTED_MAX && environment.clientMemory().isEvictionBehind()) {
+      request.worker().out().error(Errors.OUT_OF_MEMORY);
+      return;
+    }
     session.setHalt(Session.Halt.BLOCKED);
     session.setWaiter(waiter);
     waiters.add(waiter);

@@ -22,6 +22,7 @@ import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.type.ValueDraft;
@@ -312,6 +313,20 @@ public final class Database implements AggregateValue.Owner {
   /** The partition that an entry's key belongs to. */
   public Partition partition(Entry entry) {
     return partition(index, entry);
+  }
+
+  /** Sets a key to an object, and notes the change. */
+  public void setObject(Entry entry, ObjectValue value, long expireAt) {
+    ValueType old = typeOf(entry);
+    wakeStreamReaders(entry);
+    int access = old == null ? usage.initial(worker.nowMillis()) : entry.access();
+    partition(entry).storeObject(entry, value, expireAt, access);
+    if (old == null) {
+      noteEvent(entry, KeyspaceEvents.NEW, "new");
+    } else if (old != ValueType.OBJECT) {
+      noteOverwritten(entry, old);
+    }
+    changedValue(entry);
   }
 
   // ---- collections
@@ -662,6 +677,7 @@ public final class Database implements AggregateValue.Owner {
       case HASH -> KeyspaceEvents.HASH;
       case STREAM -> KeyspaceEvents.STREAM;
       case ARRAY -> KeyspaceEvents.ARRAY;
+      case OBJECT -> KeyspaceEvents.MODULE;
     };
   }
 

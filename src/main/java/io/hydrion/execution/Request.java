@@ -283,14 +283,6 @@ public final class Request implements Arguments {
   }
 
   /**
-   * Whether this command may use an existing value as a string. Tables count only in a replay:
-   * their changes are logged as string commands.
-   */
-  public boolean isString(Entry entry) {
-    return entry.isString() && (!entry.isTable() || isReplaying());
-  }
-
-  /**
    * Begins to name an effect of the command, which is logged in place of the command itself. The
    * given number of arguments, including the name, must follow. May be called again for more.
    */

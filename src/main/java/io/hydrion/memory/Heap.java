@@ -100,7 +100,7 @@ public final class Heap {
     return !hasReserveFor(0);
   }
 
-  static boolean hasReserveFor(long bytes) {
+  public static boolean hasReserveFor(long bytes) {
     return fits(bytes - reserve());
   }
 

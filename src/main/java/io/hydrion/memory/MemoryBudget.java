@@ -19,7 +19,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** What holds memory. */
   public enum Part {
-    /** Keys, values and their index. */
+    /** Keys, their index, and values, including tables. */
     KEYS(Charge.RESIDENT),
     /** The code of scripts and functions. */
     SCRIPTS(Charge.RESIDENT),
@@ -33,8 +33,7 @@ public final class MemoryBudget implements AutoCloseable {
     HTTP(Charge.TRANSIENT),
     /** The data of running scripts, and what functions keep between calls. */
     LUA(Charge.TRANSIENT),
-    /** The cache of decoded tables. */
-    TABLES(Charge.TRANSIENT),
+
     /** Running queries and open cursors. */
     QUERIES(Charge.TRANSIENT),
     /** The backlog beyond repl-backlog-size, which slow replicas still need. */
@@ -175,19 +174,25 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   public boolean isWithinLimit() {
-    return (slabs.activeBytes() < slabsSafe && !slabs.isStarved()) || charged() <= limit();
+    return (storeBytes() < slabsSafe && !slabs.isStarved()) || charged() <= limit();
   }
 
   /** By how much the data exceeds what the heap can hold, whatever maxmemory is; else 0. */
   public long heapExcess() {
-    if (slabs.activeBytes() < capacity / 10 * 9 && !slabs.isStarved()) {
+    if (storeBytes() < capacity / 10 * 9 && !slabs.isStarved()) {
       return 0;
     }
     return Math.max(0, charged() - heapLimit());
   }
 
+  private long storeBytes() {
+    return slabs.activeBytes() + slabs.objectBytes();
+  }
+
   private long heapLimit() {
-    return slabs.isStarved() ? Math.min(capacity, slabs.reservedBytes() / 10 * 9) : capacity;
+    return slabs.isStarved()
+        ? Math.min(capacity, (slabs.reservedBytes() + slabs.objectBytes()) / 10 * 9)
+        : capacity;
   }
 
   /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */
@@ -203,7 +208,7 @@ public final class MemoryBudget implements AutoCloseable {
   public long allowance(Part part) {
     long heap = Heap.capacity();
     long others = sampledTransient - (part.isExact() ? 0 : bytes(part));
-    long left = heap - slabs.activeBytes() - sampledResident - others;
+    long left = heap - storeBytes() - sampledResident - others;
     return Math.min(Math.max(left, heap / 8), allowanceMax());
   }
 
@@ -215,7 +220,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** Without clients, most of whose buffers are off the heap, and Lua, which counts garbage too. */
   private long heldOnHeap() {
-    long besides = bytes(Part.SCRIPTS) + bytes(Part.TABLES) + bytes(Part.REPLICAS);
+    long besides = bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS);
     return slabs.reservedBytes() + sampledResident + besides;
   }
 }

@@ -9,6 +9,7 @@ import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -91,6 +92,7 @@ public final class SlabAllocator {
   private long spanBytes;
   private volatile long reservedBytes;
   private volatile long activeBytes;
+  private final AtomicLong objectBytes = new AtomicLong();
   private volatile boolean isStarved;
   private volatile boolean isLoading;
 
@@ -129,6 +131,15 @@ public final class SlabAllocator {
   /** Bytes of the slabs that are not empty. */
   public long activeBytes() {
     return activeBytes;
+  }
+
+  /** Bytes of the values that are Java objects: they take the heap that slabs could have. */
+  public long objectBytes() {
+    return objectBytes.get();
+  }
+
+  public void addObjectBytes(long delta) {
+    objectBytes.addAndGet(delta);
   }
 
   /** Bytes of the spans in use. */

@@ -8,6 +8,9 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -49,6 +52,9 @@ public final class ClientMemory {
 
   /** The part of the total that clients of the HTTP port hold. */
   private final AtomicLong http = new AtomicLong();
+
+  /** Evicted clients whose keys are still awaited, until their event loops close them. */
+  private final Set<Session> closing = ConcurrentHashMap.newKeySet();
 
   private final AtomicLong evicted = new AtomicLong();
 
@@ -103,8 +109,20 @@ public final class ClientMemory {
     }
   }
 
+  /** Whether evicted clients hold so much that no other should block on many keys yet. */
+  public boolean isEvictionBehind() {
+    long bytes =
+        closing.stream()
+            .map(Session::waiter)
+            .filter(Objects::nonNull)
+            .mapToLong(BlockedClient::memory)
+            .sum();
+    return bytes > bound() / 8;
+  }
+
   /** Recomputes what all clients hold. */
   public void updateAll() {
+    closing.removeIf(session -> session.waiter() == null);
     sessions.all().forEach(this::count);
     if (total.get() > limit()) {
       makeRoom();
@@ -187,6 +205,9 @@ public final class ClientMemory {
           session.name().substring(0, Math.min(session.name().length(), LOGGED_NAME_MAX)),
           holder.bytes);
       session.cutOff();
+      if (session.waiter() != null) {
+        closing.add(session);
+      }
       forget(session);
       evicted.incrementAndGet();
       session.outlet().close(false);

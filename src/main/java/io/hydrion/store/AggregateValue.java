@@ -4,14 +4,14 @@ import io.hydrion.config.ConfigView;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.StoreFullException;
-import org.jspecify.annotations.Nullable;
+import io.hydrion.store.object.Value;
 
 /**
  * A value with several elements. A flyweight: {@link #open} points it at an entry, whose value it
  * reads and changes; an entry without a record is an empty value, and gets a record with its first
  * element. Valid until the partition is changed in another way or its lock is released.
  */
-public abstract class AggregateValue {
+public abstract class AggregateValue implements Value {
   /** Creates records for values. */
   public interface Owner {
     /**
@@ -57,11 +57,6 @@ public abstract class AggregateValue {
     AggregateValue value = partition.types().create(NO_OWNER, partition, entry);
     value.open(partition, entry);
     return value;
-  }
-
-  /** As above; null for a string. */
-  public static @Nullable AggregateValue orNull(Partition partition, Entry entry) {
-    return entry.isString() ? null : of(partition, entry);
   }
 
   /** The value of a copied record, whose blocks are in an arena that does not change. */
@@ -194,10 +189,5 @@ public abstract class AggregateValue {
     } else {
       freeParts();
     }
-  }
-
-  /** Creates the flyweight for the type of an entry's value. */
-  public interface Factory {
-    AggregateValue create(Owner owner, Partition partition, Entry entry);
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.store;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.store.arena.ArenaImage;
+import io.hydrion.store.object.Value;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
@@ -19,7 +20,7 @@ public final class BeforeImage {
   private byte[] record;
   private final long bytes;
   private @Nullable ArenaImage blocks;
-  private @Nullable AggregateValue value;
+  private @Nullable Value value;
   private boolean isClosed;
 
   private BeforeImage(int database, Partition partition, Entry of, int bytes, byte[] record) {
@@ -29,6 +30,7 @@ public final class BeforeImage {
     key = of.copyKey();
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
     e.load(record, 0, of.element());
+    value = of.isObject() ? partition.object(of).capture() : null;
     this.bytes = bytes + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
@@ -101,8 +103,8 @@ public final class BeforeImage {
     return e;
   }
 
-  /** The elements; null for a string. */
-  public @Nullable AggregateValue value() {
+  /** The value; null for a string. */
+  public @Nullable Value value() {
     return value;
   }
 

@@ -15,7 +15,9 @@ public enum Encoding {
   /** The sorted elements of a set of integers, each in the same number of bytes. */
   INTEGERS(4),
   /** A root that refers to blocks outside the record ({@link OverflowBlocks}). */
-  LINKED(5);
+  LINKED(5),
+  /** An object's handle of 4 bytes, then the name of its type. */
+  HANDLE(6);
 
   private static final Encoding[] BY_ID = new Encoding[16];
 

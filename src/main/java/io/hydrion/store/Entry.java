@@ -4,7 +4,6 @@ import io.hydrion.store.arena.Arena;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
-import io.hydrion.util.TableHeader;
 
 /**
  * A key, and where its record is: a flyweight that is pointed at a key with {@link #key} and at its
@@ -138,14 +137,19 @@ public final class Entry {
     return (header & 0xf) == ValueType.STRING.id();
   }
 
-  /** Whether the value is a table. Tables are stored as strings. */
-  public boolean isTable() {
-    return isString() && TableHeader.matches(bytes(), valueOffset(), valueLength);
+  public boolean isObject() {
+    return (header & 0xf) == ValueType.OBJECT.id();
+  }
+
+  int handle() {
+    return Bytes.getInt(chunk, valueOffset);
   }
 
   /** The type as clients see it. */
   public String typeName() {
-    return isTable() ? "table" : type().text();
+    return isObject()
+        ? Bytes.string(chunk, valueOffset + Integer.BYTES, valueLength - Integer.BYTES)
+        : type().text();
   }
 
   public Encoding encoding() {

@@ -37,13 +37,13 @@ public final class Keyspace {
    * @param shardCount a power of two, at most {@value #SHARDS_MAX}
    * @param seed the secret of the key hash
    */
-  public Keyspace(int shardCount, int databases, long seed, AggregateValue.Factory types) {
+  public Keyspace(int shardCount, int databases, long seed, TypeRegistry types) {
     this(shardCount, databases, seed, types, new SlabAllocator());
   }
 
   /** As above, with the memory of the caller's allocator. */
   public Keyspace(
-      int shardCount, int databases, long seed, AggregateValue.Factory types, SlabAllocator slabs) {
+      int shardCount, int databases, long seed, TypeRegistry types, SlabAllocator slabs) {
     if (Integer.bitCount(shardCount) != 1 || shardCount > SHARDS_MAX) {
       throw new IllegalArgumentException("shards: " + shardCount);
     }
@@ -343,5 +343,9 @@ public final class Keyspace {
   /** Reads, without a lock, what lookups of elements will read in the index of a linked value. */
   public interface ElementPrefetcher {
     int prefetch(Arena arena, int root, long[] hashes, int from, int to, long[] places);
+  }
+
+  public TypeRegistry types() {
+    return shards[0].types();
   }
 }

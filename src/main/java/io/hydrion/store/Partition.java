@@ -6,11 +6,17 @@ import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DedicatedArenas;
 import io.hydrion.store.arena.DefragStep;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
+import io.hydrion.store.object.Value;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
@@ -49,6 +55,8 @@ public final class Partition {
 
   private final DedicatedArenas ownArenas = new DedicatedArenas();
 
+  private final ObjectTable objects;
+
   private final KeyIndex keys;
 
   /** The keys with an expiry. */
@@ -77,6 +85,7 @@ public final class Partition {
     this.seed = seed;
     slotMask = slots - 1;
     arena = new Arena(shard.slabs(), shard::addMemory);
+    objects = new ObjectTable(shard.slabs(), shard::addMemory);
     keys = new KeyIndex(arena, slots);
     expiries = new ExpiryIndex(slots);
     fieldExpiries = new ExpiryIndex(slots);
@@ -120,7 +129,7 @@ public final class Partition {
    * most 24 bytes per slot), are not counted, since evictions would not free them.
    */
   public long memory() {
-    return arena.usedBytes() + ownArenas.sum(Arena::usedBytes);
+    return arena.usedBytes() + ownArenas.sum(Arena::usedBytes) + objects.bytes();
   }
 
   /** Bytes that the arena has taken from the slabs, whether in use or not. */
@@ -134,7 +143,7 @@ public final class Partition {
     return seed;
   }
 
-  AggregateValue.Factory types() {
+  public TypeRegistry types() {
     return shard.types();
   }
 
@@ -165,7 +174,76 @@ public final class Partition {
 
   /** Frees everything that an entry's value has outside its record. */
   private void releaseParts(Entry entry) {
-    AggregateValue.of(this, entry).release();
+    if (!entry.isObject()) {
+      AggregateValue.of(this, entry).release();
+    } else if (entry.handle() != ObjectTable.NONE) {
+      objects.remove(entry.handle()).free();
+    }
+  }
+
+  /** The value of a record; null for a string. */
+  public @Nullable Value valueOf(Entry entry) {
+    if (entry.isObject()) {
+      return object(entry);
+    }
+    return entry.isString() ? null : AggregateValue.of(this, entry);
+  }
+
+  /** The value of a record that {@linkplain Entry#isObject is an object}. */
+  public ObjectValue object(Entry entry) {
+    return objects.get(entry.handle());
+  }
+
+  /** As {@link #store}, for an object; storing a key's own object again counts its new size. */
+  public void storeObject(Entry entry, ObjectValue value, long expireAt, int access) {
+    if (entry.exists() && entry.isObject() && object(entry) == value) {
+      setExpiry(entry, expireAt);
+      takeObject(entry);
+    } else {
+      byte[] name = Bytes.of(value.type().name());
+      store(
+          entry,
+          ValueType.OBJECT,
+          Encoding.HANDLE,
+          Integer.BYTES + name.length,
+          expireAt,
+          access,
+          false);
+      System.arraycopy(name, 0, entry.chunk, entry.valueOffset + Integer.BYTES, name.length);
+    }
+    Bytes.putInt(entry.chunk, entry.valueOffset, objects.add(value));
+  }
+
+  /** Replaces strings by the objects that {@link ObjectType.Loader#upgrade} finds in them. */
+  public void upgradeStrings() {
+    Entry entry = new Entry();
+    for (ObjectType type : types().objectTypes()) {
+      for (int slot = shard.firstSlot(); slot <= shard.firstSlot() + slotMask; slot++) {
+        Map<ByteKey, ObjectValue> found = new HashMap<>();
+        forEach(
+            slot,
+            entry,
+            each -> {
+              ObjectValue value =
+                  each.isString()
+                      ? type.loader().upgrade(each.chunk, each.valueOffset, each.valueLength)
+                      : null;
+              if (value != null) {
+                found.put(new ByteKey(each.copyKey()), value);
+              }
+            });
+        found.forEach(
+            (key, value) -> {
+              find(entry.key(key.bytes(), 0, key.bytes().length, seed));
+              storeObject(entry, value, entry.expireAt(), entry.access());
+            });
+      }
+    }
+  }
+
+  private void takeObject(Entry entry) {
+    objects.remove(entry.handle());
+    Bytes.putInt(entry.chunk, entry.valueOffset, ObjectTable.NONE);
   }
 
   /** Bytes of the index tables. */
@@ -184,6 +262,7 @@ public final class Partition {
         + keys.shareBytes(local)
         + (entry.hasExpiry() ? expiries.shareBytes(local) : 0)
         + (entry.hasFieldExpiry() ? fieldExpiries.shareBytes(local) : 0)
+        + (entry.isObject() ? objects.bytes(entry.handle()) : 0)
         + (entry.isLinked() ? AggregateValue.of(this, entry).parts.bytes() : 0);
   }
 
@@ -334,7 +413,7 @@ public final class Partition {
       return;
     }
     int oldBytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
-    boolean releases = !keep && entry.isLinked();
+    boolean releases = !keep && (entry.isLinked() || entry.isObject());
     if (entry.flags() == flags && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)) {
       if (releases) {
         releaseParts(entry);
@@ -519,6 +598,9 @@ public final class Partition {
 
   /** Whether encoding an entry's record takes so long that it should be done without the lock. */
   public boolean isLarge(Entry entry) {
+    if (entry.isObject()) {
+      return objects.bytes(entry.handle()) >= LARGE;
+    }
     if (!entry.isLinked()) {
       return entry.isString() && entry.valueLength >= LARGE;
     }
@@ -534,7 +616,7 @@ public final class Partition {
     int local = entry.slot & slotMask;
     assert keys.at(local, entry.position) == entry.element();
     sizes.change(entry.type(), SizeHistogram.sizeOf(this, entry), SizeHistogram.NONE);
-    if (entry.isLinked()) {
+    if (entry.isLinked() || entry.isObject()) {
       releaseParts(entry);
     }
     removeDeadlines(entry.slot, entry.element(), entry.hasExpiry(), entry.hasFieldExpiry());
@@ -561,6 +643,7 @@ public final class Partition {
    */
   void drop() {
     isDropped = true;
+    objects.drop();
     arena.moveTo(bytes -> {});
     ownArenas.forEach(own -> own.moveTo(bytes -> {}));
   }
@@ -571,6 +654,7 @@ public final class Partition {
 
   /** Frees all memory of a dropped partition. */
   void free() {
+    objects.clear();
     arena.clear();
     ownArenas.forEach(Arena::clear);
   }
@@ -830,6 +914,11 @@ public final class Partition {
    * bits. The record may be in another partition, whose lock is then held too.
    */
   public void storeCopy(Entry to, Partition fromPartition, Entry from, int access) {
+    if (from.isObject()) {
+      storeObject(to, fromPartition.object(from).copy(), from.expireAt(), access);
+      to.setAccess(access);
+      return;
+    }
     if (!from.isLinked()) {
       byte[] value = from.chunk;
       int offset = from.valueOffset;
@@ -870,6 +959,12 @@ public final class Partition {
    */
   public void storeMoved(Entry to, Partition fromPartition, Entry from) {
     fromPartition.beforeChange(from);
+    if (from.isObject()) {
+      storeObject(to, fromPartition.object(from), from.expireAt(), from.access());
+      to.setAccess(from.access());
+      fromPartition.takeObject(from);
+      return;
+    }
     if (!from.isLinked()
         || (fromPartition != this && fromPartition.arenaOf(from) == fromPartition.arena)) {
       storeCopy(to, fromPartition, from, from.access());

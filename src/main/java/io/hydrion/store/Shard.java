@@ -35,7 +35,7 @@ public final class Shard extends ShardLock {
       new SnapshotListener[Keyspace.SNAPSHOTS_MAX];
 
   private final transient SlabAllocator slabs;
-  private final transient AggregateValue.Factory types;
+  private final transient TypeRegistry types;
 
   /** A dropped partition, and the bits of the snapshots that may still read it. */
   private record Dropped(Partition partition, int readers) {}
@@ -43,12 +43,7 @@ public final class Shard extends ShardLock {
   private final transient List<Dropped> dropped = new ArrayList<>();
 
   public Shard(
-      int index,
-      int shards,
-      int databases,
-      long seed,
-      AggregateValue.Factory types,
-      SlabAllocator slabs) {
+      int index, int shards, int databases, long seed, TypeRegistry types, SlabAllocator slabs) {
     this.types = types;
     this.slabs = slabs;
     this.seed = seed;
@@ -109,7 +104,7 @@ public final class Shard extends ShardLock {
     }
   }
 
-  AggregateValue.Factory types() {
+  TypeRegistry types() {
     return types;
   }
 

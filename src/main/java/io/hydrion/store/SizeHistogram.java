@@ -27,6 +27,7 @@ final class SizeHistogram {
       case LINKED, INTEGERS -> AggregateValue.of(partition, entry).size();
       case PACKED -> Bytes.getShort(entry.chunk, entry.valueOffset);
 
+      case HANDLE -> NONE;
       case RAW, INT, EDITED -> entry.valueLength;
     };
   }

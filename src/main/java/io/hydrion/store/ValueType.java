@@ -8,7 +8,9 @@ public enum ValueType {
   SORTED_SET(4, "zset"),
   HASH(5, "hash"),
   STREAM(6, "stream"),
-  ARRAY(7, "array");
+  ARRAY(7, "array"),
+  /** An {@link ObjectValue}, whose own type has the name. */
+  OBJECT(8, "module");
 
   private static final ValueType[] BY_ID = new ValueType[16];
 

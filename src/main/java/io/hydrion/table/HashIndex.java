@@ -21,6 +21,7 @@ final class HashIndex {
   private static final int PARTS = 64;
 
   private static final int FIRST = 4;
+  private static final int PART_BYTES = 96;
 
   private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
   private final @Nullable Part[] parts = new @Nullable Part[PARTS];
@@ -125,7 +126,7 @@ final class HashIndex {
   long memoryBytes() {
     long bytes = 0;
     for (Part part : parts) {
-      bytes += part == null ? 0 : 8L * part.rows.length + 12L * part.hashes.length;
+      bytes += part == null ? 4 : PART_BYTES + 8L * part.rows.length + 12L * part.hashes.length;
     }
     return bytes;
   }

@@ -1,10 +1,12 @@
 package io.hydrion.table;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.encoding.OpenSegment;
 import io.hydrion.table.encoding.Segment;
@@ -35,6 +37,14 @@ public final class TableVersion {
 
   /** Insertions of fewer rows take much more room than their rows need. */
   private static final int FEW = 256;
+
+  /** An estimate for the objects around the values of one column in one group. */
+  private static final int SEGMENT_BYTES = 160;
+
+  private static final int UNCHECKED_MAX = 1 << 20;
+
+  /** The most that a row takes in an index that has just grown, in bytes. */
+  private static final int INDEXED_ROW_BYTES = 40;
 
   private final Schema schema;
   private final List<RowGroup> closed;
@@ -125,6 +135,11 @@ public final class TableVersion {
     return snapshot;
   }
 
+  /** The number that the next row will get. */
+  public long nextRow() {
+    return rows;
+  }
+
   /** The ids of the columns that have an index. */
   public Set<Integer> indexed() {
     return indexes.keySet();
@@ -169,11 +184,12 @@ public final class TableVersion {
     return snapshot.only(found);
   }
 
-  /** The memory used by the column and index arrays. */
+  /** The memory of the rows and indexes, in bytes. */
   public long memoryBytes() {
-    long bytes = 0;
+    long overhead = (long) SEGMENT_BYTES * (schema.columns().size() + 1);
+    long bytes = 2 * overhead;
     for (RowGroup group : snapshot.groups()) {
-      bytes += group.memoryBytes();
+      bytes += overhead + group.memoryBytes();
     }
     for (HashIndex index : indexes.values()) {
       bytes += index.memoryBytes();
@@ -220,6 +236,7 @@ public final class TableVersion {
     private final Map<Integer, HashIndex> indexes;
     private boolean isPinned;
     private long loose;
+    private long reserved;
 
     private Successor(Schema schema) {
       this.schema = schema;
@@ -305,6 +322,7 @@ public final class TableVersion {
         Scratch.Mark mark = scratch.mark();
         int n = Math.min(Scratch.ROWS, group.size() - from);
         int skipped = Math.max(0, first - from);
+        reserve((long) INDEXED_ROW_BYTES * (n - skipped));
         Vector values = group.read(column, from, n, scratch);
         synchronized (index) {
           index.add(values, skipped, n - skipped, group.firstRow() + from + skipped, row -> true);
@@ -321,14 +339,8 @@ public final class TableVersion {
     public void insert(int size, List<Segment> segments) {
       loose += size < FEW ? size : 0;
       if (size >= SMALL) {
-        close();
         List<Integer> ids = schema.columns().stream().map(Column::id).toList();
-        RowGroup group =
-            new RowGroup(
-                tail.first, size, schema.version(), ids, segments, RowGroup.NONE_DELETED, size);
-        closed.add(group);
-        indexes.forEach((id, index) -> add(group, 0, id, index));
-        tail = new Tail(schema, group.firstRow() + size);
+        append(new RowGroup(0, size, schema.version(), ids, segments, RowGroup.NONE_DELETED, size));
         return;
       }
       if (tail.size() + size > RowGroup.ROWS) {
@@ -339,13 +351,53 @@ public final class TableVersion {
         int n = Math.min(Scratch.ROWS, size - from);
         for (int i = 0; i < segments.size(); i++) {
           Scratch.Mark mark = scratch.mark();
-          tail.columns.get(i).append(segments.get(i).read(from, n, scratch));
+          Vector values = segments.get(i).read(from, n, scratch);
+          reserve(2 * plainBytes(values));
+          tail.columns.get(i).append(values);
           scratch.release(mark);
         }
       }
       if (!indexes.isEmpty()) {
         RowGroup view = tail.view(schema);
         indexes.forEach((id, index) -> add(view, before, id, index));
+      }
+    }
+
+    private static long plainBytes(Vector values) {
+      long bytes = (long) Long.BYTES * values.size();
+      for (int i = 0; i < values.size() && values.type().storage() == Type.Storage.BYTES; i++) {
+        bytes += values.isNull(i) ? 0 : values.pool().length(values.entry(i));
+      }
+      return bytes;
+    }
+
+    /** Adds an encoded group, whose rows get the next numbers. */
+    public void append(RowGroup rows) {
+      close();
+      RowGroup group = rows.withFirstRow(tail.first);
+      reserve(group.memoryBytes());
+      closed.add(group);
+      indexes.forEach((id, index) -> add(group, 0, id, index));
+      tail = new Tail(schema, group.firstRow() + group.size());
+    }
+
+    /** Leaves out the numbers of rows that have been deleted. */
+    public void skipTo(long row) {
+      TableException.checkFormat(
+          row >= rows() && row < Long.MAX_VALUE / 2, "rows are out of order");
+      close();
+      tail = new Tail(schema, row);
+    }
+
+    /** A few encoded bytes can stand for many rows or long strings, so the heap is asked first. */
+    private void reserve(long bytes) {
+      reserved += bytes;
+      if (reserved >= UNCHECKED_MAX) {
+        if (!Heap.hasReserveFor(reserved)) {
+          throw new TableException(
+              TableException.Reason.MEMORY, "no room on the heap for the table");
+        }
+        reserved = 0;
       }
     }
 

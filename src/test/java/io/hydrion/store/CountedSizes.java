@@ -32,7 +32,7 @@ public final class CountedSizes {
           slot,
           entry,
           e -> {
-            AggregateValue value = AggregateValue.orNull(partition, e);
+            AggregateValue value = (AggregateValue) partition.valueOf(e);
             long size = value == null ? e.valueLength() : value.size();
             int bin = size == 0 ? 0 : 1 + (int) (Math.log(size) / Math.log(2) + 1e-9);
             into[e.type().ordinal()][bin]++;

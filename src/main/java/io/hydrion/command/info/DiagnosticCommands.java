@@ -13,8 +13,6 @@ import io.hydrion.metrics.StatsSnapshot;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
-import io.hydrion.table.service.TableAccess;
-import io.hydrion.table.service.TableService;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -24,11 +22,9 @@ import java.util.Map;
 /** Diagnostics: LATENCY, MEMORY and MONITOR. */
 public final class DiagnosticCommands {
   private final InfoSources sources;
-  private final TableService tables;
 
-  public DiagnosticCommands(InfoSources sources, TableService tables) {
+  public DiagnosticCommands(InfoSources sources) {
     this.sources = sources;
-    this.tables = tables;
   }
 
   /** The rows of the family. */
@@ -284,9 +280,7 @@ public final class DiagnosticCommands {
       out.nil();
       return;
     }
-    out.integer(
-        request.db().partition(entry).bytesOf(entry)
-            + TableAccess.decodedBytes(tables, request, 2, entry));
+    out.integer(request.db().partition(entry).bytesOf(entry));
   }
 
   private void monitor(Request request, RespWriter out) {

@@ -42,14 +42,15 @@ record MemoryStats(
     budget.refresh();
     long used = budget.used();
     long others = Math.max(0, used - budget.bytes(Part.KEYS));
+    long objects = keyspace.slabs().objectBytes();
     return new MemoryStats(
         used,
         Math.max(used, sources.metrics().peakMemory()),
         sources.environment().clientMemory().total(),
         keyspace.indexBytes(),
         others,
-        others + keyspace.slabs().activeBytes(),
-        others + keyspace.slabs().reservedBytes(),
+        others + objects + keyspace.slabs().activeBytes(),
+        others + objects + keyspace.slabs().reservedBytes(),
         ProcessStats.residentBytes(),
         keys);
   }

@@ -94,9 +94,7 @@ public final class DumpCommands {
     RdbOutput payload = new RdbOutput(request.settings().get(RDBCOMPRESSION));
     RdbWriter writer = new RdbWriter(payload);
     writer.writeValue(request.db().partition(entry), entry);
-    payload.u8(writer.version());
-    payload.u8(0);
-    payload.int64(Crc64.update(0, payload.array(), 0, payload.size()));
+    RdbWriter.endPayload(payload, writer.version());
     return payload;
   }
 

@@ -110,7 +110,7 @@ public final class ObjectCommands {
     return switch (entry.encoding()) {
       case INT -> "int";
       case RAW -> entry.valueLength() <= EMBEDDED_MAX ? "embstr" : "raw";
-      case EDITED -> "raw";
+      case EDITED, HANDLE -> "raw";
       case INTEGERS -> "intset";
       case PACKED, LINKED -> encodingOfCollection(request, entry);
     };
@@ -118,7 +118,7 @@ public final class ObjectCommands {
 
   private static String encodingOfCollection(Request request, Entry entry) {
     return switch (entry.type()) {
-      case STRING -> "raw";
+      case STRING, OBJECT -> "raw";
       case LIST -> fitsListpack(request, entry) ? "listpack" : "quicklist";
       case SET -> entry.isLinked() ? "hashtable" : "listpack";
       case HASH ->

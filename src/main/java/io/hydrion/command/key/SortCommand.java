@@ -265,7 +265,7 @@ public final class SortCommand {
         SortedSetValue set = q.db().sortedSet(entry);
         yield set != null && copySortedSet(set);
       }
-      case STRING, HASH, STREAM, ARRAY -> false;
+      case STRING, OBJECT, HASH, STREAM, ARRAY -> false;
     };
   }
 

@@ -7,12 +7,17 @@ import io.hydrion.store.ValueType;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamCursor;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.security.DigestOutputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -89,6 +94,7 @@ final class DatasetDigest {
       case LIST -> ((ListValue) AggregateValue.of(partition, entry)).forEach(this::mix);
       case STREAM -> entries((StreamValue) AggregateValue.of(partition, entry));
       case ARRAY -> elements((ArrayValue) AggregateValue.of(partition, entry));
+      case OBJECT -> object(partition.object(entry));
       case STRING -> mix(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
     if (entry.hasExpiry()) {
@@ -115,6 +121,15 @@ final class DatasetDigest {
       }
       mix(array.bytes(), array.offset(), array.length());
     }
+  }
+
+  private void object(ObjectValue value) {
+    try {
+      value.digest(new DigestOutputStream(OutputStream.nullOutputStream(), sha1));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    mix(sha1.digest(), 0, SIZE);
   }
 
   /** Adds IDs, fields and values one after another. */
@@ -162,6 +177,7 @@ final class DatasetDigest {
       case SET -> 2;
       case SORTED_SET -> 3;
       case HASH -> 4;
+      case OBJECT -> 5;
       case STREAM -> 6;
       case ARRAY -> 7;
     };

@@ -146,7 +146,7 @@ public final class BitmapCommands {
       out.integer(0);
       return;
     }
-    if (!request.isString(entry)) {
+    if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -335,7 +335,7 @@ public final class BitmapCommands {
   private static void readFields(Request request, RespWriter out, List<FieldOperation> operations) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
-    if (found && !request.isString(entry)) {
+    if (found && !entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -355,7 +355,7 @@ public final class BitmapCommands {
       }
     }
     Entry entry = request.key(1);
-    if (request.db().write(entry) && !request.isString(entry)) {
+    if (request.db().write(entry) && !entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -455,7 +455,7 @@ public final class BitmapCommands {
     for (int i = 3; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().read(entry)) {
-        if (!request.isString(entry)) {
+        if (!entry.isString()) {
           out.error(Errors.WRONG_TYPE);
           return;
         }
@@ -572,7 +572,7 @@ public final class BitmapCommands {
       out.integer(bit == 0 ? 0 : -1);
       return;
     }
-    if (!request.isString(entry)) {
+    if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -606,7 +606,7 @@ public final class BitmapCommands {
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.integer(0);
-    } else if (!request.isString(entry)) {
+    } else if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
     } else {
       out.integer(BitField.get(entry.bytes(), entry.valueOffset(), entry.valueLength(), offset, 1));
@@ -624,7 +624,7 @@ public final class BitmapCommands {
       return;
     }
     Entry entry = request.key(1);
-    if (request.db().write(entry) && !request.isString(entry)) {
+    if (request.db().write(entry) && !entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }

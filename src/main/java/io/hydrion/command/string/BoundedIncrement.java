@@ -72,7 +72,7 @@ public final class BoundedIncrement {
       }
     }
     Entry entry = q.key(1);
-    if (q.db().write(entry) && !q.isString(entry)) {
+    if (q.db().write(entry) && !entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }

@@ -95,7 +95,7 @@ public final class ConditionalCommands {
   }
 
   private static @Nullable String conditionError(Request request, Entry entry) {
-    if (!request.isString(entry)) {
+    if (!entry.isString()) {
       return "ERR Key should be of string type if conditions are specified";
     }
     int kind = ValueComparison.kind(request, 2);
@@ -116,7 +116,7 @@ public final class ConditionalCommands {
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
       out.integer(0);
-    } else if (!request.isString(entry)) {
+    } else if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
     } else {
       deleteWhere(request, out, entry, ValueComparison.isEqual(request, 2, entry));
@@ -127,7 +127,7 @@ public final class ConditionalCommands {
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.nil();
-    } else if (!request.isString(entry)) {
+    } else if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
     } else {
       out.bulk(ValueComparison.digest(entry));

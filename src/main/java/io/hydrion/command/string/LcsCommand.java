@@ -25,7 +25,7 @@ final class LcsCommand {
     request.db().read(a);
     request.db().read(b);
     request.db().peek(a); // the second lookup may have removed an expired key
-    if ((a.exists() && !request.isString(a)) || (b.exists() && !request.isString(b))) {
+    if ((a.exists() && !a.isString()) || (b.exists() && !b.isString())) {
       out.error("ERR The specified keys must contain string values");
       return;
     }

@@ -16,7 +16,6 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
-import io.hydrion.table.service.TableAccess;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
 import java.util.Arrays;
@@ -221,7 +220,7 @@ public final class StringCommands {
       out.integer(more);
       return;
     }
-    if (!request.isString(entry) && !TableAccess.isNextChange(request, 2, entry)) {
+    if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -254,7 +253,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     long value = 0;
     if (request.db().write(entry)) {
-      if (!request.isString(entry)) {
+      if (!entry.isString()) {
         out.error(Errors.WRONG_TYPE);
         return;
       }
@@ -282,7 +281,7 @@ public final class StringCommands {
   private static boolean replyValue(Request request, RespWriter out, Entry entry) {
     if (!request.db().read(entry)) {
       out.nil();
-    } else if (!request.isString(entry)) {
+    } else if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return false;
     } else {
@@ -310,7 +309,7 @@ public final class StringCommands {
       out.nil();
       return;
     }
-    if (!request.isString(entry)) {
+    if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -344,7 +343,7 @@ public final class StringCommands {
       out.bulk(Bytes.EMPTY);
       return;
     }
-    if (!request.isString(entry)) {
+    if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -387,7 +386,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     LongDouble value = LongDouble.ZERO;
     if (request.db().write(entry)) {
-      if (!request.isString(entry)) {
+      if (!entry.isString()) {
         out.error(Errors.WRONG_TYPE);
         return;
       }
@@ -414,7 +413,7 @@ public final class StringCommands {
     out.array(request.argc() - 1);
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
-      if (request.db().read(entry) && request.isString(entry)) {
+      if (request.db().read(entry) && entry.isString()) {
         out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
       } else {
         out.nil();
@@ -537,9 +536,7 @@ public final class StringCommands {
       return true;
     }
     String error =
-        request.isString(entry)
-            ? ValueComparison.error(request, comparison, operand)
-            : Errors.WRONG_TYPE;
+        entry.isString() ? ValueComparison.error(request, comparison, operand) : Errors.WRONG_TYPE;
     if (error != null) {
       out.error(error);
     }
@@ -631,7 +628,7 @@ public final class StringCommands {
     }
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (found && !request.isString(entry)) {
+    if (found && !entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -660,7 +657,7 @@ public final class StringCommands {
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.integer(0);
-    } else if (!request.isString(entry)) {
+    } else if (!entry.isString()) {
       out.error(Errors.WRONG_TYPE);
     } else {
       out.integer(entry.valueLength());

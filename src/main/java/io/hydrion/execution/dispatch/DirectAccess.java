@@ -248,7 +248,7 @@ public final class DirectAccess {
     if (!caller.db.read(entry)) {
       return false;
     }
-    if (!entry.isString() || entry.isTable()) {
+    if (!entry.isString()) {
       throw new ClassCastException("the key holds a " + entry.typeName());
     }
     return true;

@@ -2,6 +2,7 @@ package io.hydrion.persistence.lifecycle;
 
 import static io.hydrion.config.Directives.LOADING_PROCESS_EVENTS_INTERVAL_BYTES;
 import static io.hydrion.config.Directives.RDBCHECKSUM;
+import static io.hydrion.config.Directives.REPLICAOF;
 
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
@@ -13,6 +14,9 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.script.Functions;
 import io.hydrion.script.Functions.Policy;
 import io.hydrion.script.InvalidScriptException;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -43,6 +47,7 @@ public final class DatasetLoader {
   private volatile Runnable onBegin = () -> {};
   private volatile boolean isStopped;
   private volatile boolean isCopying;
+  private volatile boolean hasObjectFormat;
   private volatile Replication place = Replication.NONE;
   private volatile @Nullable KeyspaceLoader loader;
 
@@ -110,11 +115,33 @@ public final class DatasetLoader {
    * @param before runs before the first of them, when keys expire again
    */
   public void end(Runnable before) {
+    if (!hasObjectFormat && environment.settings().get(REPLICAOF).isEmpty()) {
+      upgradeStrings(); // not on a replica, whose primary may still append to such strings
+    }
     running = false;
     environment.keyspace().slabs().setLoading(false);
     environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, false);
     before.run();
     environment.conditions().restrict(ServerFlags.LOADING, false);
+  }
+
+  /** Converts the strings in which earlier versions have kept objects. */
+  private void upgradeStrings() {
+    Keyspace keyspace = environment.keyspace();
+    for (int i = 0; i < keyspace.shardCount(); i++) {
+      Shard shard = keyspace.shard(i);
+      shard.lock();
+      try {
+        for (int database = 0; database < keyspace.databases(); database++) {
+          Partition partition = shard.partition(database);
+          if (partition != null) {
+            partition.upgradeStrings();
+          }
+        }
+      } finally {
+        shard.unlock();
+      }
+    }
   }
 
   /**
@@ -165,6 +192,7 @@ public final class DatasetLoader {
     finish(by);
     restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
     place = by.place();
+    hasObjectFormat = by.hasObjectFormat();
   }
 
   private void restore(KeyspaceLoader by, Policy policy) {

@@ -1,6 +1,7 @@
 package io.hydrion.persistence.rdb;
 
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
+import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.ConfigView;
 import io.hydrion.memory.Heap;
@@ -14,8 +15,10 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,6 +72,7 @@ public final class KeyspaceLoader
   private BiConsumer<RdbString, RdbString> notes = (name, value) -> {};
   private String streamId = "";
   private long streamOffset = -1;
+  private boolean hasObjectFormat;
 
   /** Computes the access bits of a record. */
   @FunctionalInterface
@@ -115,6 +119,11 @@ public final class KeyspaceLoader
     notes = others;
   }
 
+  /** Whether the file's writer had object values, so that its strings are only strings. */
+  public boolean hasObjectFormat() {
+    return hasObjectFormat;
+  }
+
   /** How many keys have been loaded. */
   public long loaded() {
     return loaded;
@@ -152,6 +161,7 @@ public final class KeyspaceLoader
     switch (name.text().toLowerCase(Locale.ROOT)) {
       case "used-mem" -> writerMemory = Math.max(0, number);
       case "repl-stream-db" -> selected = (int) Math.clamp(number, 0, keyspace.databases() - 1);
+      case RdbFileWriter.FORMAT_FIELD -> hasObjectFormat = true;
       case "repl-offset" -> streamOffset = number;
       case "repl-id" -> {
         if (value.length() == ID_LENGTH) {
@@ -242,6 +252,13 @@ public final class KeyspaceLoader
     }
     in.delete(entry);
     boolean unused = in.find(entry);
+  }
+
+  @Override
+  public void object(String module, InputStream saved) {
+    ObjectValue object = ValueBuilder.load(keyspace.types(), module, saved); // without the lock
+    ValueBuilder unused = value();
+    requireNonNull(partition).storeObject(e, object, expireAt, access);
   }
 
   @Override

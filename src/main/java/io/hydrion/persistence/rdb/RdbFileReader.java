@@ -4,6 +4,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbInput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
+import io.hydrion.store.object.ObjectType;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
@@ -289,7 +290,7 @@ public final class RdbFileReader {
     frequency = NONE;
     boolean hasValue = false;
     if (kind == RdbType.MODULE || kind == RdbType.MODULE_2) {
-      readModuleValue(kind, sink);
+      hasValue = readModuleValue(kind, sink, value);
     } else {
       hasValue = values.readValue(kind, version, value);
     }
@@ -313,14 +314,20 @@ public final class RdbFileReader {
     sink.moduleNote(module);
   }
 
-  private void readModuleValue(int kind, RdbFileSink sink) {
+  /** Returns false for the value of a foreign module, which is skipped. */
+  private boolean readModuleValue(int kind, RdbFileSink sink, ValueSink value) {
     String module = RdbModules.name(in.length());
+    if (kind == RdbType.MODULE_2 && module.startsWith(ObjectType.MODULE_PREFIX)) {
+      RdbModules.read(in, module, value);
+      return true;
+    }
     sink.moduleValue(module);
     if (kind == RdbType.MODULE) {
       throw new RdbFormatException(
           "a value of module '" + module + "' in a form that only the module can read");
     }
     RdbModules.skip(in, text);
+    return false;
   }
 
   private void readSum() {

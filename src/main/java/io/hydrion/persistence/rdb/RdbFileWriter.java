@@ -18,6 +18,9 @@ import java.util.Locale;
  * at once.
  */
 public final class RdbFileWriter {
+  /** The auxiliary field that tells our files from those of versions without object values. */
+  static final String FORMAT_FIELD = "hydrion-format";
+
   private static final int BUFFER = 64 * 1024;
 
   /** See {@link #syncOften}. */
@@ -61,7 +64,7 @@ public final class RdbFileWriter {
   }
 
   /**
-   * Writes the auxiliary fields of Redis 7.0.
+   * Writes the auxiliary fields of Redis 7.0, and our own.
    *
    * @param isLogBase whether the file is the base of a log of commands (aof-base)
    */
@@ -78,6 +81,7 @@ public final class RdbFileWriter {
       note("repl-offset", Long.toString(at.offset));
     }
     note("aof-base", isLogBase ? "1" : "0");
+    note(FORMAT_FIELD, "2");
   }
 
   /**

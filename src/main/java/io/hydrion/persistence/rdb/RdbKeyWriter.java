@@ -1,9 +1,9 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.object.Value;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,17 +38,13 @@ public final class RdbKeyWriter {
    */
   public void write(
       int ofDatabase, Partition partition, Entry entry, long idleSeconds, int frequency) {
-    AggregateValue value = AggregateValue.orNull(partition, entry);
+    Value value = partition.valueOf(entry);
     write(ofDatabase, entry, value, idleSeconds, frequency);
   }
 
   /** As above, for a record that does not change, with its elements; null for a string. */
   public void write(
-      int ofDatabase,
-      Entry entry,
-      @Nullable AggregateValue value,
-      long idleSeconds,
-      int frequency) {
+      int ofDatabase, Entry entry, @Nullable Value value, long idleSeconds, int frequency) {
     if (database != ofDatabase) {
       database = ofDatabase;
       out.u8(RdbOpcode.DATABASE);

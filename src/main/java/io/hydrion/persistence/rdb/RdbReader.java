@@ -102,6 +102,10 @@ public final class RdbReader {
         yield true;
       }
       case RdbType.ARRAY -> array() > 0;
+      case RdbType.MODULE_2 -> {
+        RdbModules.read(in, RdbModules.name(in.length()), sink);
+        yield true;
+      }
       default -> {
         in.string(third);
         yield packed(type) > 0;

@@ -1,6 +1,7 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
 import io.hydrion.util.ByteRanges;
@@ -8,6 +9,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.DoubleText;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.List;
@@ -18,8 +20,8 @@ import java.util.function.BooleanSupplier;
  * rewrites its log without an RDB preamble; for hash fields that expire, as Redis 7.4 does. Belongs
  * to one thread.
  *
- * <p>Memory is bounded: only the elements of one command are buffered, at most 64. If they are very
- * large, a command has fewer than Redis's would.
+ * <p>Memory is bounded: only the elements of one command are buffered, at most 64, or one object
+ * value. If they are very large, a command has fewer than Redis's would.
  */
 public final class RdbToCommands {
   private static final int ITEMS_MAX = 64;
@@ -154,6 +156,16 @@ public final class RdbToCommands {
     public void string(RdbString s) {
       begin("SET", 3);
       out.bytes(key).bytes(s);
+    }
+
+    @Override
+    public void object(String module, InputStream saved) {
+      RdbOutput payload = new RdbOutput(false);
+      payload.u8(RdbType.MODULE_2);
+      RdbModules.write(payload, module, saved::transferTo);
+      RdbWriter.endPayload(payload, RdbWriter.VERSION);
+      begin("RESTORE", 4);
+      out.bytes(key).number(0).bytes(payload.array(), 0, payload.size());
     }
 
     @Override

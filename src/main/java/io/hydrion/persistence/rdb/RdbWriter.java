@@ -1,12 +1,14 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ObjectValue;
+import io.hydrion.store.object.Value;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
@@ -36,6 +38,12 @@ public final class RdbWriter {
     return isNewer ? VERSION_OF_ARRAYS : fieldsExpire ? VERSION_OF_FIELD_EXPIRIES : VERSION;
   }
 
+  /** Ends a value as DUMP does: with the RDB version and a checksum. */
+  public static void endPayload(RdbOutput payload, int version) {
+    payload.int16(version);
+    payload.int64(Crc64.update(0, payload.array(), 0, payload.size()));
+  }
+
   private final RdbOutput out;
   private int version = VERSION;
 
@@ -56,7 +64,7 @@ public final class RdbWriter {
    *
    * @param value its elements; null for a string
    */
-  void writeKeyAndValue(Entry entry, @Nullable AggregateValue value) {
+  void writeKeyAndValue(Entry entry, @Nullable Value value) {
     named = entry;
     write(entry, value);
     named = null;
@@ -72,10 +80,10 @@ public final class RdbWriter {
 
   /** Writes the type and value of an entry; the shard's lock is held. */
   public void writeValue(Partition partition, Entry entry) {
-    write(entry, AggregateValue.orNull(partition, entry));
+    write(entry, partition.valueOf(entry));
   }
 
-  private void write(Entry entry, @Nullable AggregateValue value) {
+  private void write(Entry entry, @Nullable Value value) {
     if (value == null) {
       begin(RdbType.STRING);
       out.string(entry.bytes(), entry.valueOffset(), entry.valueLength());
@@ -95,6 +103,11 @@ public final class RdbWriter {
         new RdbStreamWriter(out).write((StreamValue) value, isNewer);
       }
       case ARRAY -> array((ArrayValue) value);
+      case OBJECT -> {
+        begin(RdbType.MODULE_2);
+        ObjectValue object = (ObjectValue) value;
+        RdbModules.write(out, object.type().moduleName(), object::save);
+      }
       case STRING -> throw new IllegalStateException("a string has no elements");
     }
   }

@@ -8,16 +8,21 @@ import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.TypeRegistry;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +38,7 @@ public final class ValueBuilder implements ValueSink {
   private final StreamValue stream;
   private @Nullable ConsumerGroup group;
   private int consumer;
+  private Partition partition;
 
   /**
    * @param owner creates the entry's records
@@ -40,6 +46,7 @@ public final class ValueBuilder implements ValueSink {
   public ValueBuilder(AggregateValue.Owner owner, Partition partition, Entry entry) {
     this.owner = owner;
     this.entry = entry;
+    this.partition = partition;
     list = new ListValue(owner, partition, entry);
     set = new SetValue(owner, partition, entry);
     sortedSet = new SortedSetValue(owner, partition, entry);
@@ -52,6 +59,7 @@ public final class ValueBuilder implements ValueSink {
 
   /** Starts another value: the entry has just been looked up in a partition. */
   public void open(Partition partition) {
+    this.partition = partition;
     list.open(partition, entry);
     set.open(partition, entry);
     sortedSet.open(partition, entry);
@@ -80,6 +88,28 @@ public final class ValueBuilder implements ValueSink {
   public ByteBuffer longString(int length) {
     owner.store(entry, ValueType.STRING, Encoding.RAW, length);
     return ByteBuffer.wrap(entry.bytes(), entry.valueOffset(), length).slice();
+  }
+
+  @Override
+  public void object(String module, InputStream saved) {
+    partition.storeObject(entry, load(partition.types(), module, saved), Partition.NEVER, 0);
+  }
+
+  static ObjectValue load(TypeRegistry types, String module, InputStream saved) {
+    ObjectType type =
+        types.objectTypes().stream()
+            .filter(each -> each.moduleName().equals(module))
+            .findFirst()
+            .orElseThrow(() -> new RdbFormatException("no matching module type '" + module + "'"));
+    try {
+      ObjectValue value = type.loader().load(saved);
+      if (saved.read() >= 0) {
+        throw new IOException("unexpected data after the value");
+      }
+      return value;
+    } catch (IOException e) {
+      throw new RdbFormatException("invalid " + type.name() + ": " + e.getMessage());
+    }
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.hydrion.persistence.rdb;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +21,9 @@ public interface ValueSink {
   default @Nullable ByteBuffer longString(int length) {
     return null;
   }
+
+  /** The saved bytes of an object value, by its type's module name; the rest of them is skipped. */
+  default void object(String module, InputStream saved) {}
 
   void listElement(RdbString element);
 

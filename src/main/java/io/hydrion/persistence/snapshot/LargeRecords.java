@@ -2,13 +2,13 @@ package io.hydrion.persistence.snapshot;
 
 import io.hydrion.persistence.rdb.RdbKeyWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.store.AggregateValue;
 import io.hydrion.store.BeforeImage;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.Value;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,7 +91,7 @@ final class LargeRecords {
     boolean isNew = now == null || !now.isOf(partition, of);
     BeforeImage image = isNew ? imageOf(database, partition, of) : now;
     if (image == null) {
-      encode(database, of, AggregateValue.orNull(partition, of));
+      encode(database, of, partition.valueOf(of));
     } else if (!snapshot.isWalker()) {
       snapshot.copied(image.bytes());
       if (isNew) {
@@ -189,7 +189,7 @@ final class LargeRecords {
     }
   }
 
-  private void encode(int database, Entry of, @Nullable AggregateValue value) {
+  private void encode(int database, Entry of, @Nullable Value value) {
     snapshot.order().lock();
     try {
       keys.begin();

@@ -32,8 +32,7 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   public ValueDraft(ConfigView limits, Keyspace keyspace) {
     long seed = keyspace.seed();
     this.limits = limits;
-    alone =
-        new Shard(0, Slots.COUNT, 1, seed, ValueTypes.BUILT_IN, keyspace.slabs()); // of one slot
+    alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.types(), keyspace.slabs()); // of one slot
     alone.lock();
     partition = alone.partitionForWrite(0);
     partition.find(entry.key(Bytes.EMPTY, 0, 0, seed));

@@ -3,18 +3,19 @@ package io.hydrion.store.type;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.TypeRegistry;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
+import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.zset.SortedSetValue;
+import java.util.List;
 
-/** The types of values that are built in. */
-public final class ValueTypes implements AggregateValue.Factory {
-  public static final ValueTypes BUILT_IN = new ValueTypes();
-
-  private ValueTypes() {}
+/** Redis's types of values, and some types of objects. */
+public record ValueTypes(List<ObjectType> objectTypes) implements TypeRegistry {
+  public static final ValueTypes BUILT_IN = new ValueTypes(List.of());
 
   @Override
   public AggregateValue create(AggregateValue.Owner owner, Partition partition, Entry entry) {
@@ -25,7 +26,7 @@ public final class ValueTypes implements AggregateValue.Factory {
       case SORTED_SET -> new SortedSetValue(owner, partition, entry);
       case STREAM -> new StreamValue(owner, partition, entry);
       case ARRAY -> new ArrayValue(owner, partition, entry);
-      case STRING -> throw new IllegalStateException("a string has no elements");
+      case STRING, OBJECT -> throw new IllegalStateException("not a collection");
     };
   }
 }

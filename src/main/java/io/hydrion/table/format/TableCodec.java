@@ -5,6 +5,7 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.TableSnapshot;
+import io.hydrion.table.TableVersion;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -34,6 +35,7 @@ public final class TableCodec {
   /** "HYT" and the version of the format. */
   private static final int MAGIC = 0x01_54_59_48;
 
+  private static final int SAVE_BUFFER = 4096;
   private static final int NAME_BYTES_MAX = 4 * Schema.NAME_MAX;
 
   /** The flags of a column. */
@@ -148,6 +150,37 @@ public final class TableCodec {
     Table table = Table.of(new TableSnapshot(schema, groups));
     indexed.forEach(table::createIndex);
     return table;
+  }
+
+  /**
+   * Writes a version with the numbers of its rows, to which later parts of {@link TableLog} refer.
+   */
+  public static void save(TableVersion table, OutputStream to) throws IOException {
+    to.write(TableLog.definition(TableLog.Definition.of(table)));
+    ByteWriter out = new ByteWriter(to, SAVE_BUFFER);
+    out.write(table.snapshot().groups().size());
+    for (RowGroup group : table.snapshot().groups()) {
+      out.write(group.firstRow());
+      write(group, table.schema(), out);
+    }
+    out.write(table.nextRow());
+    out.flush();
+  }
+
+  /**
+   * Reads what {@link #save} has written.
+   *
+   * @throws TableException if the bytes are invalid, or the heap is full
+   */
+  public static TableVersion load(InputStream from) throws IOException {
+    ByteReader in = new ByteReader(from);
+    TableVersion.Successor table = TableLog.begin(in);
+    for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
+      table.skipTo(in.readLong());
+      table.append(readGroup(table.schema(), in));
+    }
+    table.skipTo(in.readLong());
+    return table.finish();
   }
 
   private static String readText(ByteReader in) throws IOException {

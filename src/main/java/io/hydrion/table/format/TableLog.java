@@ -1,12 +1,11 @@
 package io.hydrion.table.format;
 
-import static io.hydrion.util.TableHeader.FRAME;
-import static io.hydrion.util.TableHeader.MAGIC;
-
+import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.TableVersion;
+import io.hydrion.table.TableVersion.Successor;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -18,47 +17,38 @@ import io.hydrion.table.encoding.ByteReader;
 import io.hydrion.table.encoding.ByteWriter;
 import io.hydrion.table.encoding.Segment;
 import io.hydrion.table.encoding.SegmentCodec;
-import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
 
 /**
- * A table serialized as an append-only log: one part that defines its columns, then one part for
- * each change. All numbers are little-endian.
- *
- * <p>Each part ends with a seal: a digest of the part and of the seal before it. So if two logs
- * have the same seal, they are equal up to that point, and a reader that has read one needs only
- * the rest of the other.
+ * Changes of a table as bytes, for the append log and for replicas. Each change is a part: it
+ * defines the columns, or deletes and inserts rows. All numbers are little-endian.
  */
 public final class TableLog {
   /*
-   * part       := length of the body, body, seal
-   * body       := definition | rows
+   * part       := definition | rows
    * definition := "HYL" and the version of the format, schema, number of indexes, column ids,
    *               whether it is pinned
    * rows       := ROWS, deleted rows, number of groups, (number of rows, a segment a column)...
-   * seal       := place of the last definition, digest
    *
    * Deleted rows are ranges: two segments with the distance of each from the one before, and its
    * length.
    */
   private static final int ROWS = 1;
 
-  /** The length of a seal in bytes. */
-  public static final int SEAL = FRAME - 4;
+  static final int DEFINITION = 0x01_4c_59_48;
 
-  private static final int DIGEST = SEAL - 4;
   private static final int BUFFER = 1024;
 
   private TableLog() {}
@@ -72,6 +62,10 @@ public final class TableLog {
   public record Definition(Schema schema, Set<Integer> indexed, boolean isPinned) {
     public Definition(Schema schema) {
       this(schema, Set.of(), false);
+    }
+
+    public static Definition of(TableVersion table) {
+      return new Definition(table.schema(), table.indexed(), table.isPinned());
     }
 
     public Definition with(Schema other) {
@@ -94,65 +88,26 @@ public final class TableLog {
     void write(ByteWriter out) throws IOException;
   }
 
-  /** Builds a part, leaving room for its seal. */
   private static byte[] part(Body body) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     ByteWriter out = new ByteWriter(bytes, BUFFER);
     try {
-      out.write(0);
       body.write(out);
       out.flush();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    bytes.writeBytes(new byte[SEAL]);
-    return framed(bytes.toByteArray());
+    return bytes.toByteArray();
   }
 
-  /** Fills in the length and the digest of a part's body. */
-  private static byte[] framed(byte[] part) {
-    int end = part.length - SEAL;
-    Bytes.putInt(part, 0, end - 4);
-    System.arraycopy(digest(part, 4, end - 4), 0, part, end + 4, DIGEST);
-    return part;
-  }
-
-  private static byte[] digest(byte[] a, int off, int len) {
-    try {
-      MessageDigest sha = MessageDigest.getInstance("SHA-256");
-      sha.update(a, off, len);
-      return Arrays.copyOf(sha.digest(), DIGEST);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(e); // every JVM has it
-    }
-  }
-
-  /** Computes the seal of a part from the previous seal. */
-  private static byte[] seal(byte[] before, byte[] body, int definition) {
-    byte[] all = Arrays.copyOf(before, SEAL + DIGEST + 4);
-    System.arraycopy(body, 0, all, SEAL, DIGEST);
-    Bytes.putInt(all, SEAL + DIGEST, definition);
-    byte[] seal = new byte[SEAL];
-    Bytes.putInt(seal, 0, definition);
-    System.arraycopy(digest(all, 0, all.length), 0, seal, 4, DIGEST);
-    return seal;
-  }
-
-  /** A table without rows. */
-  public static byte[] create(Definition definition) {
-    byte[] part = definition(definition);
-    follow(part, Bytes.EMPTY, 0, 0);
-    return part;
-  }
-
-  /** The part that redefines the columns, to be completed by {@link #follow}. */
+  /** The part that redefines the columns. */
   public static byte[] definition(Definition definition) {
     return part(
         out -> {
-          out.write(MAGIC);
+          out.write(DEFINITION);
           TableCodec.write(definition.schema, out);
           out.write(definition.indexed.size());
-          for (int id : definition.indexed) {
+          for (int id : new TreeSet<>(definition.indexed)) {
             out.write(id);
           }
           out.write(definition.isPinned ? 1 : 0);
@@ -160,7 +115,7 @@ public final class TableLog {
   }
 
   /**
-   * The part that inserts rows, to be completed by {@link #follow}.
+   * The part that inserts rows.
    *
    * @throws TableException for rows that don't fit their schema
    */
@@ -169,7 +124,7 @@ public final class TableLog {
   }
 
   /**
-   * The part that deletes rows and inserts others in one step, to be completed by {@link #follow}.
+   * The part that deletes rows and inserts others in one step.
    *
    * @param deleted the row numbers, in ascending order
    * @throws TableException for rows that don't fit their schema
@@ -210,7 +165,7 @@ public final class TableLog {
     private final List<byte[]> groups = new ArrayList<>();
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     private final ByteWriter out = new ByteWriter(bytes);
-    private long length = FRAME + 3 * Integer.BYTES;
+    private long length = 3 * Integer.BYTES;
     private long rows;
 
     /** The query limits time and memory. */
@@ -246,14 +201,14 @@ public final class TableLog {
       return rows;
     }
 
-    /** The part, to be completed by {@link TableLog#follow}. */
+    /** The part. */
     public byte[] finish() {
       byte[] part = new byte[(int) length];
-      ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN).position(4);
+      ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
       body.putInt(ROWS).putInt(deletedRanges).putInt(groups.size());
       groups.forEach(body::put);
-      return framed(part);
+      return part;
     }
   }
 
@@ -276,39 +231,39 @@ public final class TableLog {
     }
   }
 
-  /** Completes a part so that it can be appended to a table. */
-  public static void follow(byte[] part, byte[] table, int off, int len) {
-    int at = part.length - SEAL;
-    byte[] body = Arrays.copyOfRange(part, at + 4, part.length);
-    byte[] before = len == 0 ? new byte[SEAL] : sealBefore(table, off + len);
-    int definition = Bytes.getInt(part, 4) == MAGIC ? len : Bytes.getInt(before, 0);
-    System.arraycopy(seal(before, body, definition), 0, part, at, SEAL);
-  }
-
   /**
-   * Rewrites a table as compactly as possible, dropping deleted rows and merging the rest into
-   * large groups.
+   * The parts that insert the live rows of a table again, in large groups.
    *
+   * @param firstRow rows with lower numbers are left out
    * @param check called periodically; may throw to abort
    */
-  public static byte[] compact(TableVersion table, MemoryTracker memory, Runnable check) {
+  public static List<byte[]> insertions(
+      TableVersion table, long firstRow, MemoryTracker memory, Runnable check) {
     Schema schema = table.schema();
-    ByteArrayOutputStream log = new ByteArrayOutputStream();
-    byte[] last = create(new Definition(schema, table.indexed(), table.isPinned()));
-    log.writeBytes(last);
+    List<byte[]> parts = new ArrayList<>();
     Rows rows = new Rows(schema);
     Scratch scratch = new Scratch();
     for (RowGroup group : table.snapshot().groups()) {
-      for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      int skipped = Math.clamp(firstRow - group.firstRow(), 0, group.size());
+      for (int from = skipped / Scratch.ROWS * Scratch.ROWS;
+          from < group.size();
+          from += Scratch.ROWS) {
         check.run();
         if (rows.size() + Scratch.ROWS > RowGroup.ROWS) {
-          last = append(log, last, rows, memory);
+          parts.add(insertion(rows));
+          memory.take(2L * parts.getLast().length); // with the decoded rows
           rows = new Rows(schema);
         }
         Scratch.Mark mark = scratch.mark();
         int n = Math.min(Scratch.ROWS, group.size() - from);
         int[] places = scratch.ints();
-        int live = group.live(from, n, places);
+        int live = 0;
+        int found = group.live(from, n, places);
+        for (int i = 0; i < found; i++) {
+          if (from + places[i] >= skipped) {
+            places[live++] = places[i];
+          }
+        }
         for (int i = 0; live > 0 && i < schema.columns().size(); i++) {
           Vector values = group.read(schema.columns().get(i), from, n, scratch);
           rows.column(i).append(live == n ? values : values.gather(places, live, false, scratch));
@@ -317,66 +272,14 @@ public final class TableLog {
       }
     }
     if (rows.size() > 0) {
-      append(log, last, rows, memory);
+      parts.add(insertion(rows));
     }
-    return log.toByteArray();
-  }
-
-  private static byte[] append(
-      ByteArrayOutputStream log, byte[] last, Rows rows, MemoryTracker memory) {
-    byte[] part = insertion(rows);
-    memory.take(2L * part.length); // doubled for the final copy of the array
-    follow(part, last, 0, last.length);
-    log.writeBytes(part);
-    return part;
+    return parts;
   }
 
   // ---- reading
 
-  /** The seal that ends at an offset. */
-  public static byte[] sealBefore(byte[] a, int end) {
-    return Arrays.copyOfRange(a, end - SEAL, end);
-  }
-
-  /** Whether bytes are one part that was sealed to follow the given seal. */
-  public static boolean follows(byte[] seal, byte[] a, int off, int len) {
-    if (len < FRAME + 4 || Bytes.getInt(a, off) != len - FRAME) {
-      return false;
-    }
-    int at = off + len - SEAL;
-    byte[] expected = seal(seal, digest(a, off + 4, len - FRAME), Bytes.getInt(a, at));
-    return Bytes.equal(a, at, expected, 0, SEAL);
-  }
-
-  /** The length of the part at an offset; fails if it extends past the end of the data. */
-  private static int partLength(byte[] a, int at, int end) {
-    long body = end - at < FRAME ? -1 : Bytes.getInt(a, at);
-    if (body < 4 || body > end - at - FRAME) {
-      throw TableException.format("the table is damaged: a part is incomplete");
-    }
-    return (int) body + FRAME;
-  }
-
-  /** The columns of a table as they are now. */
-  public static Definition definition(byte[] a, int off, int len) {
-    int place = Bytes.getInt(a, off + len - SEAL);
-    if (place < 0 || place > len - FRAME || Bytes.getInt(a, off + place + 4) != MAGIC) {
-      throw TableException.format("the table is damaged: its columns are lost");
-    }
-    int length = partLength(a, off + place, off + len);
-    try {
-      return readDefinition(body(a, off + place, length));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  /** The body of a part, excluding its first number. */
-  private static ByteReader body(byte[] a, int at, int length) {
-    return new ByteReader(new ByteArrayInputStream(a, at + 8, length - FRAME - 4));
-  }
-
-  private static Definition readDefinition(ByteReader in) throws IOException {
+  static Definition readDefinition(ByteReader in) throws IOException {
     Schema schema = TableCodec.readSchema(in);
     Set<Integer> indexed = new HashSet<>();
     for (int i = in.readInt(0, schema.columns().size()); i > 0; i--) {
@@ -389,97 +292,98 @@ public final class TableLog {
     return new Definition(schema, indexed, in.readInt(0, 1) == 1);
   }
 
-  /** Whether all parts from an offset onwards only insert rows. */
-  public static boolean onlyInserts(byte[] a, int from, int end) {
-    for (int at = from; at < end; at += partLength(a, at, end)) {
-      int length = partLength(a, at, end);
-      if (Bytes.getInt(a, at + 4) != ROWS || length < FRAME + 8 || Bytes.getInt(a, at + 8) != 0) {
-        return false;
+  /**
+   * A decoded part.
+   *
+   * @param bytes what is logged
+   * @param change applies it, or throws a {@link TableException} if it does not fit the table
+   */
+  public record Part(byte[] bytes, boolean onlyInserts, Consumer<Successor> change) {}
+
+  /**
+   * Decodes a part for a table with this schema and at most this many rows.
+   *
+   * @throws TableException if it is invalid
+   */
+  public static Part decode(byte[] bytes, Schema schema, long rows) {
+    ByteReader in = new ByteReader(new ByteArrayInputStream(bytes));
+    try {
+      int kind = in.readInt();
+      if (kind == DEFINITION) {
+        Definition definition = readDefinition(in);
+        return new Part(bytes, false, table -> define(table, definition));
       }
+      TableException.checkFormat(kind == ROWS, "a part is unknown");
+      int ranges = in.readInt(0, (int) Math.min(Integer.MAX_VALUE, rows));
+      List<Segment> deleted =
+          ranges == 0
+              ? List.of()
+              : List.of(
+                  SegmentCodec.read(Type.I64, ranges, in), SegmentCodec.read(Type.I64, ranges, in));
+      List<List<Segment>> groups = new ArrayList<>();
+      for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
+        int size = in.readInt(1, RowGroup.ROWS);
+        groups.add(new ArrayList<>());
+        for (Column column : schema.columns()) {
+          groups.getLast().add(SegmentCodec.read(column.type(), size, in));
+        }
+      }
+      return new Part(
+          bytes,
+          ranges == 0,
+          table -> {
+            if (ranges > 0) {
+              delete(table, deleted.getFirst(), deleted.getLast());
+            }
+            groups.forEach(segments -> table.insert(segments.getFirst().size(), segments));
+          });
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    return true;
-  }
-
-  /** Reseals all parts from an offset onwards, so that they can be appended to another table. */
-  public static byte[] moved(byte[] a, int from, int end, byte[] table) {
-    byte[] parts = Arrays.copyOfRange(a, from, end);
-    byte[] last = sealBefore(table, table.length);
-    int definition = Bytes.getInt(last, 0);
-    for (int at = 0; at < parts.length; ) {
-      int length = partLength(parts, at, parts.length);
-      last = seal(last, digest(parts, at + 4, length - FRAME), definition);
-      at += length;
-      System.arraycopy(last, 0, parts, at - SEAL, SEAL);
-    }
-    return parts;
-  }
-
-  /** Reads a whole table. */
-  public static TableVersion read(byte[] a, Runnable check) {
-    int first = partLength(a, 0, a.length);
-    Definition definition = definition(a, 0, first);
-    TableVersion empty = TableVersion.empty(definition.schema);
-    return read(a, 0, new byte[SEAL], empty, check);
   }
 
   /**
-   * Reads more parts of a table.
+   * The table that some parts create; the first is a definition.
    *
-   * @param seal the seal that precedes them
-   * @param before the table version at that seal
    * @param check called periodically; may throw to abort
+   * @throws TableException if they are invalid
    */
-  public static TableVersion read(
-      byte[] a, int from, byte[] seal, TableVersion before, Runnable check) {
-    TableVersion.Successor table = before.next();
-    byte[] last = seal;
-    try {
-      for (int at = from; at < a.length; ) {
-        check.run();
-        int length = partLength(a, at, a.length);
-        int end = at + length;
-        if (!follows(last, a, at, length)) {
-          throw TableException.format("the table is damaged: a checksum is wrong");
-        }
-        last = sealBefore(a, end);
-        ByteReader in = body(a, at, length);
-        switch (Bytes.getInt(a, at + 4)) {
-          case MAGIC -> {
-            Definition definition = readDefinition(in);
-            table.define(definition.schema, definition.indexed);
-            table.pin(definition.isPinned);
-          }
-          case ROWS -> {
-            readRanges(in, table);
-            for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
-              check.run();
-              readGroup(in, table);
-            }
-          }
-          default -> throw TableException.format("the table is damaged: a part is unknown");
-        }
-        at = end;
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+  public static TableVersion read(Iterable<byte[]> parts, Runnable check) {
+    Iterator<byte[]> each = parts.iterator();
+    Successor table = begin(new ByteReader(new ByteArrayInputStream(each.next())));
+    while (each.hasNext()) {
+      check.run();
+      decode(each.next(), table.schema(), table.rows()).change.accept(table);
     }
     return table.finish();
   }
 
-  private static void readRanges(ByteReader in, TableVersion.Successor table) throws IOException {
-    int ranges = in.readInt(0, (int) Math.min(Integer.MAX_VALUE, table.rows()));
-    if (ranges == 0) {
-      return;
+  /** Reads a definition, and begins a table with it. */
+  static Successor begin(ByteReader in) {
+    try {
+      TableException.checkFormat(in.readInt() == DEFINITION, "its columns are not defined");
+      Definition definition = readDefinition(in);
+      Successor table = TableVersion.empty(definition.schema).next();
+      define(table, definition);
+      return table;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    Segment gaps = SegmentCodec.read(Type.I64, ranges, in);
-    Segment lengths = SegmentCodec.read(Type.I64, ranges, in);
+  }
+
+  private static void define(Successor table, Definition definition) {
+    table.define(definition.schema, definition.indexed);
+    table.pin(definition.isPinned);
+  }
+
+  private static void delete(Successor table, Segment gaps, Segment lengths) {
     Scratch scratch = new Scratch();
     long[] rows = new long[Scratch.ROWS];
     int n = 0;
     long at = 0;
-    for (int from = 0; from < ranges; from += Scratch.ROWS) {
+    for (int from = 0; from < gaps.size(); from += Scratch.ROWS) {
       Scratch.Mark mark = scratch.mark();
-      int size = Math.min(Scratch.ROWS, ranges - from);
+      int size = Math.min(Scratch.ROWS, gaps.size() - from);
       long[] gap = gaps.read(from, size, scratch).longs();
       long[] length = lengths.read(from, size, scratch).longs();
       for (int i = 0; i < size; i++) {
@@ -498,14 +402,5 @@ public final class TableLog {
       scratch.release(mark);
     }
     table.delete(rows, n);
-  }
-
-  private static void readGroup(ByteReader in, TableVersion.Successor table) throws IOException {
-    int size = in.readInt(1, RowGroup.ROWS);
-    List<Segment> segments = new ArrayList<>();
-    for (var column : table.schema().columns()) {
-      segments.add(SegmentCodec.read(column.type(), size, in));
-    }
-    table.insert(size, segments);
   }
 }

@@ -1,14 +1,15 @@
 package io.hydrion.table.service;
 
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.store.Entry;
+import io.hydrion.store.object.ObjectValue;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.TableException;
-import io.hydrion.table.format.TableLog;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.concurrent.Callable;
@@ -44,59 +45,38 @@ public final class TableAccess {
     return code + Bytes.string(message, 0, message.length).replace('\r', ' ').replace('\n', ' ');
   }
 
-  /**
-   * Whether an argument is the next logged change of a table. Tools that copy a log or a
-   * replication stream send these with APPEND, as ordinary clients.
-   */
-  public static boolean isNextChange(Request request, int argument, Entry entry) {
-    if (!entry.isTable()) {
-      return false;
+  /** The table at an existing key; null: it has none, and the error has been replied. */
+  static @Nullable TableValue table(Request request, RespWriter out, Entry entry) {
+    ObjectValue value = null;
+    if (entry.isObject()) {
+      value = request.db().partition(entry).object(entry);
+    } else if (entry.isString()) { // a primary of an earlier version may have sent it
+      value =
+          TableValue.TYPE.loader().upgrade(entry.bytes(), entry.valueOffset(), entry.valueLength());
+      if (value != null && request.does(CommandFlags.WRITE)) {
+        request.db().partition(entry).storeObject(entry, value, entry.expireAt(), entry.access());
+      }
     }
-    byte[] seal = TableLog.sealBefore(entry.bytes(), entry.valueOffset() + entry.valueLength());
-    return TableLog.follows(
-        seal, request.bytes(), request.offset(argument), request.length(argument));
+    if (value instanceof TableValue table) {
+      return table;
+    }
+    out.error(entry.isString() ? NO_TABLE : Errors.WRONG_TYPE);
+    return null;
   }
 
-  /** The size of the decoded copy that queries keep of an existing key; 0 if there is none. */
-  public static long decodedBytes(TableService tables, Request request, int key, Entry entry) {
-    return entry.isTable()
-        ? tables.cachedBytes(
-            name(request, key), entry.bytes(), entry.valueOffset(), entry.valueLength())
-        : 0;
-  }
-
-  /** Whether an existing key holds a table; if not, the error has been replied. */
-  static boolean isTable(RespWriter out, Entry entry) {
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return false;
-    }
-    boolean is = entry.isTable();
-    if (!is) {
-      out.error(NO_TABLE);
-    }
-    return is;
-  }
-
-  /** The table at a key as it is now; null: there is none, and the error has been replied. */
-  static TableService.@Nullable Stored read(
-      TableService tables, Request request, RespWriter out, int key) {
+  /** The table at a key, to be read; null: there is none, and the error has been replied. */
+  static @Nullable TableValue read(Request request, RespWriter out, int key) {
     Entry entry = request.key(key);
     if (!request.db().read(entry)) {
       out.error(Errors.NO_SUCH_KEY);
       return null;
     }
-    return isTable(out, entry) ? take(tables, request, key, entry) : null;
+    return table(request, out, entry);
   }
 
   /** The key at an argument, to be kept. */
   static DatabaseKey name(Request request, int key) {
     return new DatabaseKey(request.db().index(), new ByteKey(request.copy(key)));
-  }
-
-  /** The table that has been found at a key. */
-  static TableService.Stored take(TableService tables, Request request, int key, Entry entry) {
-    return tables.take(name(request, key), entry.bytes(), entry.valueOffset(), entry.valueLength());
   }
 
   /** Finishes a command with what its task has returned. */

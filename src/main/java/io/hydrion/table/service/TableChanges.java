@@ -1,12 +1,13 @@
 package io.hydrion.table.service;
 
 import io.hydrion.command.MemoryCheck;
+import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
@@ -24,26 +25,29 @@ import io.hydrion.table.format.ArrowReader;
 import io.hydrion.table.format.CsvReader;
 import io.hydrion.table.format.TableLog;
 import io.hydrion.table.format.TableLog.Definition;
+import io.hydrion.table.format.TableLog.Part;
 import io.hydrion.table.plan.Plan;
-import io.hydrion.util.Bytes;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that change tables. Each puts a part behind the key's string, which is what is
- * logged. What takes long is done on a thread for queries, from the table as it was; the part is
- * put there if the table has only got more rows since, otherwise the work is done again.
+ * The commands that change tables. Each change is a part of {@link TableLog}, and is logged as
+ * TABLE.APPLY. What takes long is done on a thread for queries, from the table as it was; the part
+ * is applied if the table has only got more rows since, otherwise the work is done again.
  */
 final class TableChanges {
   static final long MILLIS_MAX = 600_000;
 
   private static final String EXISTS = "BUSYKEY Target key name already exists.";
 
-  /** When a table was written anew, so many bytes that were inserted meanwhile are kept. */
-  private static final int MOVED_MAX = 1024 * 1024;
+  /** A compaction is dropped if more rows than this have been inserted meanwhile. */
+  private static final int MOVED_ROWS_MAX = RowGroup.ROWS;
 
   private final TableService tables;
 
@@ -51,45 +55,86 @@ final class TableChanges {
     this.tables = tables;
   }
 
-  // ---- the string
+  // ---- storing and logging
 
-  private static Definition definition(Entry entry) {
-    return TableLog.definition(entry.bytes(), entry.valueOffset(), entry.valueLength());
+  /** A whole table, with the parts that create it. */
+  record Built(TableValue table, List<byte[]> parts) {
+    static Built of(Definition definition, List<byte[]> insertions, Runnable check) {
+      List<byte[]> parts = new ArrayList<>(insertions);
+      parts.addFirst(TableLog.definition(definition));
+      return new Built(new TableValue(TableLog.read(parts, check)), parts);
+    }
+
+    long rows() {
+      return table.version().snapshot().rows();
+    }
   }
 
-  /** Whether a key has a table; if not, the error has been replied. */
-  private static boolean find(Request request, RespWriter out, Entry entry) {
+  /** The table at the command's key; null: there is none, and the error has been replied. */
+  private static @Nullable TableValue find(Request request, RespWriter out) {
+    Entry entry = request.key(1);
     if (!request.db().write(entry)) {
       out.error(Errors.NO_SUCH_KEY);
-      return false;
+      return null;
     }
-    return TableAccess.isTable(out, entry);
+    return TableAccess.table(request, out, entry);
   }
 
-  /** Stores a table in place of what the key has; the expiry stays. */
-  private static void put(Request request, Entry entry, byte[] table) {
+  private static void set(Request request, int key, TableValue table, boolean keepsExpiry) {
+    Entry entry = request.key(key);
+    boolean exists = request.db().write(entry);
     request
         .db()
-        .newString(
-            entry, table.length, Encoding.RAW, entry.exists() ? entry.expireAt() : Partition.NEVER);
-    System.arraycopy(table, 0, entry.bytes(), entry.valueOffset(), table.length);
-    var unused = request.effect(4).word("SET").argument(request, 1).bytes(table).word("KEEPTTL");
+        .setObject(entry, table, exists && keepsExpiry ? entry.expireAt() : Partition.NEVER);
+  }
+
+  private static void log(Request request, int key, String mode, byte[] part) {
+    var unused =
+        request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
+  }
+
+  /** Stores a whole table at the key at an argument, whatever that holds. */
+  static void store(Request request, int key, Built built, boolean keepsExpiry) {
+    set(request, key, built.table, keepsExpiry);
+    log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());
+    built.parts.stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
+  }
+
+  private static void append(Request request, TableValue table, Part part) {
+    set(request, 1, table.with(part), true);
+    log(request, 1, "APPEND", part.bytes());
+  }
+
+  /** TABLE.APPLY: repeats a logged change. */
+  static void apply(Request request, RespWriter out) {
+    MemoryCheck.forArguments(request);
+    if (request.is(2, "append")) {
+      TableValue table = find(request, out);
+      if (table == null) {
+        return;
+      }
+      set(request, 1, table.with(table.decode(request.copy(3))), true);
+    } else if (request.is(2, "new") || request.is(2, "replace")) {
+      TableVersion empty = TableLog.read(List.of(request.copy(3)), () -> {});
+      set(request, 1, new TableValue(empty), request.is(2, "replace"));
+    } else {
+      out.error(Errors.SYNTAX);
+      return;
+    }
+    out.ok();
   }
 
   /** A new table with the rows of a result, whose columns may all be NULL. */
-  static byte[] table(Result result, MemoryTracker memory) {
+  static Built table(Result result, Query query) {
     Schema.Builder columns = Schema.builder();
     result.fields().forEach(field -> columns.nullable(field.name(), field.type()));
-    Rows rows = new Rows(columns.build(), memory);
+    Rows rows = new Rows(columns.build(), query.memory());
     for (Result.Page page : result.pages()) {
       for (int i = 0; i < page.columns().size(); i++) {
         rows.column(i).append(page.columns().get(i));
       }
     }
-    byte[] head = TableLog.create(new Definition(rows.schema()));
-    byte[] part = TableLog.insertion(rows);
-    TableLog.follow(part, head, 0, head.length);
-    return Bytes.concat(head, part);
+    return Built.of(new Definition(rows.schema()), List.of(TableLog.insertion(rows)), query::check);
   }
 
   /**
@@ -97,45 +142,14 @@ final class TableChanges {
    *
    * @param source the table as the query read it; null if it did not
    */
-  static void checkUnchanged(Request request, int key, TableService.@Nullable Stored source) {
-    if (source == null) {
-      return;
-    }
+  static void checkUnchanged(Request request, int key, @Nullable TableValue source) {
     Entry entry = request.key(key);
-    if (!request.db().write(entry)
-        || !entry.isString()
-        || entry.valueLength() != source.length()
-        || !source.begins(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
+    if (source != null
+        && !(request.db().write(entry)
+            && entry.isObject()
+            && request.db().partition(entry).object(entry).equals(source))) {
       throw TableException.invalid("the destination changed while the query was reading it");
     }
-  }
-
-  /** Stores a new table at the key at an argument, whatever that holds. */
-  static void store(Request request, RespWriter out, int key, byte[] table, long rows) {
-    if (MemoryCheck.isTooLong(request, 0, table.length)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return;
-    }
-    Entry entry = request.key(key);
-    boolean unused = request.db().write(entry);
-    request.db().newString(entry, table.length, Encoding.RAW, Partition.NEVER);
-    System.arraycopy(table, 0, entry.bytes(), entry.valueOffset(), table.length);
-    var effect = request.effect(3).word("SET").argument(request, key).bytes(table);
-    out.integer(rows);
-  }
-
-  /** Puts a part behind a table; false: it would become too large, which is replied. */
-  private static boolean append(Request request, RespWriter out, Entry entry, byte[] part) {
-    int length = entry.valueLength();
-    if (MemoryCheck.isTooLong(request, length, part.length)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return false;
-    }
-    TableLog.follow(part, entry.bytes(), entry.valueOffset(), length);
-    request.db().resizeString(entry, length + part.length, Encoding.EDITED);
-    System.arraycopy(part, 0, entry.bytes(), entry.valueOffset() + length, part.length);
-    var unused = request.effect(3).word("APPEND").argument(request, 1).bytes(part);
-    return true;
   }
 
   // ---- rows from the client
@@ -150,7 +164,7 @@ final class TableChanges {
     Schema schema = TableArguments.schema(request, at + 1);
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
-      put(request, entry, TableLog.create(new Definition(schema)));
+      store(request, 1, Built.of(new Definition(schema), List.of(), () -> {}), false);
       out.ok();
     } else if (quietly) {
       out.nil();
@@ -160,18 +174,21 @@ final class TableChanges {
   }
 
   static void insert(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    if (find(request, out, entry)) {
+    TableValue table = find(request, out);
+    if (table != null) {
       MemoryCheck.forArguments(request);
-      Rows rows = TableArguments.rows(request, definition(entry).schema());
-      if (append(request, out, entry, TableLog.insertion(rows))) {
-        out.integer(rows.size());
-      }
+      Rows rows = TableArguments.rows(request, table.schema());
+      append(request, table, table.decode(TableLog.insertion(rows)));
+      out.integer(rows.size());
     }
   }
 
-  /** Rows that have been read from a file. */
-  private record Loaded(Schema schema, long rows, byte[] part) {}
+  /**
+   * Rows that have been read from a file.
+   *
+   * @param whole the new table; null when there is a part to append
+   */
+  private record Loaded(long rows, @Nullable Part part, @Nullable Built whole) {}
 
   void load(Request request, RespWriter out) {
     boolean isArrow = request.is(3, "arrow");
@@ -189,66 +206,59 @@ final class TableChanges {
       out.error(Errors.NO_SUCH_KEY);
       return;
     }
-    if (exists && !TableAccess.isTable(out, entry)) {
+    TableValue table = exists ? TableAccess.table(request, out, entry) : null;
+    if (exists && table == null) {
       return;
     }
     MemoryCheck.forArguments(request);
-    Schema schema = exists ? definition(entry).schema() : null;
+    Definition definition = table == null ? null : Definition.of(table.version());
     byte[] data = request.copy(4);
     Query query = tables.query(MILLIS_MAX);
     TableAccess.await(
         tables,
         request,
         query,
-        () -> read(data, isArrow, schema, query),
-        (again, to, loaded) -> finishLoad(again, to, loaded, schema == null, replaces));
+        () -> read(data, isArrow, definition, replaces, query),
+        (again, to, loaded) -> finishLoad(again, to, loaded, definition));
   }
 
-  private static Loaded read(byte[] data, boolean isArrow, @Nullable Schema schema, Query query) {
-    Schema columns = schema == null ? ArrowReader.readSchema(data) : schema;
+  private static Loaded read(
+      byte[] data, boolean isArrow, @Nullable Definition old, boolean replaces, Query query) {
+    Definition definition = old == null ? new Definition(ArrowReader.readSchema(data)) : old;
+    Schema columns = definition.schema();
     TableLog.Insertion insertion = new TableLog.Insertion(query);
     if (isArrow) {
       ArrowReader.read(data, columns, query.memory(), insertion::add);
     } else {
       CsvReader.read(data, columns, query.memory(), insertion::add);
     }
-    return new Loaded(columns, insertion.rows(), insertion.finish());
+    byte[] part = insertion.finish();
+    return old == null || replaces
+        ? new Loaded(insertion.rows(), null, Built.of(definition, List.of(part), query::check))
+        : new Loaded(insertion.rows(), TableLog.decode(part, columns, 0), null);
   }
 
   private static void finishLoad(
-      Request request, RespWriter out, Loaded loaded, boolean isNew, boolean replaces) {
+      Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
     Entry entry = request.key(1);
     boolean exists = request.db().write(entry);
-    if (exists && !TableAccess.isTable(out, entry)) {
+    TableValue table = exists ? TableAccess.table(request, out, entry) : null;
+    if (exists && table == null) {
       return;
     }
-    if (exists == isNew || (exists && !definition(entry).schema().equals(loaded.schema))) {
+    Definition now = table == null ? null : Definition.of(table.version());
+    if (loaded.whole != null && Objects.equals(now, old)) {
+      store(request, 1, loaded.whole, true);
+    } else if (loaded.part != null
+        && table != null
+        && old != null
+        && table.schema().equals(old.schema())) {
+      append(request, table, loaded.part);
+    } else {
       out.error("ERR the table has been replaced meanwhile");
       return;
     }
-    if (exists && !replaces) {
-      if (append(request, out, entry, loaded.part)) {
-        out.integer(loaded.rows);
-      }
-      return;
-    }
-    Definition next = exists ? definition(entry) : new Definition(loaded.schema);
-    if (replace(request, out, entry, next, loaded.part)) {
-      out.integer(loaded.rows);
-    }
-  }
-
-  /** Puts a new table in place of what a key has; false: it is too large, which is replied. */
-  static boolean replace(
-      Request request, RespWriter out, Entry entry, Definition definition, byte[] insertion) {
-    byte[] head = TableLog.create(definition);
-    if (MemoryCheck.isTooLong(request, head.length, insertion.length)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return false;
-    }
-    TableLog.follow(insertion, head, 0, head.length);
-    put(request, entry, Bytes.concat(head, insertion));
-    return true;
+    out.integer(loaded.rows);
   }
 
   // ---- rows that are there
@@ -282,8 +292,8 @@ final class TableChanges {
     }
   }
 
-  /** Either a change as a part, or the table as it was in fewer bytes. */
-  private record Changed(byte[] bytes, long rows, boolean isWhole) {}
+  /** The part that changes some rows. */
+  private record Changed(Part part, long rows) {}
 
   void delete(Request request, RespWriter out) {
     if (request.argc() != 4 || !request.is(2, "where")) {
@@ -317,93 +327,89 @@ final class TableChanges {
   /**
    * Changes rows of a table as it is now.
    *
-   * @param mayCompact whether a table that has become much larger than its rows is written anew
+   * @param mayCompact whether a table that has become much larger than its rows is compacted first
    */
   private void change(
       Request request, RespWriter out, Change change, boolean mayCompact, Query query) {
-    Entry entry = request.key(1);
-    if (!find(request, out, entry)) {
+    TableValue table = find(request, out);
+    if (table == null) {
       return;
     }
-    TableService.Stored stored = TableAccess.take(tables, request, 1, entry);
+    if (mayCompact && table.version().isLoose()) {
+      compact(request, table, query, (again, to) -> change(again, to, change, false, query));
+      return;
+    }
     TableAccess.await(
         tables,
         request,
         query,
         () -> {
-          TableVersion version = stored.version(query);
-          if (mayCompact && version.isLoose()) {
-            return new Changed(TableLog.compact(version, query.memory(), query::check), 0, true);
-          }
-          TableUpdates.Change rows = change.of(version, query);
-          byte[] part = TableLog.change(rows.deleted(), rows.inserted());
-          return new Changed(part, rows.deleted().length, false);
+          TableUpdates.Change rows = change.of(table.version(), query);
+          return new Changed(
+              table.decode(TableLog.change(rows.deleted(), rows.inserted())),
+              rows.deleted().length);
         },
         (again, to, changed) -> {
-          Entry now = again.key(1);
-          if (!find(again, to, now)) {
-            return;
-          }
-          if (changed.isWhole) {
-            compact(again, now, stored, changed.bytes);
-            change(again, to, change, false, query);
-          } else if (!hasOnlyGrown(now, stored)) {
+          TableValue now = find(again, to);
+          if (now != null && !now.hasOnlyGrownSince(table)) {
             change(again, to, change, mayCompact, query);
-          } else if (changed.rows == 0 || append(again, to, now, changed.bytes)) {
+          } else if (now != null) {
+            if (changed.rows > 0) {
+              append(again, now, changed.part);
+            }
             to.integer(changed.rows);
           }
         });
   }
 
-  /** Whether rows have been inserted since a table was taken, and nothing else has happened. */
-  private static boolean hasOnlyGrown(Entry entry, TableService.Stored stored) {
-    int off = entry.valueOffset();
-    int end = off + entry.valueLength();
-    return stored.begins(entry.bytes(), off, entry.valueLength())
-        && TableLog.onlyInserts(entry.bytes(), off + stored.length(), end);
-  }
-
-  /** Puts a table that was written anew in its place, unless too much has happened since. */
-  private static void compact(
-      Request request, Entry entry, TableService.Stored stored, byte[] table) {
-    if (hasOnlyGrown(entry, stored) && entry.valueLength() - stored.length() <= MOVED_MAX) {
-      int off = entry.valueOffset();
-      byte[] more =
-          TableLog.moved(entry.bytes(), off + stored.length(), off + entry.valueLength(), table);
-      put(request, entry, Bytes.concat(table, more));
-    }
-  }
-
-  /** Writes a table anew. */
-  void optimize(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    if (!find(request, out, entry)) {
-      return;
-    }
-    Query query = tables.query(MILLIS_MAX);
-    TableService.Stored stored = TableAccess.take(tables, request, 1, entry);
+  /** Rewrites a table without its deleted rows, unless too much happens to it meanwhile. */
+  private void compact(Request request, TableValue table, Query query, CommandHandler then) {
+    TableVersion old = table.version();
     TableAccess.await(
         tables,
         request,
         query,
-        () -> TableLog.compact(stored.version(query), query.memory(), query::check),
-        (again, to, table) -> {
-          Entry now = again.key(1);
-          if (find(again, to, now)) {
-            compact(again, now, stored, table);
-            to.ok();
+        () ->
+            Built.of(
+                Definition.of(old),
+                TableLog.insertions(old, 0, query.memory(), query::check),
+                query::check),
+        (again, to, built) -> {
+          TableValue now = find(again, to);
+          if (now == null) {
+            return;
           }
+          if (now.hasOnlyGrownSince(table)
+              && now.version().nextRow() - old.nextRow() <= MOVED_ROWS_MAX) {
+            TableValue all = built.table;
+            List<byte[]> parts = new ArrayList<>(built.parts);
+            for (byte[] part :
+                TableLog.insertions(
+                    now.version(), old.nextRow(), MemoryTracker.unlimited(), () -> {})) {
+              all = all.with(all.decode(part));
+              parts.add(part);
+            }
+            store(again, 1, new Built(all, parts), true);
+          }
+          then.handle(again, to);
         });
+  }
+
+  void optimize(Request request, RespWriter out) {
+    TableValue table = find(request, out);
+    if (table != null) {
+      compact(request, table, tables.query(MILLIS_MAX), (again, to) -> to.ok());
+    }
   }
 
   // ---- columns
 
   void alter(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    if (!find(request, out, entry)) {
+    TableValue table = find(request, out);
+    if (table == null) {
       return;
     }
-    Definition now = definition(entry);
+    Definition now = Definition.of(table.version());
     String column = TableArguments.text(request, 3);
     boolean retypes = request.is(2, "retype");
     Schema next;
@@ -420,38 +426,34 @@ final class TableChanges {
       return;
     }
     if (!retypes) {
-      define(request, out, entry, now.with(next));
+      define(request, out, table, now.with(next));
       return;
     }
     Query query = tables.query(MILLIS_MAX);
-    TableService.Stored stored = TableAccess.take(tables, request, 1, entry);
+
     TableAccess.await(
         tables,
         request,
         query,
         () -> {
-          stored.version(query).checkRetype(column, next, query::check);
-          return stored;
+          table.version().checkRetype(column, next, query::check);
+          return table;
         },
         (again, to, checked) -> {
-          Entry found = again.key(1);
-          if (!find(again, to, found)) {
-            return;
-          }
-          if (found.valueLength() == checked.length() && hasOnlyGrown(found, checked)) {
-            define(again, to, found, now.with(next));
-          } else {
+          TableValue found = find(again, to);
+          if (checked.equals(found)) {
+            define(again, to, checked, now.with(next));
+          } else if (found != null) {
             alter(again, to);
           }
         });
   }
 
-  private static void define(Request request, RespWriter out, Entry entry, Definition next) {
+  private static void define(Request request, RespWriter out, TableValue table, Definition next) {
     Set<Integer> left = new HashSet<>(next.indexed());
     left.removeIf(id -> next.schema().columns().stream().noneMatch(column -> column.id() == id));
-    if (append(request, out, entry, TableLog.definition(next.withIndexes(left)))) {
-      out.ok();
-    }
+    append(request, table, table.decode(TableLog.definition(next.withIndexes(left))));
+    out.ok();
   }
 
   static void index(Request request, RespWriter out) {
@@ -460,16 +462,16 @@ final class TableChanges {
       out.error(Errors.SYNTAX);
       return;
     }
-    Entry entry = request.key(1);
-    if (!find(request, out, entry)) {
+    TableValue table = find(request, out);
+    if (table == null) {
       return;
     }
-    Definition now = definition(entry);
+    Definition now = Definition.of(table.version());
     int id = now.schema().column(TableArguments.text(request, 2)).id();
     Set<Integer> indexed = new HashSet<>(now.indexed());
     boolean changes = drops ? indexed.remove(id) : indexed.add(id);
     if (changes) {
-      define(request, out, entry, now.withIndexes(indexed));
+      define(request, out, table, now.withIndexes(indexed));
     } else {
       out.ok();
     }
@@ -481,15 +483,15 @@ final class TableChanges {
       out.error(Errors.SYNTAX);
       return;
     }
-    Entry entry = request.key(1);
-    if (!find(request, out, entry)) {
+    TableValue table = find(request, out);
+    if (table == null) {
       return;
     }
-    Definition now = definition(entry);
+    Definition now = Definition.of(table.version());
     if (now.isPinned() == isPinned) {
       out.ok();
     } else {
-      define(request, out, entry, now.pinned(isPinned));
+      define(request, out, table, now.pinned(isPinned));
     }
   }
 }

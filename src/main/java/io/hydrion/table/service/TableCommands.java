@@ -31,11 +31,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/**
- * TABLE.*: tables of typed columns. Like a HyperLogLog, a table is a string with a layout of its
- * own, so everything that keeps, copies or moves keys knows it. {@link TableService} has what
- * queries work on.
- */
+/** TABLE.*: tables of typed columns, each a {@link TableValue}. */
 public final class TableCommands {
   private static final String SINCE = "0.1.0";
 
@@ -89,6 +85,18 @@ public final class TableCommands {
             .event("table.alter")
             .run(refusing(changes::alter)),
         row(
+                "TABLE.APPLY",
+                4,
+                "table",
+                SINCE,
+                WRITE | DENYOOM,
+                "key <NEW | REPLACE | APPEND> change")
+            .keys(1, 1, 1, "RW UPDATE")
+            .complexity("O(N), N = changed rows")
+            .summary("An internal command that repeats a logged change of a table.")
+            .event("table.apply")
+            .run(refusing(TableChanges::apply)),
+        row(
                 "TABLE.CREATE",
                 -6,
                 "table",
@@ -114,7 +122,7 @@ public final class TableCommands {
             .run(refusing(this::explain)),
         row("TABLE.INDEX", -3, "table", SINCE, WRITE | DENYOOM, "key column [DROP]")
             .keys(1, 1, 1, "RW UPDATE")
-            .complexity("O(N), N = columns")
+            .complexity("O(N), N = rows")
             .summary("Gives a column of a table a hash index, or takes it away.")
             .event("table.index")
             .run(refusing(TableChanges::index)),
@@ -122,7 +130,7 @@ public final class TableCommands {
             .keys(1, 1, 1, "RO ACCESS")
             .complexity("O(N), N = columns")
             .summary("Returns the size and the columns of a table.")
-            .run(refusing(this::info)),
+            .run(refusing(TableCommands::info)),
         row(
                 "TABLE.INSERT",
                 -5,
@@ -232,25 +240,17 @@ public final class TableCommands {
 
   // ---- queries
 
-  private void info(Request request, RespWriter out) {
-    TableService.Stored stored = TableAccess.read(tables, request, out, 1);
-    if (stored != null) {
-      Query query = tables.query(TableChanges.MILLIS_MAX);
-      TableAccess.await(
-          tables,
-          request,
-          query,
-          () -> stored.version(query),
-          (again, to, table) -> info(to, table, stored.length()));
+  private static void info(Request request, RespWriter out) {
+    TableValue value = TableAccess.read(request, out, 1);
+    if (value == null) {
+      return;
     }
-  }
-
-  private static void info(RespWriter out, TableVersion table, int bytes) {
+    TableVersion table = value.version();
     out.map(7);
     out.bulk("rows");
     out.integer(table.snapshot().rows());
     out.bulk("bytes");
-    out.integer(bytes);
+    out.integer(value.bytes());
     out.bulk("version");
     out.integer(table.schema().version());
     out.bulk("columns");
@@ -320,14 +320,12 @@ public final class TableCommands {
    * that asks: another one would take longer to wake up. False: the query is of another kind.
    */
   private boolean isAnsweredAtOnce(Inputs inputs, TableStages stages, RespWriter out) {
-    if (stages.device() == GpuEngine.Choice.GPU
-        || stages.cursorRows() > 0
-        || !inputs.tables.values().stream().allMatch(TableService.Stored::isRead)) {
+    if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0) {
       return false;
     }
     Query query = tables.queryOnOneThread(stages.timeoutMillis());
     try {
-      Map<String, Plan> scans = inputs.scans(query);
+      Map<String, Plan> scans = inputs.scans();
       if (!stages.isShort(scans)) {
         return false;
       }
@@ -353,8 +351,6 @@ public final class TableCommands {
     return memory;
   }
 
-  private record Stored(byte[] table, long rows) {}
-
   /** A query whose result becomes a table. */
   private void store(Request request, RespWriter out, int keys, Parser parser) {
     int into = 3 + keys;
@@ -376,12 +372,13 @@ public final class TableCommands {
         stages,
         (plan, query) -> {
           Result result = tables.gpu().execute(plan, query, stages.device());
-          return new Stored(TableChanges.table(result, query.memory()), result.rows());
+          return TableChanges.table(result, query);
         },
         (again, to, stored) -> {
           TableChanges.checkUnchanged(
               again, into, inputs.tables.get(TableArguments.tableName(again, into)));
-          TableChanges.store(again, to, into, stored.table, stored.rows);
+          TableChanges.store(again, into, stored, false);
+          to.integer(stored.rows());
         });
   }
 
@@ -478,11 +475,10 @@ public final class TableCommands {
    *
    * @param first the key of the first one, whose rows go through the stages
    */
-  private record Inputs(String first, Map<String, TableService.Stored> tables) {
-    Map<String, Plan> scans(Query query) {
+  private record Inputs(String first, Map<String, TableValue> tables) {
+    Map<String, Plan> scans() {
       Map<String, Plan> scans = new HashMap<>();
-      tables.forEach(
-          (key, stored) -> scans.put(key, new Plan.Scan(key, stored.version(query).table())));
+      tables.forEach((key, stored) -> scans.put(key, new Plan.Scan(key, stored.version().table())));
       return scans;
     }
 
@@ -493,9 +489,9 @@ public final class TableCommands {
 
   /** Null: a table is missing, and the error has been replied. */
   private @Nullable Inputs inputs(Request request, RespWriter out, int keys) {
-    Map<String, TableService.Stored> tables = new LinkedHashMap<>();
+    Map<String, TableValue> tables = new LinkedHashMap<>();
     for (int i = 2; i < 2 + keys; i++) {
-      TableService.Stored stored = TableAccess.read(this.tables, request, out, i);
+      TableValue stored = TableAccess.read(request, out, i);
       if (stored == null) {
         return null;
       }
@@ -516,7 +512,7 @@ public final class TableCommands {
         tables,
         request,
         query,
-        () -> answer.of(inputs.plan(stages, inputs.scans(query), query), query),
+        () -> answer.of(inputs.plan(stages, inputs.scans(), query), query),
         finish);
   }
 }

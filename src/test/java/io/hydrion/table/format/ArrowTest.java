@@ -220,10 +220,10 @@ class ArrowTest {
     table.insert(rows);
     TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
     ArrowReader.read(write(table), schema, MemoryTracker.unlimited(), insertion::add);
-    byte[] head = TableLog.create(new TableLog.Definition(schema));
+    byte[] head = TableLog.definition(new TableLog.Definition(schema));
     byte[] part = insertion.finish();
-    TableLog.follow(part, head, 0, head.length);
-    Table copy = TableLog.read(Bytes.concat(head, part), () -> {}).table();
+
+    Table copy = TableLog.read(List.of(head, part), () -> {}).table();
     assertThat(TableTest.all(copy)).isEqualTo(TableTest.all(table));
   }
 }

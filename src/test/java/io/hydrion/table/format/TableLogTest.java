@@ -9,14 +9,19 @@ import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.TableSnapshot;
 import io.hydrion.table.TableVersion;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.format.TableLog.Definition;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 class TableLogTest {
@@ -32,17 +37,14 @@ class TableLogTest {
   }
 
   /** A table of insertions with so many rows each. */
-  private static byte[] log(int... sizes) {
-    ByteArrayOutputStream log = new ByteArrayOutputStream();
-    log.writeBytes(TableLog.create(new Definition(SCHEMA)));
+  private static List<byte[]> log(int... sizes) {
+    List<byte[]> log = new ArrayList<>(List.of(TableLog.definition(new Definition(SCHEMA))));
     int first = 0;
     for (int size : sizes) {
-      byte[] part = TableLog.insertion(rows(first, size));
-      TableLog.follow(part, log.toByteArray(), 0, log.size());
-      log.writeBytes(part);
+      log.add(TableLog.insertion(rows(first, size)));
       first += size;
     }
-    return log.toByteArray();
+    return log;
   }
 
   private static List<String> contents(TableSnapshot table) {
@@ -63,7 +65,7 @@ class TableLogTest {
     return all;
   }
 
-  private static TableVersion read(byte[] log) {
+  private static TableVersion read(List<byte[]> log) {
     return TableLog.read(log, () -> {});
   }
 
@@ -89,33 +91,74 @@ class TableLogTest {
     assertThat(read(log(sizes)).snapshot().groups()).hasSize(1);
   }
 
+  private static TableVersion next(TableVersion table, byte[] part) {
+    TableVersion.Successor next = table.next();
+    TableLog.decode(part, SCHEMA, table.nextRow()).change().accept(next);
+    return next.finish();
+  }
+
   @Test
-  void rest_isReadBehindWhatIsKnown() {
-    byte[] all = log(4, 5, 6);
-    int known = log(4, 5).length;
-    TableVersion first = read(Arrays.copyOf(all, known));
+  void successors_leaveTheirPredecessorAlone() {
+    TableVersion first = read(log(4, 5));
     List<String> before = contents(first.snapshot());
-    byte[] rest = Arrays.copyOfRange(all, known, all.length);
     // Twice: only the first one can continue in place.
     for (int i = 0; i < 2; i++) {
-      TableVersion next = TableLog.read(rest, 0, TableLog.sealBefore(all, known), first, () -> {});
-      assertThat(contents(next.snapshot())).isEqualTo(contents(read(all).snapshot()));
+      assertThat(contents(next(first, log(4, 5, 6).getLast()).snapshot()))
+          .isEqualTo(contents(read(log(15)).snapshot()));
       assertThat(contents(first.snapshot())).isEqualTo(before);
     }
   }
 
   @Test
-  void damage_isFoundWhereverItIs() {
-    byte[] log = log(3, 4);
-    for (int i = 0; i < log.length; i++) {
-      byte[] damaged = log.clone();
-      damaged[i] ^= 0x41;
-      assertThatThrownBy(() -> read(damaged)).as("byte %d", i).isInstanceOf(TableException.class);
+  void insertions_beginAtAnyRow_andLeaveOutDeletedOnes() {
+    TableVersion table =
+        next(read(log(RowGroup.ROWS, 5000)), TableLog.change(new long[] {3000}, rows(0, 0)));
+    for (int first : new int[] {0, 2999, 3001, RowGroup.ROWS, RowGroup.ROWS + 2049}) {
+      List<byte[]> parts = log();
+      parts.addAll(TableLog.insertions(table, first, MemoryTracker.unlimited(), () -> {}));
+      assertThat(read(parts).snapshot().rows())
+          .isEqualTo(table.nextRow() - first - (first <= 3000 ? 1 : 0));
     }
-    int whole = log(3).length;
-    for (int end = whole + 1; end < log.length; end++) {
-      byte[] cut = Arrays.copyOf(log, end);
-      assertThatThrownBy(() -> read(cut)).as("%d bytes", end).isInstanceOf(TableException.class);
+  }
+
+  private static byte[] saved(TableVersion table) throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    TableCodec.save(table, out);
+    return out.toByteArray();
+  }
+
+  @Test
+  void savedTable_keepsTheNumbersOfItsRows() throws IOException {
+    long[] firstGroup = LongStream.range(0, RowGroup.ROWS + 2).toArray();
+    TableVersion table = next(read(log(RowGroup.ROWS, 9)), TableLog.change(firstGroup, rows(0, 0)));
+    TableVersion loaded = TableCodec.load(new ByteArrayInputStream(saved(table)));
+    byte[] change = TableLog.change(new long[] {RowGroup.ROWS + 4}, rows(7, 1));
+    assertThat(contents(next(loaded, change).snapshot()))
+        .hasSize(7)
+        .isEqualTo(contents(next(table, change).snapshot()));
+    assertThat(loaded.nextRow()).isEqualTo(table.nextRow());
+  }
+
+  @Test
+  void damage_isRefused_orLeavesAReadableTable() throws IOException {
+    TableVersion table = read(log(3, 4));
+    byte[] saved = saved(table);
+    byte[] part = TableLog.change(new long[] {1, 5}, rows(7, 9));
+    for (int i = 0; i < saved.length + part.length; i++) {
+      byte[] damaged = (i < saved.length ? saved : part).clone();
+      damaged[i < saved.length ? i : i - saved.length] ^= 0x41;
+      try {
+        TableVersion read =
+            i < saved.length
+                ? TableCodec.load(new ByteArrayInputStream(damaged))
+                : next(table, damaged);
+        TableLog.insertions(read, 0, MemoryTracker.unlimited(), () -> {});
+      } catch (TableException refused) { // any other exception fails the test
+      }
+    }
+    for (int end = 0; end < saved.length; end++) {
+      InputStream cut = new ByteArrayInputStream(saved, 0, end);
+      assertThatThrownBy(() -> TableCodec.load(cut)).isInstanceOf(TableException.class);
     }
   }
 }

@@ -249,10 +249,10 @@ class GpuEngineTest {
     for (int i = 0; i < rows; i++) {
       all.add(Bytes.utf8("a" + i), Bytes.utf8("a" + i));
     }
-    byte[] head = TableLog.create(new TableLog.Definition(schema));
+    byte[] head = TableLog.definition(new TableLog.Definition(schema));
     byte[] part = TableLog.insertion(all);
-    TableLog.follow(part, head, 0, head.length);
-    Plan scan = new Scan("t", TableLog.read(Bytes.concat(head, part), () -> {}).table());
+
+    Plan scan = new Scan("t", TableLog.read(List.of(head, part), () -> {}).table());
     assertSame(count(scan, "coded LIKE '%7'"));
     assertThat(engine.explain(count(scan, "plain LIKE '%7'"), Query.unlimited(), Choice.GPU))
         .contains("hardly repeat");

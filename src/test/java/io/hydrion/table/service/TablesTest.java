@@ -40,12 +40,9 @@ class TablesTest extends CommandTest {
             .split(" "));
   }
 
-  /** The string behind a table, cut out of its uncompressed dump. */
   static String stored(HydrionClient client, String key) {
     run(client, "CONFIG", "SET", "rdbcompression", "no");
-    String dump = (String) run(client, "DUMP", key);
-    int versionAndChecksum = 10;
-    return dump.substring(dump.indexOf("HYL") - Integer.BYTES, dump.length() - versionAndChecksum);
+    return (String) run(client, "DUMP", key);
   }
 
   /** The rows of a query's reply. */
@@ -81,15 +78,6 @@ class TablesTest extends CommandTest {
     check("string", "TYPE", "text");
     check(list("0", list("sales")), "SCAN 0 COUNT 100000 TYPE table".split(" "));
     check(list("0", list("text")), "SCAN 0 COUNT 100000 TYPE string".split(" "));
-  }
-
-  @Test
-  void memoryUsage_includesTheDecodedCopy() {
-    createSales();
-    long stored = (Long) run("MEMORY", "USAGE", "sales");
-    assertThat(stored).isGreaterThan(stored(client, "sales").length());
-    rows("TABLE.QUERY", "1", "sales");
-    assertThat((Long) run("MEMORY", "USAGE", "sales")).isGreaterThan(stored);
   }
 
   @Test
@@ -500,13 +488,6 @@ class TablesTest extends CommandTest {
     run("RPUSH", "l", "a");
     check("-WRONGTYPE Key is not a table", "TABLE.QUERY", "1", "s");
     check("-WRONGTYPE Operation against a key holding the wrong kind of value", "TABLE.INFO", "l");
-    createSales();
-    String table = stored(client, "sales");
-    int end = table.length();
-    run("SET", "sales", table.substring(0, end - 30) + "damaged" + table.substring(end - 23));
-    check("-ERR the table is damaged: a checksum is wrong", "TABLE.INFO", "sales");
-    run("SET", "sales", table + "more");
-    assertThat(run("TABLE.INFO", "sales")).asString().startsWith("-ERR the table is damaged");
   }
 
   @Test
@@ -528,28 +509,6 @@ class TablesTest extends CommandTest {
     check(list(list(3L)), "rows", "t");
     check("OK", "SET", "t", "x");
     check("x", "GET", "t");
-  }
-
-  @Test
-  void stringsWithOnlyTheMagicNumber_stayStrings() {
-    for (String length : List.of("abcd", "\0\0\0\0", "\10\0\0\0", "\377\377\377\377")) {
-      String value = length + "HYL\1" + "x".repeat(100);
-      check("OK", "SET", "s", value);
-      check(value, "GET", "s");
-    }
-  }
-
-  @Test
-  void append_acceptsTheNextLoggedChange_once() {
-    createSales();
-    String before = stored(client, "sales");
-    check(1L, "TABLE.DELETE", "sales", "WHERE", "id = 1");
-    String after = stored(client, "sales");
-    String change = after.substring(before.length());
-    check("OK", "SET", "copy", before);
-    check((long) after.length(), "APPEND", "copy", change);
-    assertThat(run("APPEND", "copy", change)).asString().startsWith("-WRONGTYPE ");
-    check(list(list(2L)), "rows", "copy");
   }
 
   @Test

@@ -1,0 +1,12 @@
+package io.hydrion.engine;
+
+import io.hydrion.store.type.ValueTypes;
+import io.hydrion.table.service.TableValue;
+import java.util.List;
+
+/** The types of object values. A new type needs only its line here. */
+public final class ObjectTypes {
+  public static final ValueTypes ALL = new ValueTypes(List.of(TableValue.TYPE));
+
+  private ObjectTypes() {}
+}

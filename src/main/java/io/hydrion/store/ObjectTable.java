@@ -1,0 +1,77 @@
+package io.hydrion.store;
+
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.store.object.ObjectValue;
+import it.unimi.dsi.fastutil.ints.Int2ObjectOpenHashMap;
+import java.util.function.LongConsumer;
+
+/** The object values of a partition, by the handles that their records hold. */
+final class ObjectTable {
+  /** The handle of a record whose object has moved to another key. */
+  static final int NONE = 0;
+
+  /** A slot and its share of the map. */
+  private static final int SLOT_BYTES = 48;
+
+  /** An object with the size that has been charged for it. */
+  private record Slot(ObjectValue value, long bytes) {}
+
+  private final Int2ObjectOpenHashMap<Slot> slots = new Int2ObjectOpenHashMap<>(0);
+  private final SlabAllocator slabs;
+  private LongConsumer account;
+  private int lastHandle;
+  private long bytes;
+
+  ObjectTable(SlabAllocator slabs, LongConsumer account) {
+    this.slabs = slabs;
+    this.account = account;
+  }
+
+  int add(ObjectValue value) {
+    do {
+      lastHandle++;
+    } while (lastHandle == NONE || slots.containsKey(lastHandle));
+    Slot slot = new Slot(value, SLOT_BYTES + value.bytes());
+    slots.put(lastHandle, slot);
+    charge(slot.bytes);
+    return lastHandle;
+  }
+
+  ObjectValue get(int handle) {
+    return slots.get(handle).value;
+  }
+
+  /** Removes an object without freeing it. */
+  ObjectValue remove(int handle) {
+    Slot slot = slots.remove(handle);
+    charge(-slot.bytes);
+    return slot.value;
+  }
+
+  long bytes(int handle) {
+    return slots.get(handle).bytes;
+  }
+
+  long bytes() {
+    return bytes;
+  }
+
+  /** Takes all objects out of the shard's account. */
+  void drop() {
+    account.accept(-bytes);
+    account = delta -> {};
+  }
+
+  /** Frees all objects. */
+  void clear() {
+    slots.values().forEach(slot -> slot.value.free());
+    slots.clear();
+    charge(-bytes);
+  }
+
+  private void charge(long delta) {
+    bytes += delta;
+    account.accept(delta);
+    slabs.addObjectBytes(delta);
+  }
+}

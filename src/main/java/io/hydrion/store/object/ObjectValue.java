@@ -1,0 +1,40 @@
+package io.hydrion.store.object;
+
+import java.io.IOException;
+import java.io.OutputStream;
+
+/**
+ * A value that is a Java object. Its methods are called under the lock of its key's shard, except
+ * on what {@link #capture} returns. After changing an object, store it again, so that its new size
+ * counts. The defaults suit immutable objects.
+ */
+public interface ObjectValue extends Value {
+  ObjectType type();
+
+  /** The heap that it takes, in bytes; this counts towards maxmemory. */
+  long bytes();
+
+  /**
+   * Writes what {@link ObjectType.Loader#load} reads. Snapshots, DUMP, slot migration and rewrites
+   * of the append log all use this.
+   */
+  void save(OutputStream out) throws IOException;
+
+  /** An object with the same content that changes independently, for COPY. */
+  default ObjectValue copy() {
+    return this;
+  }
+
+  /** The content as it is now, for a snapshot to save on another thread while this one changes. */
+  default ObjectValue capture() {
+    return copy();
+  }
+
+  /** Writes bytes for DEBUG DIGEST, which are the same for equal content, whatever its history. */
+  default void digest(OutputStream out) throws IOException {
+    save(out);
+  }
+
+  /** Releases what the collector cannot, once the key no longer has this object. */
+  default void free() {}
+}

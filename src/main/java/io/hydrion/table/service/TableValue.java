@@ -1,0 +1,131 @@
+package io.hydrion.table.service;
+
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
+import io.hydrion.table.Column;
+import io.hydrion.table.RowGroup;
+import io.hydrion.table.Schema;
+import io.hydrion.table.TableVersion;
+import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.TableException;
+import io.hydrion.table.data.Vector;
+import io.hydrion.table.format.LegacyTables;
+import io.hydrion.table.format.TableCodec;
+import io.hydrion.table.format.TableLog;
+import io.hydrion.util.Bytes;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A table as the value of a key. Immutable: each change stores a successor, which shares the
+ * unchanged rows, so queries and snapshots need no copy.
+ *
+ * @param lineage shared by versions between which rows have only been inserted
+ */
+public record TableValue(TableVersion version, Object lineage) implements ObjectValue {
+  public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
+
+  /** About how much more room to ask for when a change does not fit into the heap, in bytes. */
+  private static final int SHORTAGE = 8 << 20;
+
+  TableValue(TableVersion version) {
+    this(version, new Object());
+  }
+
+  private static final class Loader implements ObjectType.Loader {
+    @Override
+    public ObjectValue load(InputStream in) throws IOException {
+      try {
+        return new TableValue(TableCodec.load(in));
+      } catch (TableException e) {
+        checkHeap(e);
+        throw new IOException(e.getMessage(), e);
+      }
+    }
+
+    @Override
+    public @Nullable ObjectValue upgrade(byte[] a, int off, int len) {
+      TableVersion table = LegacyTables.read(a, off, len);
+      return table == null ? null : new TableValue(table);
+    }
+  }
+
+  /**
+   * Reports a full heap as the store does, so that keys are evicted and replicas do not diverge.
+   */
+  private static void checkHeap(TableException failure) {
+    if (failure.reason() == TableException.Reason.MEMORY) {
+      throw StoreFullException.beforeChanges(SHORTAGE);
+    }
+  }
+
+  Schema schema() {
+    return version.schema();
+  }
+
+  TableLog.Part decode(byte[] part) {
+    return TableLog.decode(part, schema(), version.nextRow());
+  }
+
+  /** The table after a change. */
+  TableValue with(TableLog.Part part) {
+    try {
+      TableVersion.Successor next = version.next();
+      part.change().accept(next);
+      return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
+    } catch (TableException e) {
+      checkHeap(e);
+      throw e;
+    }
+  }
+
+  /** Whether nothing but insertions has happened since an earlier version. */
+  boolean hasOnlyGrownSince(TableValue earlier) {
+    return lineage == earlier.lineage;
+  }
+
+  @Override
+  public ObjectType type() {
+    return TYPE;
+  }
+
+  @Override
+  public long bytes() {
+    return version.memoryBytes();
+  }
+
+  @Override
+  public void save(OutputStream out) throws IOException {
+    TableCodec.save(version, out);
+  }
+
+  @Override
+  public ObjectValue copy() {
+    return new TableValue(version);
+  }
+
+  @Override
+  public void digest(OutputStream out) throws IOException {
+    out.write(TableLog.definition(TableLog.Definition.of(version)));
+    Scratch scratch = new Scratch();
+    for (Column column : schema().columns()) {
+      for (RowGroup group : version.snapshot().groups()) {
+        for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+          Scratch.Mark mark = scratch.mark();
+          Vector values =
+              group.read(column, from, Math.min(Scratch.ROWS, group.size() - from), scratch);
+          for (int i = 0; i < values.size(); i++) {
+            if (!group.isDeleted(from + i)) {
+              out.write(Bytes.of(Arrays.deepToString(new @Nullable Object[] {values.get(i)})));
+            }
+          }
+          scratch.release(mark);
+        }
+      }
+    }
+  }
+}
