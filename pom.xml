@@ -20,12 +20,13 @@
 
     <netty.version>4.2.18.Final</netty.version>
     <vertx.version>5.0.7</vertx.version>
+    <protobuf.version>4.33.2</protobuf.version>
     <hash4j.version>0.31.0</hash4j.version>
     <fastutil.version>8.5.18</fastutil.version>
     <jackson.version>2.21.8</jackson.version>
     <picocli.version>4.7.7</picocli.version>
     <log4j.version>2.26.1</log4j.version>
-    <slf4j.version>2.0.17</slf4j.version>
+    <slf4j.version>2.0.18</slf4j.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <arrow.version>19.0.0</arrow.version>
     <caffeine.version>3.2.2</caffeine.version>
@@ -61,6 +62,10 @@
     <test.classes>${project.build.directory}/test-classes</test.classes>
     <!-- Set by JaCoCo before the tests run, empty where it is switched off. -->
     <jacoco.argLine/>
+    <!-- The enforcer skips optional libraries; mvn -Doptional=false validate checks them too. -->
+    <optional>true</optional>
+    <!-- The tag of the tests that only the profile `long-tests` runs. -->
+    <test.excluded>long</test.excluded>
     <!-- How many at the same time; see the profile `parallel-tests`. -->
     <test.jvms>1</test.jvms>
     <!-- As the launcher starts the product, and what Lincheck and Jazzer need besides. Calcite's own
@@ -109,6 +114,24 @@
         <version>${log4j.version}</version>
         <type>pom</type>
         <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>com.google.protobuf</groupId>
+        <artifactId>protobuf-bom</artifactId>
+        <version>${protobuf.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- What several libraries use, in the newest version that any of them needs -->
+      <dependency>
+        <groupId>com.google.guava</groupId>
+        <artifactId>guava</artifactId>
+        <version>33.4.8-jre</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-lang3</artifactId>
+        <version>3.18.0</version>
       </dependency>
       <dependency>
         <groupId>org.slf4j</groupId>
@@ -211,6 +234,10 @@
       <artifactId>vertx-grpc-health</artifactId>
       <version>${vertx.version}</version>
     </dependency>
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+    </dependency>
 
     <!-- Collections, configuration, logs, figures -->
     <dependency>
@@ -262,14 +289,14 @@
       <groupId>org.apache.calcite</groupId>
       <artifactId>calcite-core</artifactId>
       <version>${calcite.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <!-- Its parser with few reserved words: columns are often called date, value or year. -->
     <dependency>
       <groupId>org.apache.calcite</groupId>
       <artifactId>calcite-babel</artifactId>
       <version>${calcite.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
 
     <!-- CUDA's driver API: loaded when a query could first use a GPU -->
@@ -277,23 +304,23 @@
       <groupId>org.bytedeco</groupId>
       <artifactId>cuda</artifactId>
       <version>${cuda.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.bytedeco</groupId>
       <artifactId>cuda</artifactId>
       <version>${cuda.version}</version>
       <classifier>linux-x86_64</classifier>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.bytedeco</groupId>
       <artifactId>cuda</artifactId>
       <version>${cuda.version}</version>
       <classifier>linux-arm64</classifier>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
-    <!-- What lies on a GPU -->
+    <!-- Caches: what lies on a GPU, SQL plans, open files -->
     <dependency>
       <groupId>com.github.ben-manes.caffeine</groupId>
       <artifactId>caffeine</artifactId>
@@ -305,31 +332,31 @@
       <groupId>at.yawk.lz4</groupId>
       <artifactId>lz4-java</artifactId>
       <version>${lz4.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.github.luben</groupId>
       <artifactId>zstd-jni</artifactId>
       <version>${zstd.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.aayushatharva.brotli4j</groupId>
       <artifactId>brotli4j</artifactId>
       <version>${brotli4j.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.aayushatharva.brotli4j</groupId>
       <artifactId>native-linux-x86_64</artifactId>
       <version>${brotli4j.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>com.aayushatharva.brotli4j</groupId>
       <artifactId>native-linux-aarch64</artifactId>
       <version>${brotli4j.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
 
     <!-- Clusters: applications that embed a server without one do not get these 23 MB -->
@@ -337,24 +364,24 @@
       <groupId>io.scalecube</groupId>
       <artifactId>scalecube-cluster</artifactId>
       <version>${scalecube.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-server</artifactId>
       <version>${ratis.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-metrics-default</artifactId>
       <version>${ratis.version}</version>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j2-impl</artifactId>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
 
     <!-- Annotations, and the API that the JUnit extension in the main jar is written to -->
@@ -372,7 +399,7 @@
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
       <scope>provided</scope>
-      <optional>true</optional>
+      <optional>${optional}</optional>
     </dependency>
 
     <!-- Tests -->
@@ -483,6 +510,26 @@
         </configuration>
       </plugin>
       <plugin>
+        <groupId>io.github.ascopes</groupId>
+        <artifactId>protobuf-maven-plugin</artifactId>
+        <version>3.10.3</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>generate</goal>
+            </goals>
+          </execution>
+        </executions>
+        <configuration>
+          <protocVersion>${protobuf.version}</protocVersion>
+          <sourceDirectories>
+            <sourceDirectory>src/main/proto</sourceDirectory>
+          </sourceDirectories>
+          <failOnMissingSources>false</failOnMissingSources>
+          <ignoreProjectDependencies>true</ignoreProjectDependencies>
+        </configuration>
+      </plugin>
+      <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-clean-plugin</artifactId>
         <version>3.5.0</version>
@@ -555,7 +602,7 @@
           <execution>
             <id>default-test</id>
             <configuration>
-              <excludedGroups>gpu,lincheck,fuzz</excludedGroups>
+              <excludedGroups>gpu,lincheck,fuzz,${test.excluded}</excludedGroups>
             </configuration>
           </execution>
           <!-- A JVM binds to CUDA's driver once, so tests with the emulator get one of their own. -->
@@ -566,6 +613,7 @@
             </goals>
             <configuration>
               <groups>gpu</groups>
+              <excludedGroups>${test.excluded}</excludedGroups>
               <includes>
                 <include>**/Gpu*Test.java</include>
               </includes>
@@ -582,6 +630,7 @@
             </goals>
             <configuration>
               <groups>lincheck</groups>
+              <excludedGroups>${test.excluded}</excludedGroups>
               <forkCount>1</forkCount>
               <reportNameSuffix>lincheck</reportNameSuffix>
               <argLine>${test.jvm} ${test.jvm.instrumented}</argLine>
@@ -594,6 +643,7 @@
             </goals>
             <configuration>
               <groups>fuzz</groups>
+              <excludedGroups>${test.excluded}</excludedGroups>
               <forkCount>1</forkCount>
               <reportNameSuffix>fuzz</reportNameSuffix>
               <argLine>${test.jvm} ${test.jvm.instrumented}</argLine>
@@ -685,10 +735,28 @@
         </property>
       </activation>
       <properties>
-        <main.checks>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:BadImport:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=io.hydrion -XepOpt:NullAway:AssertsEnabled=true</main.checks>
+        <main.checks>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:BadImport:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:AnnotatedPackages=io.hydrion -XepOpt:NullAway:AssertsEnabled=true -XepOpt:NullAway:UnannotatedSubPackages=io.hydrion.event.proto -XepExcludedPaths:.*/generated-sources/protobuf/.*</main.checks>
       </properties>
       <build>
         <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <version>3.6.3</version>
+            <executions>
+              <execution>
+                <id>no-library-older-than-its-users-need</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <rules>
+                    <requireUpperBoundDeps/>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
@@ -831,6 +899,14 @@
       </build>
     </profile>
 
+    <!-- mvn -Plong-tests verify: all tests. -->
+    <profile>
+      <id>long-tests</id>
+      <properties>
+        <test.excluded>none-excluded</test.excluded>
+      </properties>
+    </profile>
+
     <!-- mvn -Pcoverage verify: a report in target/site/jacoco. -->
     <profile>
       <id>coverage</id>
@@ -927,6 +1003,19 @@
                   <goal>jar</goal>
                 </goals>
                 <configuration>
+                  <!-- The public API; ArchitectureTest checks that it is closed. -->
+                  <sourceFileIncludes>
+                    <include>io/hydrion/*.java</include>
+                    <include>io/hydrion/junit/*.java</include>
+                    <include>io/hydrion/config/Config.java</include>
+                    <include>io/hydrion/config/ConfigException.java</include>
+                    <include>io/hydrion/config/ShutdownOption.java</include>
+                    <include>io/hydrion/time/Clock.java</include>
+                    <include>io/hydrion/event/*.java</include>
+                    <include>io/hydrion/event/store/EventStore.java</include>
+                    <include>io/hydrion/event/client/EventClient.java</include>
+                    <include>io/hydrion/table/typed/*.java</include>
+                  </sourceFileIncludes>
                   <doclint>all,-missing</doclint>
                   <failOnWarnings>true</failOnWarnings>
                 </configuration>

@@ -1,7 +1,6 @@
 package io.hydrion;
 
 import io.hydrion.config.Config;
-import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.engine.Server;
 import io.hydrion.time.Clock;
@@ -69,11 +68,6 @@ public final class Hydrion implements AutoCloseable {
   /** The port for other nodes of the cluster; 0 when there is none. */
   public int clusterPort() {
     return server.clusterPort();
-  }
-
-  /** The settings, as CONFIG GET and CONFIG SET see them. */
-  public Settings settings() {
-    return server.settings();
   }
 
   /** Direct access to the keys of database 0, without commands. */

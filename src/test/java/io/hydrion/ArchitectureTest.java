@@ -3,6 +3,7 @@ package io.hydrion;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -10,7 +11,9 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaMember;
 import com.tngtech.archunit.core.domain.JavaMethodCall;
+import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.domain.JavaPackage;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.hydrion.cli.Main;
@@ -19,11 +22,15 @@ import io.hydrion.config.Directives;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ShardLocks;
+import java.io.IOException;
 import java.lang.reflect.Field;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.BiPredicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.NullMarked;
 import org.junit.jupiter.api.Test;
@@ -54,7 +61,7 @@ class ArchitectureTest {
           cluster.bus cluster.gossip cluster.raft cluster.agent
           server server.resp server.http server.http.routes
           command
-          event event.segment event.index event.store event.client event.service event.http
+          event event.segment event.index event.store event.proto event.client event.service event.http
           table.data table.encoding table table.expression table.plan table.sql table.aggregate
           table.cpu table.gpu table.format table.typed table.service
           command.string command.hash command.list command.set command.zset command.stream
@@ -147,6 +154,39 @@ class ArchitectureTest {
       }
     }
     assertThat(unread).isEmpty();
+  }
+
+  /** The API is what pom.xml puts into the Javadoc. */
+  @Test
+  void publicApi_exposesNoInternalType() throws IOException {
+    Pattern api =
+        Pattern.compile(
+            Pattern.compile("<include>(io/hydrion/.*)\\.java</include>")
+                .matcher(Files.readString(Path.of("pom.xml")))
+                .results()
+                .map(found -> found.group(1).replace("/", "\\.").replace("*", "\\w+"))
+                .collect(joining("|", "(", ")(\\$.*)?")));
+    List<String> leaks = new ArrayList<>();
+    for (JavaClass type : CLASSES) {
+      if (api.matcher(type.getName()).matches()
+          && type.getModifiers().contains(JavaModifier.PUBLIC)) {
+        for (JavaMember member : type.getMembers()) {
+          if (member.getModifiers().contains(JavaModifier.PUBLIC)
+              && member.getAllInvolvedRawTypes().stream()
+                  .anyMatch(used -> isOurs(used) && !api.matcher(used.getName()).matches())) {
+            leaks.add(type.getSimpleName() + "." + member.getName());
+          }
+        }
+      }
+    }
+    // These are for the server, and hidden from the Javadoc.
+    assertThat(leaks)
+        .containsExactlyInAnyOrderElementsOf(
+            words(
+                """
+                Config.get Config.text Config.isExplicit Config.renamedCommands Config.users
+                ConfigException.at ConfigException.origin EventStore.join
+                """));
   }
 
   @Test

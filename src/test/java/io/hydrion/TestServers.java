@@ -2,7 +2,9 @@ package io.hydrion;
 
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
 import io.hydrion.engine.Server;
+import io.hydrion.store.KeyListeners;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -19,5 +21,13 @@ public final class TestServers {
   public static Hydrion start(Config config, MetadataQuorum quorum) {
     return new Hydrion(
         Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), quorum));
+  }
+
+  public static Settings settings(Hydrion server) {
+    return server.server.settings();
+  }
+
+  public static KeyListeners keyListeners(Hydrion server) {
+    return server.server.engine().backend().environment().keyListeners();
   }
 }

@@ -20,35 +20,52 @@ import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** Checks a log from its snapshot to its last record, and truncates a damaged one on request. */
-public final class CheckLog {
-  private static final String USAGE =
-      """
-      Usage: hydrion check-log PATH [--fix [--yes] | --truncate-to-timestamp SECONDS]
-             hydrion check-log -h or --help, -v or --version
-
-      PATH is the directory of a log (appendonlydir, or one with segments), its manifest, or a
-      single AOF file. The whole log is read; damage is reported with its file and offset.
-      The exit status is 0 if the log is valid, otherwise 1.
-
-      With --fix the log is truncated before the first damage, after a confirmation that --yes
-      skips: everything after it is lost. Keep a copy. The server must not run meanwhile.
-
-      With --truncate-to-timestamp an AOF with timestamps (aof-timestamp-enabled) is truncated
-      before the first timestamp that is later than SECONDS since 1970.
-      """;
+@Command(
+    name = "hydrion check-log",
+    sortOptions = false,
+    description =
+        "Reads a whole log, and reports damage with its file and offset. The exit status is 0 if"
+            + " the log is valid, otherwise 1.")
+public final class CheckLog extends Tool {
 
   private static final String MANIFEST = ".manifest";
   private static final long PROGRESS_EVERY_NS = 2_000_000_000;
 
-  private final PrintStream out;
   private final InputStream in;
   private final Disk disk;
   private final Clock clock;
+
+  @Parameters(
+      paramLabel = "PATH",
+      description =
+          "the directory of a log (appendonlydir, or one with segments), its manifest, or a single"
+              + " AOF file")
+  private String log = "";
+
+  @Option(
+      names = "--fix",
+      description =
+          "truncates the log before the first damage: everything after it is lost. Keep a copy. The"
+              + " server must not run meanwhile.")
+  private boolean wantsFix;
+
+  @Option(names = "--yes", description = "skips the confirmation of --fix")
+  private boolean isConfirmed;
+
+  @Option(
+      names = "--truncate-to-timestamp",
+      paramLabel = "SECONDS",
+      description =
+          "truncates an AOF with timestamps (aof-timestamp-enabled) before the first one that is"
+              + " later than SECONDS since 1970")
+  private long timestamp = Long.MAX_VALUE;
 
   /** Uses the real disk and clock. */
   public CheckLog(PrintStream out, InputStream in) {
@@ -56,41 +73,25 @@ public final class CheckLog {
   }
 
   CheckLog(PrintStream out, InputStream in, Disk disk, Clock clock) {
-    this.out = out;
+    super(out);
     this.in = in;
     this.disk = disk;
     this.clock = clock;
   }
 
-  /** Runs the program with these arguments, and returns the exit status. */
-  public int run(List<String> args) {
-    List<String> paths = new ArrayList<>(args);
-    boolean fixes = paths.remove("--fix");
-    boolean isSure = paths.remove("--yes");
-    long until = takeTimestamp(paths);
-    if (until < 0 || (fixes && until != Long.MAX_VALUE)) {
-      paths.clear(); // the usage is printed
+  @Override
+  @Nullable String validate() {
+    if (timestamp < 0) {
+      return "SECONDS cannot be negative";
     }
-    String path = paths.size() == 1 ? paths.getFirst() : "";
-    return Usage.run(
-        out,
-        USAGE,
-        "check-log",
-        path,
-        () -> check(Path.of(path).toAbsolutePath().normalize(), fixes, isSure, until));
+    return wantsFix && timestamp != Long.MAX_VALUE
+        ? "--fix does not go with --truncate-to-timestamp"
+        : null;
   }
 
-  /** Removes the option and its number from the arguments; -1 when it is invalid. */
-  private static long takeTimestamp(List<String> args) {
-    int at = args.indexOf("--truncate-to-timestamp");
-    if (at < 0) {
-      return Long.MAX_VALUE;
-    }
-    if (at + 1 == args.size() || !args.get(at + 1).matches("[0-9]{1,18}")) {
-      return -1;
-    }
-    args.remove(at);
-    return Long.parseLong(args.remove(at));
+  @Override
+  int run() {
+    return check(Path.of(log).toAbsolutePath().normalize(), wantsFix, isConfirmed, timestamp);
   }
 
   private int check(Path path, boolean fixes, boolean isSure, long until) {

@@ -21,31 +21,31 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
 
 /** Checks a whole RDB file and summarizes its content, like redis-check-rdb. */
-public final class CheckRdb {
-  private static final String USAGE =
-      """
-      Usage: hydrion check-rdb FILE
-             hydrion check-rdb -h or --help, -v or --version
-
-      Reads a whole RDB file, decodes every value, verifies the checksum, and prints
-      a summary of its content. If the file is damaged, it prints the offset and what it was
-      reading. The exit status is 0 if the file is valid, otherwise 1.
-
-      An RDB file cannot be repaired by truncating it, as a log can. Use another copy, or the
-      append log.
-      """;
+@Command(
+    name = "hydrion check-rdb",
+    description = {
+      "Reads a whole RDB file, decodes every value, verifies the checksum, and prints a summary of"
+          + " its content. If the file is damaged, it prints the offset and what it was reading."
+          + " The exit status is 0 if the file is valid, otherwise 1.",
+      "An RDB file cannot be repaired by truncating it, as a log can. Use another copy, or the"
+          + " append log."
+    })
+public final class CheckRdb extends Tool {
 
   private static final long PROGRESS_EVERY_NS = 2_000_000_000;
 
-  private final PrintStream out;
   private final Disk disk;
   private final Clock clock;
+
+  @Parameters(paramLabel = "FILE")
+  private String file = "";
 
   /** Uses the real disk and clock. */
   public CheckRdb(PrintStream out) {
@@ -53,15 +53,14 @@ public final class CheckRdb {
   }
 
   CheckRdb(PrintStream out, Disk disk, Clock clock) {
-    this.out = out;
+    super(out);
     this.disk = disk;
     this.clock = clock;
   }
 
-  /** Runs the program with these arguments, and returns the exit status. */
-  public int run(List<String> args) {
-    String file = args.size() == 1 ? args.getFirst() : "";
-    return Usage.run(out, USAGE, "check-rdb", file, () -> check(Path.of(file)));
+  @Override
+  int run() {
+    return check(Path.of(file));
   }
 
   private int check(Path file) {

@@ -1,10 +1,5 @@
 package io.hydrion.cli;
 
-import io.hydrion.protocol.RespClient;
-import io.hydrion.util.Bytes;
-import io.hydrion.util.io.Network;
-import io.hydrion.util.io.SocketNetwork;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -24,15 +19,10 @@ import picocli.CommandLine.Parameters;
       "status: shows the nodes of a cluster, with their slots, and slots on their way.",
       "leave: the server gives its slots to the other nodes, and leaves the cluster."
     })
-public final class ClusterAdmin extends OptionsProgram {
+public final class ClusterAdmin extends Tool {
   private static final int TIMEOUT_MILLIS = 5000;
 
-  /** The maximum length of a reply that is read. */
-  private static final int REPLY_MAX = 64 << 20;
-
   private static final int ID_SHOWN = 8;
-
-  private final Network network;
 
   @Parameters(index = "0", paramLabel = "status|leave")
   private String task = "";
@@ -47,12 +37,7 @@ public final class ClusterAdmin extends OptionsProgram {
   private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
 
   public ClusterAdmin(PrintStream out) {
-    this(out, new SocketNetwork());
-  }
-
-  ClusterAdmin(PrintStream out, Network network) {
     super(out);
-    this.network = network;
   }
 
   @Override
@@ -71,7 +56,7 @@ public final class ClusterAdmin extends OptionsProgram {
   }
 
   private int leave() throws IOException {
-    try (Node node = new Node(host, port, Integer.MAX_VALUE)) {
+    try (RespConnection node = new RespConnection(host, port, password, Integer.MAX_VALUE)) {
       out.println(node.call("CLUSTER", "LEAVE"));
       return 0;
     }
@@ -118,7 +103,7 @@ public final class ClusterAdmin extends OptionsProgram {
   private int status() throws IOException {
     String state;
     List<Line> lines;
-    try (Node any = new Node(host, port, TIMEOUT_MILLIS)) {
+    try (RespConnection any = new RespConnection(host, port, password, TIMEOUT_MILLIS)) {
       state = fields(any.call("CLUSTER", "INFO")).getOrDefault("cluster_state", "?");
       lines = any.call("CLUSTER", "NODES").lines().map(Line::of).toList();
     }
@@ -146,7 +131,7 @@ public final class ClusterAdmin extends OptionsProgram {
   }
 
   private @Nullable Details details(Line line, Map<String, Line> byId) {
-    try (Node node = new Node(line.host, line.port, TIMEOUT_MILLIS)) {
+    try (RespConnection node = new RespConnection(line.host, line.port, password, TIMEOUT_MILLIS)) {
       node.call("READWRITE"); // from now on only this node's keys count
       String keys = node.call("DBSIZE");
       Map<String, String> role = fields(node.call("INFO", "replication"));
@@ -223,54 +208,5 @@ public final class ClusterAdmin extends OptionsProgram {
                 fields.put(
                     line.substring(0, line.indexOf(':')), line.substring(line.indexOf(':') + 1)));
     return fields;
-  }
-
-  /** A connection to a server. */
-  private final class Node implements AutoCloseable {
-    private final RespClient client;
-
-    Node(String host, int port, int timeoutMillis) throws IOException {
-      Network.Link link = network.connect(host, port, TIMEOUT_MILLIS);
-      link.setReadTimeout(timeoutMillis);
-      client = new RespClient(link);
-      if (password != null) {
-        call("AUTH", password);
-      }
-    }
-
-    /** Runs a command whose reply is a line or a string. */
-    String call(String... words) throws IOException {
-      client.command(words.length);
-      for (String word : words) {
-        client.word(Bytes.utf8(word));
-      }
-      client.flush();
-      String line = client.line();
-      if (line.startsWith("-")) {
-        throw new IOException(line.substring(1));
-      } else if (!line.startsWith("$")) {
-        return line.substring(1);
-      }
-      int length = Integer.parseInt(line.substring(1));
-      if (length < 0 || length > REPLY_MAX) {
-        throw new IOException("a reply of " + length + " bytes");
-      }
-      StringBuilder text = new StringBuilder();
-      byte[] piece = new byte[8192];
-      for (int left = length + 2; left > 0; ) {
-        int n = client.read(piece, 0, Math.min(left, piece.length));
-        if (n < 0) {
-          throw new EOFException("the server has gone");
-        }
-        text.append(Bytes.string(piece, 0, n));
-        left -= n;
-      }
-      return text.substring(0, length);
-    }
-
-    @Override
-    public void close() {
-      client.close();
-    }
   }
 }

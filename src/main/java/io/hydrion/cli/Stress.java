@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
       "Each client waits for a reply before it goes on, and has a stream of its own, which is"
           + " deleted in the end."
     })
-public final class Stress extends OptionsProgram {
+public final class Stress extends Tool {
   private static final List<String> PROTOCOLS = List.of("http", "grpc", "resp");
   private static final int CONNECTIONS_MAX = 16;
   private static final double[] PERCENTILES = {50, 90, 99, 99.9, 100};

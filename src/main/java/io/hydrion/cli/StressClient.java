@@ -4,13 +4,7 @@ import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.client.EventClient;
 import io.hydrion.event.store.EventStore;
-import io.hydrion.util.Bytes;
-import java.io.BufferedInputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.EOFException;
 import java.io.IOException;
-import java.io.InputStream;
-import java.net.Socket;
 import org.jspecify.annotations.Nullable;
 
 /** A client that waits for each reply, with one stream of events that it fills and reads. */
@@ -56,83 +50,31 @@ interface StressClient extends AutoCloseable {
   }
 
   /** A client for RESP, with a connection of its own. */
-  final class Resp implements StressClient {
-    private static final int TIMEOUT_MS = 60_000;
-
-    private final Socket socket;
-    private final InputStream in;
-    private final byte[] stream;
+  record Resp(RespConnection connection, String stream) implements StressClient {
+    private static final int TIMEOUT_MILLIS = 60_000;
 
     Resp(String host, int port, @Nullable String password, String stream) throws IOException {
-      this.stream = Bytes.utf8(stream);
-      socket = new Socket(host, port);
-      socket.setTcpNoDelay(true);
-      socket.setSoTimeout(TIMEOUT_MS);
-      in = new BufferedInputStream(socket.getInputStream());
-      if (password != null) {
-        call(Bytes.of("AUTH"), Bytes.utf8(password));
-      }
-    }
-
-    private void call(byte[]... arguments) throws IOException {
-      ByteArrayOutputStream command = new ByteArrayOutputStream();
-      command.write(Bytes.of("*" + arguments.length + "\r\n"));
-      for (byte[] argument : arguments) {
-        command.write(Bytes.of("$" + argument.length + "\r\n"));
-        command.write(argument);
-        command.write(Bytes.of("\r\n"));
-      }
-      command.writeTo(socket.getOutputStream());
-      skipReply();
-    }
-
-    /** Reads a reply; only an error matters. */
-    private void skipReply() throws IOException {
-      int type = in.read();
-      String line = line();
-      switch (type) {
-        case '-' -> throw new IOException(line);
-        case '$' -> in.skipNBytes(Integer.parseInt(line) < 0 ? 0 : Integer.parseInt(line) + 2L);
-        case '*' -> {
-          for (int i = Integer.parseInt(line); i > 0; i--) {
-            skipReply();
-          }
-        }
-        case ':', '+' -> {}
-        default -> throw new IOException("not a reply of a Redis server");
-      }
-    }
-
-    private String line() throws IOException {
-      StringBuilder line = new StringBuilder();
-      for (int c; (c = in.read()) != '\r'; ) {
-        if (c < 0) {
-          throw new EOFException("the server has closed the connection");
-        }
-        line.append((char) c);
-      }
-      in.skipNBytes(1);
-      return line.toString();
+      this(new RespConnection(host, port, password, TIMEOUT_MILLIS), stream);
     }
 
     @Override
     public void append(String id, byte[] data) throws IOException {
-      call(Bytes.of("EVENT.APPEND"), stream, data, Bytes.of("ID"), Bytes.of(id));
+      connection.call("EVENT.APPEND", stream, data, "ID", id);
     }
 
     @Override
     public void read() throws IOException {
-      call(Bytes.of("EVENT.READ"), stream, Bytes.of("COUNT"), Bytes.of(Integer.toString(PAGE)));
+      connection.call("EVENT.READ", stream, "COUNT", PAGE);
     }
 
     @Override
     public void delete() throws IOException {
-      call(Bytes.of("EVENT.DELETE"), stream);
+      connection.call("EVENT.DELETE", stream);
     }
 
     @Override
-    public void close() throws IOException {
-      socket.close();
+    public void close() {
+      connection.close();
     }
   }
 }

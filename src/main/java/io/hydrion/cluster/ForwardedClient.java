@@ -3,6 +3,7 @@ package io.hydrion.cluster;
 import io.hydrion.acl.AclRules;
 import io.hydrion.acl.User;
 import io.hydrion.session.ClientOutput;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import org.jspecify.annotations.Nullable;
 
@@ -16,7 +17,7 @@ public record ForwardedClient(
     boolean isResp3,
     String user,
     @Nullable AclRules rights,
-    Session.Acks acks) {
+    ClusterState.Acks acks) {
   static ForwardedClient of(Session session) {
     User user = session.account();
     return new ForwardedClient(
@@ -24,6 +25,6 @@ public record ForwardedClient(
         session.isResp3(),
         session.user(),
         user != null && session.isLimited() ? user.rights() : null,
-        session.acks());
+        session.cluster().acks());
   }
 }

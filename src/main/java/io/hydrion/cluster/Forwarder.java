@@ -5,6 +5,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
@@ -19,7 +20,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Sends one client's commands to the nodes that own their slots, in order. Thread-safe. */
-final class Forwarder implements Session.Forwarding {
+final class Forwarder implements ClusterState.Forwarding {
   /*
    * Commands on one slot must not overtake each other while the slot moves. Three rules ensure it:
    *
@@ -251,7 +252,7 @@ final class Forwarder implements Session.Forwarding {
     Watch before = watch;
     if (before != null && before.link != next.link) {
       unwatch();
-      session.setDirty(true); // changes to the earlier keys may have gone unnoticed
+      session.watched().setDirty(true); // changes to the earlier keys may have gone unnoticed
     }
     watch = next;
   }
@@ -304,7 +305,7 @@ final class Forwarder implements Session.Forwarding {
 
   /** The caller for commands that must run whatever the client's permissions are. */
   private ForwardedClient asNode() {
-    return new ForwardedClient(session.outlet(), false, "", null, Session.Acks.DEFAULT);
+    return new ForwardedClient(session.outlet(), false, "", null, ClusterState.Acks.DEFAULT);
   }
 
   @Override

@@ -88,7 +88,7 @@ final class Proxy {
     String direct = directPort;
     return isOn
         && courier != null
-        && !session.knowsCluster()
+        && !session.cluster().knowsCluster()
         && session.peer() == Session.Peer.CLIENT
         && (direct == null || !session.localAddress().endsWith(direct));
   }
@@ -107,12 +107,12 @@ final class Proxy {
 
   /** The forwarder of a client that this proxy {@link #serves}. */
   Forwarder forwarder(Session session) {
-    if (session.forwarding() instanceof Forwarder known) {
+    if (session.cluster().forwarding() instanceof Forwarder known) {
       return known;
     }
     assert courier != null;
     Forwarder made = new Forwarder(session, courier, () -> cluster.view().topology(), timers);
-    session.setForwarding(made);
+    session.cluster().setForwarding(made);
     return made;
   }
 
@@ -133,7 +133,8 @@ final class Proxy {
     Forwarder forwarder = forwarder(session);
     boolean isCrossing = refusal.equals(SlotInterceptor.CROSS_SLOT);
     boolean isWatched =
-        session.isInTransaction() && (forwarder.watchedSlot() >= 0 || session.watchedKeys() > 0);
+        session.isInTransaction()
+            && (forwarder.watchedSlot() >= 0 || session.watched().watchedKeys() > 0);
     if (isCrossing
         ? !isWatched && !ScatterGather.canRun(request, maySplit)
         : !isRedirection(refusal)) {
@@ -186,9 +187,10 @@ final class Proxy {
       slots.set(forwarder.watchedSlot());
     }
     Call call = call(request, Kind.WATCH, slots.nextSetBit(0), true);
-    if (slots.cardinality() > 1 || !session.watchesOnly(call.slot())) {
+    if (slots.cardinality() > 1 || !session.watched().watchesOnly(call.slot())) {
       call.then().accept(CROSS_SLOT);
-    } else if (session.watchedKeys() > 0 || session.isDirty()) { // the slot has moved since WATCH
+    } else if (session.watched().watchedKeys() > 0
+        || session.watched().isDirty()) { // the slot has moved since WATCH
       call.then().accept(Forwarder.aborted(call.caller()));
     } else {
       forwarder.exec(call);

@@ -120,6 +120,6 @@ final class Routing implements Request.Route {
     Session session = request.session();
     return self != null
         && owner.id().equals(self.primary())
-        && (isChannel || (session.readsFromReplicas() && !request.isWrite()));
+        && (isChannel || (session.cluster().readsFromReplicas() && !request.isWrite()));
   }
 }

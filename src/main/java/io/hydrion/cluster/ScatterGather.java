@@ -84,7 +84,7 @@ final class ScatterGather {
     return !request.session().isInTransaction()
         && (CODE.containsKey(name)
             || (WAITS.contains(name)
-                && request.session().forwarding() instanceof Forwarder f
+                && request.session().cluster().forwarding() instanceof Forwarder f
                 && f.hasWritten()));
   }
 

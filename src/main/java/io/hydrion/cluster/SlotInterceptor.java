@@ -10,6 +10,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import java.util.Locale;
@@ -72,7 +73,7 @@ final class SlotInterceptor implements CommandInterceptor {
   @Override
   public @Nullable String refuse(Request request) {
     TopologyView view = cluster.view();
-    if (request.session().forwarding() instanceof Forwarder forwarder
+    if (request.session().cluster().forwarding() instanceof Forwarder forwarder
         && request.mayOffload()
         && !request.isRetry()) {
       // A message may announce an earlier write, so it waits for all of them.
@@ -83,7 +84,7 @@ final class SlotInterceptor implements CommandInterceptor {
       }
     }
     if (request.command().hasOneKey()
-        && request.session().onlySlot() == Session.ANY_SLOT
+        && request.session().cluster().onlySlot() == ClusterState.ANY_SLOT
         && view.serves(request.slot(1))
         && cluster.hasMajority()) {
       return null;
@@ -107,11 +108,11 @@ final class SlotInterceptor implements CommandInterceptor {
     }
     if (transaction != null
         && request.command().has(CommandFlags.LOCKS_QUEUED)
-        && request.session().forwarding() instanceof Forwarder forwarder
+        && request.session().cluster().forwarding() instanceof Forwarder forwarder
         && forwarder.watchedSlot() >= 0) {
       return CROSS_SLOT; // unless the node that watches the keys can run it
     }
-    Session.Epoch known = request.session().peerEpoch();
+    ClusterState.Epoch known = request.session().cluster().peerEpoch();
     if (known != null
         && request.command().name().equals("scan")
         && (known.number() != view.topology().epoch() || view.isHolding())) {
@@ -145,7 +146,7 @@ final class SlotInterceptor implements CommandInterceptor {
   }
 
   private static boolean isOutdated(Request request, TopologyView view) {
-    Session.Epoch known = request.session().peerEpoch();
+    ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
         && known.number() > view.topology().epoch()
         && request.mayOffload()
@@ -175,12 +176,12 @@ final class SlotInterceptor implements CommandInterceptor {
 
   /** Scripts that declare their requirements are bound to the slot of their first key. */
   private static @Nullable String otherSlotError(Session script, int slot) {
-    if (slot < 0 || script.onlySlot() == Session.ANY_SLOT) {
+    if (slot < 0 || script.cluster().onlySlot() == ClusterState.ANY_SLOT) {
       return null;
-    } else if (script.onlySlot() == Session.NEXT_SLOT) {
-      script.setOnlySlot(slot);
+    } else if (script.cluster().onlySlot() == ClusterState.NEXT_SLOT) {
+      script.cluster().setOnlySlot(slot);
     }
-    return script.onlySlot() == slot
+    return script.cluster().onlySlot() == slot
         ? null
         : "ERR Script attempted to access keys that do not hash to the same slot";
   }
@@ -199,7 +200,7 @@ final class SlotInterceptor implements CommandInterceptor {
     }
     Node self = view.self();
     boolean isReplica =
-        self != null && session.readsFromReplicas() && owner.id().equals(self.primary());
+        self != null && session.cluster().readsFromReplicas() && owner.id().equals(self.primary());
     return view.isSelf(owner) || view.isSelf(view.topology().target(slot)) || isReplica
         ? null
         : "MOVED " + address(slot, owner);

@@ -66,12 +66,18 @@ public final class Config implements ConfigView {
     return builder().arguments(args).environment(environment).stdin(stdin).build();
   }
 
+  /**
+   * @hidden for the server
+   */
   @Override
   @SuppressWarnings("unchecked") // each directive has put its own type there
   public <T> T get(Directive<T> directive) {
     return (T) typed[directive.index()];
   }
 
+  /**
+   * @hidden for the server
+   */
   @Override
   public String text(Directive<?> directive) {
     return directive.kind().format(value(directive));
@@ -91,17 +97,29 @@ public final class Config implements ConfigView {
     return warnings;
   }
 
-  /** The {@code rename-command} statements in order; each command occurs at most once. */
+  /**
+   * The {@code rename-command} statements in order; each command occurs at most once.
+   *
+   * @hidden for the server
+   */
   public List<RenameCommand> renamedCommands() {
     return renamedCommands;
   }
 
-  /** The {@code user} statements in order; each user occurs at most once. */
+  /**
+   * The {@code user} statements in order; each user occurs at most once.
+   *
+   * @hidden for the server
+   */
   public List<UserStatement> users() {
     return users;
   }
 
-  /** Whether a source has set this directive. */
+  /**
+   * Whether a source has set this directive.
+   *
+   * @hidden for the server
+   */
   public boolean isExplicit(Directive<?> directive) {
     return explicit[directive.index()];
   }
@@ -109,12 +127,18 @@ public final class Config implements ConfigView {
   /**
    * Whether to use any free port, as {@link Builder#port} with 0 requests. {@code port 0} in a file
    * or as a flag disables TCP, as in Redis.
+   *
+   * @hidden for the server
    */
   public boolean ephemeralPort() {
     return ephemeralPort;
   }
 
-  /** Whether to serve HTTP on any free port, as {@link Builder#httpPort} with 0 requests. */
+  /**
+   * Whether to serve HTTP on any free port, as {@link Builder#httpPort} with 0 requests.
+   *
+   * @hidden for the server
+   */
   public boolean ephemeralHttpPort() {
     return ephemeralHttpPort;
   }

@@ -63,6 +63,7 @@ import io.hydrion.session.ClientMemory;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Sessions;
 import io.hydrion.session.Watches;
+import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.table.service.TableService;
 import io.hydrion.time.Clock;
@@ -219,6 +220,7 @@ public final class Engine implements AutoCloseable {
         new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
     MemoryBudget budget = new MemoryBudget(keyspace.slabs());
     ServerFlags conditions = new ServerFlags(settings);
+    KeyListeners keyListeners = new KeyListeners(conditions::setHasKeyListeners);
     SharedRandom shared = new SharedRandom(random);
     CommandTable table = new CommandTable();
     Sessions sessions = new Sessions();
@@ -235,7 +237,8 @@ public final class Engine implements AutoCloseable {
         new Users(settings, table, clock),
         sessions,
         new AccessTracker(),
-        new Watches(keyspace, conditions::setWatched),
+        keyListeners,
+        new Watches(keyspace, keyListeners),
         new BlockedClients(keyspace),
         new PubSub(),
         new ClientMemory(settings, sessions, budget),

@@ -1,5 +1,6 @@
 package io.hydrion.engine;
 
+import io.hydrion.command.info.InfoSections;
 import io.hydrion.event.http.EventGrpc;
 import io.hydrion.event.http.EventRoutes;
 import io.hydrion.server.http.HttpGateway;
@@ -49,7 +50,7 @@ final class HttpRoutes {
             new EventGrpc(gateway, engine.events),
             new EventRoutes(gateway, engine.events),
             new MessageRoutes(gateway),
-            new MetricsRoutes(gateway),
+            new MetricsRoutes(gateway, out -> InfoSections.reportAll(engine.sources, out)),
             new ConfigRoutes(gateway),
             new StatusRoutes(gateway));
     all.forEach(routes -> routes.mount(router));

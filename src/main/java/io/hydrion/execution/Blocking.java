@@ -251,7 +251,7 @@ public final class Blocking {
   /** Sends a waiting client replies to some of its commands; {@link #release} follows. */
   static void reply(
       Session session, byte[] replies, long position, @Nullable PendingReplies unconfirmed) {
-    if (session.takesReplies() && replies.length > 0) {
+    if (session.replies().takesReplies() && replies.length > 0) {
       session.outlet().reply(replies, position, unconfirmed);
     }
   }

@@ -27,32 +27,33 @@ public final class ClientInfo {
     Sessions sessions = request.worker().environment().sessions();
     boolean self = session == request.worker().current();
     long seconds = request.now() / 1000;
-    long input = self ? request.worker().inputBytes() : session.queryBytes;
+    long input = self ? request.worker().inputBytes() : session.buffers().queryBytes;
     long inputFree =
         self
             ? request.worker().inputFree()
-            : Math.max(0, session.queryCapacity - session.queryBytes);
+            : Math.max(0, session.buffers().queryCapacity - session.buffers().queryBytes);
     long arguments = self ? argumentBytes(request) : 0;
     long pending = session.outlet().pendingBytes();
     boolean resizing = sessions.isReplyBufferResizing();
-    long peak = session.replyPeak(request.now(), resizing ? sessions.replyPeakResetMs() : -1);
+    long peak =
+        session.buffers().replyPeak(request.now(), resizing ? sessions.replyPeakResetMs() : -1);
     long queued = session.queuedBytes() + session.namesBytes();
-    long memory = IDLE_BYTES + session.queryCapacity + arguments + queued + pending;
+    long memory = IDLE_BYTES + session.buffers().queryCapacity + arguments + queued + pending;
     StringBuilder to = new StringBuilder();
     to.append("id=").append(session.id());
     to.append(" addr=").append(session.address());
     to.append(" laddr=").append(session.localAddress());
     to.append(" fd=").append(session.outlet().descriptor());
-    to.append(" name=").append(session.name());
+    to.append(" name=").append(session.labels().name());
     to.append(" age=").append(Math.max(0, seconds - session.createdMillis() / 1000));
     to.append(" idle=").append(Math.max(0, seconds - session.lastActiveMillis() / 1000));
     to.append(" flags=").append(flags(session));
     to.append(" db=").append(session.database());
-    to.append(" sub=").append(session.channelCount());
-    to.append(" psub=").append(session.patternCount());
-    to.append(" ssub=").append(session.shardChannelCount());
+    to.append(" sub=").append(session.subscriptions().channelCount());
+    to.append(" psub=").append(session.subscriptions().patternCount());
+    to.append(" ssub=").append(session.subscriptions().shardChannelCount());
     to.append(" multi=").append(session.queuedCommands());
-    to.append(" watch=").append(session.watchedKeys());
+    to.append(" watch=").append(session.watched().watchedKeys());
     to.append(" qbuf=").append(input);
     to.append(" qbuf-free=").append(inputFree);
     to.append(" argv-mem=").append(arguments);
@@ -68,8 +69,8 @@ public final class ClientInfo {
     to.append(" user=").append(session.user());
     to.append(" redir=-1");
     to.append(" resp=").append(session.isResp3() ? 3 : 2);
-    to.append(" lib-name=").append(session.libraryName());
-    to.append(" lib-ver=").append(session.libraryVersion());
+    to.append(" lib-name=").append(session.labels().libraryName());
+    to.append(" lib-ver=").append(session.labels().libraryVersion());
     to.append(" io-thread=").append(session.outlet().ioThread());
     return to.toString();
   }
@@ -105,7 +106,7 @@ public final class ClientInfo {
       case PRIMARY -> flags.append('M');
       case CLIENT -> {}
     }
-    if (session.isSubscribed()) {
+    if (session.subscriptions().isSubscribed()) {
       flags.append('P');
     }
     if (session.isInTransaction()) {
@@ -115,7 +116,7 @@ public final class ClientInfo {
       case BLOCKED, POSTPONED -> flags.append('b');
       case NONE, CLOSING -> {}
     }
-    if (session.isDirty()) {
+    if (session.watched().isDirty()) {
       flags.append('d');
     }
     if (session.isClosing()) {

@@ -10,10 +10,12 @@ import io.hydrion.config.KeyspaceEvents;
 import io.hydrion.config.Settings;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
-import io.hydrion.session.Watches;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
+import io.hydrion.store.KeyListener.Change;
+import io.hydrion.store.KeyListener.Replacement;
+import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
@@ -46,7 +48,7 @@ public final class Database implements AggregateValue.Owner {
   private final Settings settings;
   private final ServerFlags conditions;
   private final AccessTracker usage;
-  private final Watches watches;
+  private final KeyListeners listeners;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
   private final List<ValueDraft> drafts = new ArrayList<>();
@@ -73,7 +75,7 @@ public final class Database implements AggregateValue.Owner {
     settings = environment.settings();
     conditions = environment.conditions();
     usage = environment.usage();
-    watches = environment.watches();
+    listeners = environment.keyListeners();
     waiters = environment.waiters();
     keyspace = environment.keyspace();
   }
@@ -228,10 +230,7 @@ public final class Database implements AggregateValue.Owner {
     noteFreed(entry, settings.get(LAZYFREE_LAZY_EXPIRE));
     worker.stats().expiredKeys++;
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EXPIRE);
-    if (conditions.isObserved()) {
-      watches.expired(index, entry);
-      noteEvent(entry, KeyspaceEvents.EXPIRED, "expired");
-    }
+    signal(entry, Change.EXPIRY, KeyspaceEvents.EXPIRED, "expired");
   }
 
   /** Notes a key that another node of the cluster has now; the caller removes it. */
@@ -239,6 +238,7 @@ public final class Database implements AggregateValue.Owner {
     wakeStreamReaders(entry);
     noteFreed(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_SERVER_DEL);
+    listeners.keyChanged(index, entry, Change.SLOT_MOVE);
   }
 
   /** Publishes the event of a key that is being evicted; the caller removes it. */
@@ -246,7 +246,7 @@ public final class Database implements AggregateValue.Owner {
     wakeStreamReaders(entry);
     noteFreed(entry, settings.get(LAZYFREE_LAZY_EVICTION));
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EVICTION);
-    signalChange(entry, KeyspaceEvents.EVICTED, "evicted");
+    signal(entry, Change.EVICTION, KeyspaceEvents.EVICTED, "evicted");
   }
 
   /** Sets a key to a string. */
@@ -488,7 +488,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void deleteToo(Entry entry) {
-    signalChange(entry, KeyspaceEvents.GENERIC, "del");
+    signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, "del");
     partition(entry).delete(entry);
   }
 
@@ -587,7 +587,7 @@ public final class Database implements AggregateValue.Owner {
       }
     }
     if (expired + changes > 0 && fields.isEmpty()) {
-      signalChange(entry, KeyspaceEvents.GENERIC, "del");
+      signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, "del");
       if (entry.exists()) {
         partition(entry).delete(entry);
       }
@@ -641,7 +641,8 @@ public final class Database implements AggregateValue.Owner {
   /** Removes an existing key; the caller names the event ("del", "rename_from", ...). */
   public void delete(Entry entry, String event) {
     wakeStreamReaders(entry);
-    changed(entry, KeyspaceEvents.GENERIC, event);
+    worker.stats().dirty++;
+    signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, event);
     partition(entry).delete(entry);
   }
 
@@ -689,15 +690,19 @@ public final class Database implements AggregateValue.Owner {
 
   private void signalChange(Entry entry, String event, List<byte[]> fields) {
     if (conditions.isObserved()) {
-      watches.changed(index, entry);
+      listeners.keyChanged(index, entry, Change.WRITE);
       noteEvent(entry, event, fields);
     }
   }
 
   /** Signals a change to watching and listening clients, without counting another change. */
   public void signalChange(Entry entry, int eventClass, String event) {
+    signal(entry, Change.WRITE, eventClass, event);
+  }
+
+  private void signal(Entry entry, Change change, int eventClass, String event) {
     if (conditions.isObserved()) {
-      watches.changed(index, entry);
+      listeners.keyChanged(index, entry, change);
       noteEvent(entry, eventClass, event);
     }
   }
@@ -742,7 +747,8 @@ public final class Database implements AggregateValue.Owner {
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(index);
       if (partition != null) {
-        watches.emptied(i, index, partition);
+        listeners.partitionReplaced(
+            i, index, partition, null, Replacement.FLUSH, worker.nowMillis());
         worker.stats().dirty += partition.size();
         worker.stats().lazyFreed += lazily ? partition.size() : 0;
         keyspace.shard(i).drop(index);
@@ -773,12 +779,14 @@ public final class Database implements AggregateValue.Owner {
    * that exist in either.
    */
   public void swap(int one, int other) {
+    boolean isFullSync = Math.max(one, other) >= keyspace.databases();
+    Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
       Partition first = shard.partition(one);
       Partition second = shard.partition(other);
-      watches.replaced(i, one, first, second, worker.nowMillis());
-      watches.replaced(i, other, second, first, worker.nowMillis());
+      listeners.partitionReplaced(i, one, first, second, why, worker.nowMillis());
+      listeners.partitionReplaced(i, other, second, first, why, worker.nowMillis());
       shard.swap(one, other);
       allReady(i, one);
       allReady(i, other);

@@ -11,6 +11,7 @@ import io.hydrion.session.ClientMemory;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Sessions;
 import io.hydrion.session.Watches;
+import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.time.Clock;
 import java.util.random.RandomGenerator;
@@ -27,6 +28,7 @@ public record ServerContext(
     Users users,
     Sessions sessions,
     AccessTracker usage,
+    KeyListeners keyListeners,
     Watches watches,
     BlockedClients waiters,
     PubSub pubSub,

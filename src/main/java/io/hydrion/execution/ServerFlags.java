@@ -16,6 +16,7 @@ import io.hydrion.config.KeyspaceEvents;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
+import io.hydrion.store.KeyListener;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Supplier;
@@ -72,7 +73,7 @@ public final class ServerFlags {
   private volatile int restrictions;
   private volatile int notifiedClasses;
   private volatile String busyError = "";
-  private volatile boolean watched;
+  private volatile boolean hasKeyListeners;
   private volatile boolean observed;
   private volatile boolean holdsReplies;
   private volatile boolean holdsChanges;
@@ -207,7 +208,7 @@ public final class ServerFlags {
    * too: otherwise it could see a change that is lost later.
    */
   public boolean needsAll(Session session) {
-    return switch (session.acks()) {
+    return switch (session.cluster().acks()) {
       case DEFAULT -> holdsAll;
       case ASYNC -> false;
       case IN_SYNC -> true;
@@ -230,9 +231,9 @@ public final class ServerFlags {
     return (classes & KeyspaceEvents.HASH) != 0 && (classes & KeyspaceEvents.SUBKEYS) != 0;
   }
 
-  /** Sets whether any client watches keys. */
-  public synchronized void setWatched(boolean value) {
-    watched = value;
+  /** Sets whether there is any {@link KeyListener}. */
+  public synchronized void setHasKeyListeners(boolean value) {
+    hasKeyListeners = value;
     updateObserved();
   }
 
@@ -240,7 +241,7 @@ public final class ServerFlags {
     int events = settings.get(NOTIFY_KEYSPACE_EVENTS);
     int ways = KeyspaceEvents.KEYSPACE | KeyspaceEvents.KEYEVENT | KeyspaceEvents.SUBKEYS;
     notifiedClasses = (events & ways) != 0 ? events : 0;
-    observed = notifiedClasses != 0 || watched;
+    observed = notifiedClasses != 0 || hasKeyListeners;
   }
 
   /**

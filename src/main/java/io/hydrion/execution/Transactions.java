@@ -60,7 +60,7 @@ public final class Transactions {
    */
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
   public boolean add(Session session, Transaction t, Request request) {
-    if (t.hasFailed() || session.isDirty()) {
+    if (t.hasFailed() || session.watched().isDirty()) {
       return true;
     }
     if (t.memory() + request.byteCount() > LARGE && !Heap.hasRoomFor(request.byteCount())) {
@@ -69,7 +69,8 @@ public final class Transactions {
     t.add(request.queue());
     if (request.byteCount()
         > LARGE) { // its query buffer is about to be released, and must not count too
-      session.queryCapacity = Math.max(0, session.queryCapacity - request.byteCount());
+      session.buffers().queryCapacity =
+          Math.max(0, session.buffers().queryCapacity - request.byteCount());
     }
     clientMemory.update(session);
     if (t.memory() > environment.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
@@ -98,7 +99,7 @@ public final class Transactions {
   /** Makes the client watch its command's keys, starting at an argument; their locks are held. */
   public void watch(Request request, int firstKey) {
     Session session = request.session();
-    if (session.isDirty()) {
+    if (session.watched().isDirty()) {
       return; // EXEC will fail anyway
     }
     for (int i = firstKey; i < request.argc(); i++) {
@@ -115,7 +116,7 @@ public final class Transactions {
   static long shards(Worker worker, Session session, Transaction t) {
     ServerContext environment = worker.environment();
     long set = environment.watches().shards(session);
-    if (t.hasFailed() || session.isDirty()) {
+    if (t.hasFailed() || session.watched().isDirty()) {
       return set;
     }
     Request request = worker.beginNested();
@@ -145,7 +146,7 @@ public final class Transactions {
     try {
       if (t.hasFailed()) {
         out.error(Errors.EXEC_ABORT);
-      } else if (session.isDirty() || watches.anyExpired(session, request.now())) {
+      } else if (session.watched().isDirty() || watches.anyExpired(session, request.now())) {
         out.nilArray();
       } else {
         watches.unwatchAll(session);

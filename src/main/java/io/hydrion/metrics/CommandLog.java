@@ -81,7 +81,8 @@ public final class CommandLog {
   }
 
   private synchronized void add(List<byte[]> command, Session by, long nowMillis, long value) {
-    items.addFirst(new Item(nextId++, nowMillis / 1000, value, command, by.address(), by.name()));
+    items.addFirst(
+        new Item(nextId++, nowMillis / 1000, value, command, by.address(), by.labels().name()));
     trim();
   }
 

@@ -25,7 +25,7 @@ public final class InstantaneousMetrics {
   }
 
   /** What has a rate. */
-  public enum Metric {
+  public enum Counter {
     COMMANDS,
     INPUT_BYTES,
     OUTPUT_BYTES,
@@ -33,7 +33,7 @@ public final class InstantaneousMetrics {
     CYCLE_NANOS
   }
 
-  private final Rate[] rates = new Rate[Metric.values().length];
+  private final Rate[] rates = new Rate[Counter.values().length];
   private int next;
   private final long startNanos;
   private long lastNanos;
@@ -47,7 +47,7 @@ public final class InstantaneousMetrics {
     Arrays.setAll(rates, i -> new Rate());
   }
 
-  /** Adds a sample of the current counts, in the order of {@link Metric}. */
+  /** Adds a sample of the current counts, in the order of {@link Counter}. */
   synchronized void sample(long nowNanos, long[] counts, boolean aboveMaxmemory) {
     double seconds = Math.max(1, nowNanos - lastNanos) / 1e9;
     lastNanos = nowNanos;
@@ -71,7 +71,7 @@ public final class InstantaneousMetrics {
     peakMemory = Math.max(peakMemory, bytes);
   }
 
-  public synchronized double perSecond(Metric metric) {
+  public synchronized double perSecond(Counter metric) {
     return rates[metric.ordinal()].mean();
   }
 

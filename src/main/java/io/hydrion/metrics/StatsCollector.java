@@ -80,7 +80,7 @@ public final class StatsCollector {
 
   /** Supplies the counts from which rates are computed, without the sums for each command. */
   public void sample(InstantaneousMetrics metrics, long nowNanos, boolean aboveMaxmemory) {
-    long[] counts = new long[InstantaneousMetrics.Metric.values().length];
+    long[] counts = new long[InstantaneousMetrics.Counter.values().length];
     synchronized (retired) {
       retired.addTo(counts);
       threads.forEach(stats -> stats.addTo(counts));

@@ -1,6 +1,6 @@
 package io.hydrion.metrics;
 
-import io.hydrion.metrics.InstantaneousMetrics.Metric;
+import io.hydrion.metrics.InstantaneousMetrics.Counter;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,11 +67,11 @@ public final class WorkerStats {
 
   /** Adds the counts from which rates are computed. */
   void addTo(long[] metrics) {
-    metrics[Metric.COMMANDS.ordinal()] += commands;
-    metrics[Metric.INPUT_BYTES.ordinal()] += netInputBytes;
-    metrics[Metric.OUTPUT_BYTES.ordinal()] += netOutputBytes;
-    metrics[Metric.CYCLES.ordinal()] += cycles;
-    metrics[Metric.CYCLE_NANOS.ordinal()] += cycleNanos;
+    metrics[Counter.COMMANDS.ordinal()] += commands;
+    metrics[Counter.INPUT_BYTES.ordinal()] += netInputBytes;
+    metrics[Counter.OUTPUT_BYTES.ordinal()] += netOutputBytes;
+    metrics[Counter.CYCLES.ordinal()] += cycles;
+    metrics[Counter.CYCLE_NANOS.ordinal()] += cycleNanos;
   }
 
   /** Begins those figures anew of which {@link StatsSnapshot} cannot take the difference. */

@@ -64,9 +64,9 @@ final class CommandCaller {
     session.actFor(current.session);
     session.selectDatabase(current.session.database());
     session.setNoTouch(current.session.isNoTouch());
-    session.setReadsFromReplicas(current.session.readsFromReplicas());
+    session.cluster().setReadsFromReplicas(current.session.cluster().readsFromReplicas());
     session.setAsking(current.session.isAsking());
-    session.setOnlySlot(current.onlySlot);
+    session.cluster().setOnlySlot(current.onlySlot);
     setResp3(false);
   }
 

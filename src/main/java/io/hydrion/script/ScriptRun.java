@@ -1,6 +1,7 @@
 package io.hydrion.script;
 
 import io.hydrion.execution.Request;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -60,13 +61,13 @@ final class ScriptRun {
     isReadOnly = isReadOnlyCall || (flags != null && flags.contains(ScriptFlag.NO_WRITES));
     onlySlot =
         flags == null || flags.contains(ScriptFlag.ALLOW_CROSS_SLOT_KEYS)
-            ? Session.ANY_SLOT
+            ? ClusterState.ANY_SLOT
             : firstSlot(caller);
     lacksMemory = !isMemoryLeft && !(flags != null && flags.contains(ScriptFlag.ALLOW_OOM));
   }
 
   private static int firstSlot(Request caller) {
-    int[] slot = {Session.NEXT_SLOT};
+    int[] slot = {ClusterState.NEXT_SLOT};
     boolean unused = caller.keys((i, keyFlags) -> slot[0] = caller.slot(i));
     return slot[0];
   }

@@ -136,7 +136,7 @@ public final class ClientMemory {
 
   private void count(Session session) {
     long bytes =
-        session.queryCapacity
+        session.buffers().queryCapacity
             + session.queuedBytes()
             + session.namesBytes()
             + session.outlet().pendingBytes();
@@ -202,7 +202,10 @@ public final class ClientMemory {
           "Evicting client: id={} addr={} name={} tot-mem={}",
           session.id(),
           session.address(),
-          session.name().substring(0, Math.min(session.name().length(), LOGGED_NAME_MAX)),
+          session
+              .labels()
+              .name()
+              .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX)),
           holder.bytes);
       session.cutOff();
       if (session.waiter() != null) {

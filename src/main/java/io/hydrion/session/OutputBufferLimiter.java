@@ -40,7 +40,7 @@ public final class OutputBufferLimiter {
    * @return whether that has happened now, so that the connection must be closed
    */
   public boolean cutsOff(long waitingBytes) {
-    session.outputBytesMax = Math.max(session.outputBytesMax, waitingBytes);
+    session.buffers().outputBytesMax = Math.max(session.buffers().outputBytesMax, waitingBytes);
     if (!isBeyond(waitingBytes) || session.isCutOff()) {
       return false;
     }
@@ -74,7 +74,9 @@ public final class OutputBufferLimiter {
     if (session.peer() == Session.Peer.REPLICA) {
       return limits.replica();
     }
-    return session.isSubscribed() || session.isMonitor() ? limits.pubsub() : limits.normal();
+    return session.subscriptions().isSubscribed() || session.isMonitor()
+        ? limits.pubsub()
+        : limits.normal();
   }
 
   private static boolean reaches(long bytes, long limit) {

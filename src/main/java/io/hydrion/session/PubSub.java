@@ -64,9 +64,9 @@ public final class PubSub {
 
   private static Map<ByteKey, Subscription> own(Session session, Kind kind) {
     return switch (kind) {
-      case CHANNEL -> session.channels;
-      case PATTERN -> session.patterns;
-      case SHARD_CHANNEL -> session.shardChannels;
+      case CHANNEL -> session.subscriptions().channels;
+      case PATTERN -> session.subscriptions().patterns;
+      case SHARD_CHANNEL -> session.subscriptions().shardChannels;
     };
   }
 
@@ -81,7 +81,7 @@ public final class PubSub {
       if (own(session, kind).containsKey(key)) {
         return;
       }
-      boolean first = !session.isSubscribed();
+      boolean first = !session.subscriptions().isSubscribed();
       Subscription subscription = new Subscription();
       own(session, kind).put(key, subscription);
       session.countName(key, true);
@@ -93,7 +93,7 @@ public final class PubSub {
                 sessions.put(session, subscription);
                 return sessions;
               });
-      session.updateSubscribed();
+      session.subscriptions().updateSubscribed();
       if (first) {
         subscribers.incrementAndGet();
       }
@@ -185,8 +185,8 @@ public final class PubSub {
                 sessions.remove(session);
                 return sessions.isEmpty() ? null : sessions;
               });
-      session.updateSubscribed();
-      if (!session.isSubscribed()) {
+      session.subscriptions().updateSubscribed();
+      if (!session.subscriptions().isSubscribed()) {
         subscribers.decrementAndGet();
       }
     }
@@ -194,8 +194,8 @@ public final class PubSub {
 
   private static int count(Session session, Kind kind) {
     return kind == Kind.SHARD_CHANNEL
-        ? session.shardChannelCount
-        : session.channelCount + session.patternCount;
+        ? session.subscriptions().shardChannelCount
+        : session.subscriptions().channelCount + session.subscriptions().patternCount;
   }
 
   /**

@@ -4,12 +4,6 @@ import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.util.ByteKey;
-import io.hydrion.util.Slots;
-import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -34,25 +28,11 @@ public final class Session {
   /** The client receives this server's changes, and has to leave its keys alone. */
   public static final int REPLICATING = 1 << 6;
 
-  /** For {@link #onlySlot}: the client's commands may use any slot. */
-  public static final int ANY_SLOT = -1;
-
-  /** For {@link #onlySlot}: the next command decides which slot it is. */
-  public static final int NEXT_SLOT = -2;
-
   /**
    * The overhead of a watched key or a subscription besides its name: lists, maps and their
    * entries.
    */
   static final int NAME_BYTES = 200;
-
-  /** The mode set by CLIENT REPLY. */
-  enum ReplyMode {
-    ON,
-    OFF,
-    SKIP_NEXT,
-    SKIPPING
-  }
 
   /** What is at the other end of the connection. */
   public enum Peer {
@@ -64,29 +44,6 @@ public final class Session {
     /** Another node of the cluster, which passes commands on. */
     NODE
   }
-
-  /** Who must have a change before the client is told of it (CLIENT ACKS). */
-  public enum Acks {
-    /** What cluster-acks says. */
-    DEFAULT,
-    ASYNC,
-    IN_SYNC
-  }
-
-  /** What other nodes of a cluster do for a client. */
-  public interface Forwarding {
-    /** Ends the client's watches there. */
-    void unwatch();
-
-    /** Runs CLIENT UNBLOCK where the client waits; completes with the reply. */
-    CompletableFuture<byte[]> unblock(boolean withError);
-
-    /** Ends its waits there, because it has disconnected. */
-    void close();
-  }
-
-  /** The newest topology that another node has reported, and when it did so. */
-  public record Epoch(long number, long sinceNanos) {}
 
   /** Why the client's commands are not running. */
   public enum Halt {
@@ -103,6 +60,12 @@ public final class Session {
   private final long id;
   private final ClientOutput outlet;
   private final RespDecoder decoder = new RespDecoder();
+  private final ClusterState cluster = new ClusterState();
+  private final ReplyControl replies = new ReplyControl(this);
+  private final BufferStats buffers = new BufferStats();
+  private final SubscriptionState subscriptions = new SubscriptionState(this);
+  private final WatchState watched = new WatchState();
+  private final ClientLabels labels = new ClientLabels();
   private final String address;
   private final String localAddress;
   private final boolean local;
@@ -113,9 +76,6 @@ public final class Session {
   private volatile Halt halt = Halt.NONE;
   private volatile int database;
   private volatile boolean resp3;
-  private volatile String name = "";
-  private volatile String libraryName = "";
-  private volatile String libraryVersion = "";
 
   /** Null for the server itself, which may do everything. */
   private volatile @Nullable User account;
@@ -123,35 +83,13 @@ public final class Session {
   private volatile long lastActiveMillis;
   private volatile boolean noEvict;
   private volatile boolean noTouch;
-  private volatile boolean followsRedirects;
   private volatile boolean importSource;
   private volatile boolean monitor;
   private volatile Peer peer = Peer.CLIENT;
   private volatile @Nullable CommandSpec lastCommand;
-  private volatile boolean readsFromReplicas;
-  private volatile boolean knowsCluster;
-  private volatile Acks acks = Acks.DEFAULT;
-  private int onlySlot = ANY_SLOT;
-  private volatile @Nullable Forwarding forwarding;
-  private @Nullable Epoch peerEpoch;
-
-  /** A watched key has changed: EXEC will fail. Set by the thread that changed the key. */
-  private volatile boolean dirty;
-
-  /** The size of the unparsed input, and of the buffer that holds it; for CLIENT LIST. */
-  public volatile long queryBytes;
-
-  public volatile long queryCapacity;
 
   /** Whether its memory counts as that of the HTTP port; set before it holds any. */
   public volatile boolean isHttp;
-
-  public volatile long outputBytesMax;
-
-  /** Not volatile: it is written on every read, and other threads only need a rough value. */
-  private long replyPeak;
-
-  private long replyPeakMillis;
 
   /** The memory of the client's watched keys and subscriptions, in bytes. */
   private volatile long namesBytes;
@@ -161,17 +99,7 @@ public final class Session {
 
   private volatile boolean cutOff;
 
-  private volatile ReplyMode replyMode = ReplyMode.ON;
   private volatile @Nullable Transaction transaction;
-  final List<Watch> watched = new ArrayList<>();
-  volatile int watchedCount;
-  final Map<ByteKey, Subscription> channels = new LinkedHashMap<>();
-  final Map<ByteKey, Subscription> patterns = new LinkedHashMap<>();
-  final Map<ByteKey, Subscription> shardChannels = new LinkedHashMap<>();
-  volatile int channelCount;
-  volatile int patternCount;
-  volatile int shardChannelCount;
-  private volatile int eventSubscriptions;
   private volatile @Nullable BlockedClient waiter;
 
   /**
@@ -198,6 +126,30 @@ public final class Session {
     this.unixSocket = unixSocket;
     createdMillis = nowMillis;
     lastActiveMillis = nowMillis;
+  }
+
+  public ClusterState cluster() {
+    return cluster;
+  }
+
+  public ReplyControl replies() {
+    return replies;
+  }
+
+  public BufferStats buffers() {
+    return buffers;
+  }
+
+  public SubscriptionState subscriptions() {
+    return subscriptions;
+  }
+
+  public WatchState watched() {
+    return watched;
+  }
+
+  public ClientLabels labels() {
+    return labels;
   }
 
   public long id() {
@@ -253,31 +205,7 @@ public final class Session {
 
   public void setResp3(boolean value) {
     resp3 = value;
-    updateSubscribed();
-  }
-
-  public String name() {
-    return name;
-  }
-
-  public void setName(String value) {
-    name = value;
-  }
-
-  public String libraryName() {
-    return libraryName;
-  }
-
-  public void setLibraryName(String value) {
-    libraryName = value;
-  }
-
-  public String libraryVersion() {
-    return libraryVersion;
-  }
-
-  public void setLibraryVersion(String value) {
-    libraryVersion = value;
+    subscriptions.updateSubscribed();
   }
 
   /** The name of the client's user. */
@@ -352,9 +280,7 @@ public final class Session {
       return false;
     }
     halt = Halt.NONE;
-    if (replyMode == ReplyMode.SKIPPING) { // the reply of a blocking command
-      setReplyMode(ReplyMode.ON);
-    }
+    replies.resume();
     return true;
   }
 
@@ -389,15 +315,6 @@ public final class Session {
     noEvict = value;
   }
 
-  /** Whether the client has said that it follows redirections (CLIENT CAPA). */
-  public boolean followsRedirects() {
-    return followsRedirects;
-  }
-
-  public void setFollowsRedirects() {
-    followsRedirects = true;
-  }
-
   /** Whether the client copies keys from another server (CLIENT IMPORT-SOURCE). */
   public boolean isImportSource() {
     return importSource;
@@ -407,33 +324,6 @@ public final class Session {
     importSource = value;
   }
 
-  /** Whether the client reads from replicas of a cluster (READONLY). */
-  public boolean readsFromReplicas() {
-    return readsFromReplicas;
-  }
-
-  public void setReadsFromReplicas(boolean value) {
-    readsFromReplicas = value;
-  }
-
-  /** Whether the client sends commands to the nodes that have their keys, or can learn to. */
-  public boolean knowsCluster() {
-    return knowsCluster;
-  }
-
-  public void setKnowsCluster(boolean value) {
-    knowsCluster = value;
-  }
-
-  /** Who must have a change before the client is told of it. */
-  public Acks acks() {
-    return acks;
-  }
-
-  public void setAcks(Acks value) {
-    acks = value;
-  }
-
   /** Whether the client has been redirected here for a slot that is still being moved. */
   public boolean isAsking() {
     return (restrictions & ASKING) != 0;
@@ -441,40 +331,6 @@ public final class Session {
 
   public void setAsking(boolean value) {
     restrict(ASKING, value);
-  }
-
-  /** The slot to which a script has bound itself. Only its own thread uses it. */
-  public int onlySlot() {
-    return onlySlot;
-  }
-
-  public void setOnlySlot(int value) {
-    onlySlot = value;
-  }
-
-  /** Null until a command of the client is forwarded. */
-  public @Nullable Forwarding forwarding() {
-    return forwarding;
-  }
-
-  public void setForwarding(Forwarding value) {
-    forwarding = value;
-  }
-
-  /** Null unless the peer is a node that forwards commands. */
-  public @Nullable Epoch peerEpoch() {
-    return peerEpoch;
-  }
-
-  public void setPeerEpoch(Epoch value) {
-    peerEpoch = value;
-  }
-
-  /** Whether all keys that the client watches on this server are in a slot. */
-  public boolean watchesOnly(int slot) {
-    return watched.stream()
-        .map(watch -> watch.key.key().bytes())
-        .allMatch(key -> Slots.of(key, 0, key.length) == slot);
   }
 
   public boolean isNoTouch() {
@@ -527,15 +383,11 @@ public final class Session {
         && !monitor
         && !noEvict
         && !noTouch
-        && !readsFromReplicas
-        && !knowsCluster
-        && acks == Acks.DEFAULT
+        && cluster.isPristine()
         && peer == Peer.CLIENT
-        && watchedCount == 0
-        && !isSubscribed()
-        && name.isEmpty()
-        && libraryName.isEmpty()
-        && libraryVersion.isEmpty();
+        && watched.watchedKeys() == 0
+        && !subscriptions.isSubscribed()
+        && labels.bytes() == 0;
   }
 
   /** The client's commands since MULTI; null outside a transaction. */
@@ -563,26 +415,14 @@ public final class Session {
    */
   public long namesBytes() {
     BlockedClient blocked = waiter;
-    long own = (long) name.length() + libraryName.length() + libraryVersion.length();
-    return namesBytes + own + (blocked == null ? 0 : blocked.memory());
+
+    return namesBytes + labels.bytes() + (blocked == null ? 0 : blocked.memory());
   }
 
   /** Counts a watched key or a subscription that has been added or removed. */
   synchronized void countName(ByteKey name, boolean isNew) {
     int bytes = NAME_BYTES + name.bytes().length;
     namesBytes += isNew ? bytes : -bytes;
-  }
-
-  public boolean isDirty() {
-    return dirty;
-  }
-
-  public void setDirty(boolean value) {
-    dirty = value;
-  }
-
-  public int watchedKeys() {
-    return watchedCount;
   }
 
   /** What a blocked client waits for; null when it is not blocked. */
@@ -610,100 +450,6 @@ public final class Session {
 
   public void setBackgroundThread(@Nullable Thread value) {
     backgroundThread = value;
-  }
-
-  public int channelCount() {
-    return channelCount;
-  }
-
-  public int patternCount() {
-    return patternCount;
-  }
-
-  public int shardChannelCount() {
-    return shardChannelCount;
-  }
-
-  public boolean isSubscribed() {
-    return channelCount + patternCount + shardChannelCount + eventSubscriptions > 0;
-  }
-
-  /** How many subscriptions to events the client has. */
-  public int eventSubscriptions() {
-    return eventSubscriptions;
-  }
-
-  /** Counts a subscription to the events of a stream that has begun or ended. */
-  public synchronized void countEventSubscription(ByteKey stream, boolean isNew) {
-    countName(stream, isNew);
-    eventSubscriptions += isNew ? 1 : -1;
-    updateSubscribed();
-  }
-
-  void updateSubscribed() {
-    channelCount = channels.size();
-    patternCount = patterns.size();
-    shardChannelCount = shardChannels.size();
-    restrict(SUBSCRIBED, isSubscribed() && !resp3);
-  }
-
-  /** Turns replies on (CLIENT REPLY ON). */
-  public void replyOn() {
-    setReplyMode(ReplyMode.ON);
-  }
-
-  /** Turns replies off (CLIENT REPLY OFF). */
-  public void replyOff() {
-    setReplyMode(ReplyMode.OFF);
-  }
-
-  /** Drops the reply to the next command, unless replies are off (CLIENT REPLY SKIP). */
-  public void skipNextReply() {
-    if (replyMode != ReplyMode.OFF) {
-      setReplyMode(ReplyMode.SKIP_NEXT);
-    }
-  }
-
-  /** Whether replies are on. */
-  public boolean takesReplies() {
-    return replyMode == ReplyMode.ON;
-  }
-
-  /** Begins the reply to a command; returns whether to drop it. */
-  public boolean beginReply() {
-    if (replyMode == ReplyMode.SKIP_NEXT) {
-      replyMode = ReplyMode.SKIPPING;
-    }
-    return replyMode != ReplyMode.ON;
-  }
-
-  /** Ends what {@link #beginReply} began; a blocked client's reply is still to come. */
-  public void endReply() {
-    if (replyMode == ReplyMode.SKIPPING && halt != Halt.BLOCKED) {
-      setReplyMode(halt == Halt.POSTPONED ? ReplyMode.SKIP_NEXT : ReplyMode.ON);
-    }
-  }
-
-  /** Records how many bytes of replies one read has produced. */
-  public void noteReplies(long bytes, long nowMillis, long peakResetMs) {
-    if (bytes >= replyPeak || (peakResetMs >= 0 && nowMillis - replyPeakMillis > peakResetMs)) {
-      replyPeak = bytes;
-      replyPeakMillis = nowMillis;
-    }
-  }
-
-  /**
-   * The most bytes of replies that one read has produced recently.
-   *
-   * @param peakResetMs after how many milliseconds the peak is forgotten; negative: never
-   */
-  public long replyPeak(long nowMillis, long peakResetMs) {
-    return peakResetMs >= 0 && nowMillis - replyPeakMillis > peakResetMs ? 0 : replyPeak;
-  }
-
-  private void setReplyMode(ReplyMode mode) {
-    replyMode = mode;
-    restrict(MUTED, mode != ReplyMode.ON);
   }
 
   public void setTransaction(@Nullable Transaction value) {

@@ -1,6 +1,8 @@
 package io.hydrion.session;
 
 import io.hydrion.store.Entry;
+import io.hydrion.store.KeyListener;
+import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
@@ -9,31 +11,26 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Which clients watch which keys. The watches of a shard's keys are guarded by that shard's lock,
  * so a client learns of a change before EXEC can run.
  */
-public final class Watches {
+public final class Watches implements KeyListener {
   /*
-   * Before signalling a change, a thread asks the engine whether any key is watched at all. The
-   * first watch is counted and reported to the engine while the lock of its key's shard is held:
-   * the next thread to change that key takes the same lock and therefore sees it. The count has its
-   * own monitor, so that the report of the last watch's end cannot overtake that of a new watch.
+   * It listens only while a key is watched. The first watch begins that under the lock of its key's
+   * shard, so the next thread to change the key sees it. The count has its own monitor, so that the
+   * end of the last watch cannot overtake the beginning of a new one.
    */
   private final Keyspace keyspace;
-  private final Consumer<Boolean> onSwitch;
+  private final KeyListeners listeners;
   private final List<Map<DatabaseKey, List<Watch>>> byShard = new ArrayList<>();
   private volatile int keys;
 
-  /**
-   * @param onSwitch receives true when the first watch begins, false when the last one ends
-   */
-  public Watches(Keyspace keyspace, Consumer<Boolean> onSwitch) {
+  public Watches(Keyspace keyspace, KeyListeners listeners) {
     this.keyspace = keyspace;
-    this.onSwitch = onSwitch;
+    this.listeners = listeners;
     for (int i = 0; i < keyspace.shardCount(); i++) {
       byShard.add(new HashMap<>());
     }
@@ -47,8 +44,10 @@ public final class Watches {
   private synchronized void count(int delta) {
     boolean any = keys > 0;
     keys += delta;
-    if (any != keys > 0) {
-      onSwitch.accept(!any);
+    if (!any && keys > 0) {
+      listeners.add(this);
+    } else if (any && keys == 0) {
+      listeners.remove(this);
     }
   }
 
@@ -72,9 +71,9 @@ public final class Watches {
     }
     Watch watch = new Watch(session, key, isExpired(partition(entry, database), entry, nowMillis));
     watches.add(watch);
-    session.watched.add(watch);
+    session.watched().watches.add(watch);
     session.countName(key.key(), true);
-    session.watchedCount = session.watched.size();
+    session.watched().watchedCount = session.watched().watches.size();
     count(1);
   }
 
@@ -102,7 +101,7 @@ public final class Watches {
   public long shards(Session session) {
     long set = 0;
     Entry entry = new Entry();
-    for (Watch watch : session.watched) {
+    for (Watch watch : session.watched().watches) {
       point(entry, watch.key);
       set |= 1L << keyspace.shardIndexOfSlot(entry.slot());
     }
@@ -115,7 +114,7 @@ public final class Watches {
    */
   public boolean anyExpired(Session session, long nowMillis) {
     Entry entry = new Entry();
-    for (Watch watch : session.watched) {
+    for (Watch watch : session.watched().watches) {
       if (!watch.expired) {
         point(entry, watch.key);
         if (isExpired(partition(entry, watch.key.database()), entry, nowMillis)) {
@@ -131,14 +130,14 @@ public final class Watches {
    * them or none.
    */
   public void unwatchAll(Session session) {
-    Session.Forwarding forwarding = session.forwarding();
+    ClusterState.Forwarding forwarding = session.cluster().forwarding();
     if (forwarding != null) {
       forwarding.unwatch();
     }
-    int count = session.watched.size();
+    int count = session.watched().watches.size();
     if (count > 0) {
       Entry entry = new Entry();
-      for (Watch watch : session.watched) {
+      for (Watch watch : session.watched().watches) {
         session.countName(watch.key.key(), false);
         point(entry, watch.key);
         Shard shard = keyspace.shardOfSlot(entry.slot());
@@ -152,34 +151,25 @@ public final class Watches {
           shard.unlock();
         }
       }
-      session.watched.clear();
-      session.watchedCount = 0;
+      session.watched().watches.clear();
+      session.watched().watchedCount = 0;
       count(-count);
     }
-    session.setDirty(false);
+    session.watched().setDirty(false);
   }
 
-  /** Marks the watchers of a key because it has changed. */
-  public void changed(int database, Entry entry) {
+  @Override
+  public void keyChanged(int database, Entry entry, Change change) {
     List<Watch> watches = watches(database, entry);
-    if (watches != null) {
-      watches.forEach(watch -> watch.session.setDirty(true));
+    if (watches == null) {
+      return;
     }
-  }
-
-  /** Marks the watchers of a key because its expired record is being removed. */
-  public void expired(int database, Entry entry) {
-    List<Watch> watches = watches(database, entry);
-    if (watches != null) {
-      watches.forEach(Watches::removed);
-    }
-  }
-
-  private static void removed(Watch watch) {
-    if (watch.expired) {
-      watch.expired = false;
-    } else {
-      watch.session.setDirty(true);
+    for (Watch watch : watches) {
+      if (change == Change.EXPIRY && watch.expired) {
+        watch.expired = false; // it was already missing when the watch began
+      } else {
+        watch.session.watched().setDirty(true);
+      }
     }
   }
 
@@ -188,31 +178,14 @@ public final class Watches {
     return map.isEmpty() ? null : map.get(new DatabaseKey(database, new ByteKey(entry.copyKey())));
   }
 
-  /** Marks the watchers of the keys in a partition that is about to be emptied. */
-  public void emptied(int shard, int database, Partition partition) {
-    Entry entry = new Entry();
-    byShard
-        .get(shard)
-        .forEach(
-            (watched, watches) -> {
-              if (watched.database() == database) {
-                point(entry, watched);
-                if (partition.find(entry)) {
-                  watches.forEach(Watches::removed);
-                }
-              }
-            });
-  }
-
-  /**
-   * Marks the watchers in a shard of a database that is being swapped with another, if their key
-   * exists unexpired before or after the swap.
-   */
-  public void replaced(
+  /** Marks the watchers whose key exists unexpired before or after. */
+  @Override
+  public void partitionReplaced(
       int shard,
       int database,
       @Nullable Partition before,
       @Nullable Partition after,
+      Replacement why,
       long nowMillis) {
     Entry entry = new Entry();
     byShard
@@ -226,7 +199,7 @@ public final class Watches {
                 boolean live = is && !isExpired(after, entry, nowMillis);
                 for (Watch watch : watches) {
                   if (live || (was && !watch.expired)) {
-                    watch.session.setDirty(true);
+                    watch.session.watched().setDirty(true);
                   } else {
                     watch.expired = is;
                   }

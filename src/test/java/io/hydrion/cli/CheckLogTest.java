@@ -170,7 +170,7 @@ class CheckLogTest {
     assertThat(Files.readString(file)).contains("#TS:105");
     for (String wrong : List.of("", "x", "-1")) {
       assertThat(run("", path.toString(), option, wrong)).isOne();
-      assertThat(printed).startsWith("Usage");
+      assertThat(printed).contains("Usage");
     }
     assertThat(run("", path.toString(), option, "5", "--fix")).isOne();
     assertThat(run("", log(true).toString(), option, "5")).isOne();
@@ -183,7 +183,7 @@ class CheckLogTest {
     assertThat(printed).contains("no log");
     assertThat(run("", dir.resolve("none").toString())).isOne();
     assertThat(run("")).isOne();
-    assertThat(printed).startsWith("Usage");
+    assertThat(printed).contains("Usage");
     for (String help : List.of("-h", "--help", "-v", "--version")) {
       assertThat(run("", help)).isZero();
     }

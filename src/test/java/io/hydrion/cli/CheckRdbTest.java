@@ -137,10 +137,10 @@ class CheckRdbTest {
     assertThat(check(directory.toString())).isEqualTo(1);
     assertThat(printed()).contains("Cannot read file ");
     assertThat(check()).isEqualTo(1);
-    assertThat(printed()).startsWith("Usage: ");
+    assertThat(printed()).contains("Usage: ");
     assertThat(check("a", "b")).isEqualTo(1);
     assertThat(check("--help")).isZero();
-    assertThat(printed()).startsWith("Usage: ");
+    assertThat(printed()).contains("Usage: ");
     assertThat(check("-v")).isZero();
     assertThat(printed()).startsWith("hydrion check-rdb ");
   }

@@ -17,14 +17,19 @@ import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
-/** Commands newer than the servers that tests can start: answered as {@link RecordedReplies}. */
+/** All transcripts are answered as {@link RecordedReplies}; this needs no other server. */
 class RecordedRepliesTest {
   private static Hydrion server;
 
   @BeforeAll
   static void start() throws Exception {
     Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
-    server = Hydrion.start(config.set("enable-debug-command", "yes").build());
+    server =
+        Hydrion.start(
+            config
+                .set("enable-protected-configs", "yes")
+                .set("enable-debug-command", "yes")
+                .build());
   }
 
   @AfterAll
@@ -34,10 +39,10 @@ class RecordedRepliesTest {
 
   @TestFactory
   Stream<DynamicNode> commands_answeredAsRecorded() throws Exception {
-    Path directory = Path.of(getClass().getResource("/transcripts/newer").toURI());
+    Path directory = Path.of(getClass().getResource("/transcripts").toURI());
     List<Path> files;
-    try (Stream<Path> all = Files.list(directory)) {
-      files = all.sorted().toList();
+    try (Stream<Path> all = Files.walk(directory)) {
+      files = all.filter(Files::isRegularFile).sorted().toList();
     }
     assertThat(files).isNotEmpty();
     return files.stream().map(RecordedRepliesTest::tests);

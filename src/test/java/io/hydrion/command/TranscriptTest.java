@@ -21,28 +21,31 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DynamicContainer;
 import org.junit.jupiter.api.DynamicNode;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Each {@link Transcript} in the resources, answered by Hydrion and by a real Redis: same bytes.
  */
+@Tag("long")
 public class TranscriptTest {
+  private static final String NO_MESSAGE = "(no message)";
+  private static final String NO_REPLY = "(no reply)";
   private static final int REPLY_MILLIS_MAX = 10_000;
 
-  /** How long to wait for what may not come, in milliseconds. */
-  private record Patience(int afterReply, int message, int close) {}
+  /** How long to wait for a further reply, for a message, and for a server to notice something. */
+  private static final int MORE_MILLIS = 50;
 
-  private static final Patience SHORT = new Patience(2, 150, 20);
-
-  /** For the second try of a section: a busy machine is no difference. */
-  private static final Patience LONG = new Patience(50, 1_500, 300);
+  private static final int MESSAGE_MILLIS = 1500;
+  private static final int PAUSE_MILLIS = 300;
 
   private static SideBySide servers;
 
@@ -77,23 +80,18 @@ public class TranscriptTest {
   }
 
   private static void compare(String file, Section section) throws Exception {
-    if (differences(file, section, SHORT).isEmpty()) {
-      return;
-    }
-    List<String> differences = differences(file, section, LONG);
+    List<String> differences = differences(file, section);
     if (!differences.isEmpty()) {
       fail(differences.size() + " lines differ:\n" + String.join("\n", differences));
     }
   }
 
-  private static List<String> differences(String file, Section section, Patience patience)
-      throws Exception {
+  private static List<String> differences(String file, Section section) throws Exception {
     List<String> theirs;
     List<String> ours;
     try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
-      Future<List<String>> first = threads.submit(() -> run(servers.redisPort, section, patience));
-      Future<List<String>> second =
-          threads.submit(() -> run(servers.hydrionPort(), section, patience));
+      Future<List<String>> first = threads.submit(() -> run(servers.redisPort, section));
+      Future<List<String>> second = threads.submit(() -> run(servers.hydrionPort(), section));
       theirs = first.get(120, TimeUnit.SECONDS);
       ours = second.get(120, TimeUnit.SECONDS);
     }
@@ -126,10 +124,12 @@ public class TranscriptTest {
 
   /** What a server at a port answers to each line, nothing where no answer is meant to come. */
   public static List<String> run(int port, Section section) throws Exception {
-    return run(port, section, LONG);
+    return run(port, section, (line, replies) -> false);
   }
 
-  private static List<String> run(int port, Section section, Patience patience) throws Exception {
+  /** As above, without waiting for more once the replies to a line are known to be complete. */
+  public static List<String> run(int port, Section section, BiPredicate<Line, String> isComplete)
+      throws Exception {
     Map<Integer, Connection> connections = new HashMap<>();
     List<String> replies = new ArrayList<>();
     try {
@@ -140,7 +140,7 @@ public class TranscriptTest {
           replies.add("");
         } else if (line.text().equals("close")) {
           connections.remove(line.connection()).socket.close();
-          pause(patience.close);
+          pause(PAUSE_MILLIS);
           replies.add("");
         } else {
           Connection connection = connections.get(line.connection());
@@ -148,7 +148,7 @@ public class TranscriptTest {
             connection = new Connection(port);
             connections.put(line.connection(), connection);
           }
-          replies.add(connection.run(line, patience));
+          replies.add(connection.run(line, isComplete));
         }
       }
     } finally {
@@ -190,14 +190,15 @@ public class TranscriptTest {
       socket = new RawSocket(port);
     }
 
-    String run(Line line, Patience patience) throws IOException {
+    String run(Line line, BiPredicate<Line, String> isComplete) throws IOException {
       if (line.text().equals("<")) {
-        String message = socket.reply(patience.message);
-        return message == null ? "(no message)" : message;
+        String message =
+            socket.reply(isComplete.test(line, NO_MESSAGE) ? MORE_MILLIS : MESSAGE_MILLIS);
+        return message == null ? NO_MESSAGE : message;
       }
       if (line.text().startsWith("> ")) {
         socket.send(Transcript.words(line.text().substring(2)));
-        pause(patience.close);
+        pause(PAUSE_MILLIS);
         return "";
       }
       String[] words = line.words();
@@ -206,13 +207,17 @@ public class TranscriptTest {
       mute |= name.equals("CLIENT") && words.length > 1 && words[1].equalsIgnoreCase("REPLY");
       socket.send(words);
       boolean unsure = mute || name.equals("MONITOR");
-      String reply = socket.reply(unsure ? patience.message : REPLY_MILLIS_MAX);
+      int millis =
+          isComplete.test(line, NO_REPLY)
+              ? MORE_MILLIS
+              : unsure ? MESSAGE_MILLIS : REPLY_MILLIS_MAX;
+      String reply = socket.reply(millis);
       if (reply == null) {
-        return "(no reply)";
+        return NO_REPLY;
       }
       StringBuilder all = new StringBuilder(reply);
       while (!reply.equals(RawSocket.CLOSED)) {
-        reply = socket.reply(chatty ? patience.afterReply : 0);
+        reply = socket.reply(chatty && !isComplete.test(line, all.toString()) ? MORE_MILLIS : 0);
         if (reply == null) {
           break;
         }

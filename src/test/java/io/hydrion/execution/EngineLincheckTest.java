@@ -14,6 +14,8 @@ import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.session.Watches;
 import io.hydrion.store.Entry;
+import io.hydrion.store.KeyListener;
+import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.testing.ManualClock;
@@ -281,7 +283,7 @@ class EngineLincheckTest {
   public static class WatchModel {
     private static final byte[][] NAMES = {Bytes.of("a"), Bytes.of("b"), Bytes.of("c")};
     private final Keyspace keyspace = new Keyspace(4, 1, 1, ValueTypes.BUILT_IN);
-    private final Watches watches = new Watches(keyspace, any -> {});
+    private final Watches watches = new Watches(keyspace, new KeyListeners(any -> {}));
     private final Session[] sessions = {new Client().session, new Client().session};
 
     private Entry entry(int key) {
@@ -304,7 +306,7 @@ class EngineLincheckTest {
       long set = watches.shards(s);
       keyspace.locks().lock(set);
       try {
-        boolean runs = !s.isDirty();
+        boolean runs = !s.watched().isDirty();
         watches.unwatchAll(s);
         return runs;
       } finally {
@@ -337,7 +339,7 @@ class EngineLincheckTest {
       Entry entry = entry(key);
       keyspace.shardOfSlot(entry.slot()).lock();
       try {
-        watches.changed(0, entry);
+        watches.keyChanged(0, entry, KeyListener.Change.WRITE);
       } finally {
         keyspace.shardOfSlot(entry.slot()).unlock();
       }

@@ -3,7 +3,7 @@ package io.hydrion.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.hydrion.metrics.InstantaneousMetrics.Metric;
+import io.hydrion.metrics.InstantaneousMetrics.Counter;
 import org.junit.jupiter.api.Test;
 
 class InstantaneousMetricsTest {
@@ -15,9 +15,9 @@ class InstantaneousMetricsTest {
     for (int i = 1; i <= 20; i++) {
       metrics.sample(i * PERIOD_NS, new long[] {i * 50L, i * 1024L, i * 2048L, i, i * 10L}, i > 18);
     }
-    assertThat(metrics.perSecond(Metric.COMMANDS)).isCloseTo(500, within(1e-6));
-    assertThat(metrics.perSecond(Metric.INPUT_BYTES)).isCloseTo(10240, within(1e-6));
-    assertThat(metrics.perSecond(Metric.OUTPUT_BYTES)).isCloseTo(20480, within(1e-6));
+    assertThat(metrics.perSecond(Counter.COMMANDS)).isCloseTo(500, within(1e-6));
+    assertThat(metrics.perSecond(Counter.INPUT_BYTES)).isCloseTo(10240, within(1e-6));
+    assertThat(metrics.perSecond(Counter.OUTPUT_BYTES)).isCloseTo(20480, within(1e-6));
     assertThat(metrics.exceededMs()).isEqualTo(200);
     assertThat(metrics.exceededNowMs()).isEqualTo(200);
     metrics.sample(21 * PERIOD_NS, new long[5], false);

@@ -73,7 +73,7 @@ class ClientMemoryTest {
     Client b = new Client(50);
     assertThat(memory.total()).isEqualTo(150);
     a.pending = 10;
-    a.session.queryCapacity = 7;
+    a.session.buffers().queryCapacity = 7;
     memory.update(a.session);
     assertThat(memory.total()).isEqualTo(67);
     engine.backend().clients().disconnected(b.session);

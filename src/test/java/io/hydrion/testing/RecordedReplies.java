@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.zip.CRC32C;
 
 /**
  * A {@link Transcript} with what a server has answered, for servers that are not there when tests
@@ -17,6 +18,8 @@ import java.util.List;
  */
 public final class RecordedReplies {
   private static final String MARK = "#= ";
+
+  private static final int SHOWN_MAX = 160;
 
   private RecordedReplies() {}
 
@@ -41,8 +44,8 @@ public final class RecordedReplies {
         if (below < lines.size() && lines.get(below).startsWith(MARK)) {
           lines.remove(below);
         }
-        if (!replies.get(i).isEmpty()) {
-          lines.add(below, MARK + text(line, replies.get(i)));
+        if (!replies.get(i).isEmpty() && line.reason() == null) {
+          lines.add(below, MARK + shortened(text(line, replies.get(i))));
         }
       }
     }
@@ -52,14 +55,15 @@ public final class RecordedReplies {
   /** The lines of a section that are answered otherwise than the file says. */
   public static List<String> differences(int port, List<String> file, Section section)
       throws Exception {
-    List<String> replies = TranscriptTest.run(port, section);
+    List<String> replies =
+        TranscriptTest.run(
+            port, section, (line, soFar) -> matches(recorded(file, line), text(line, soFar)));
     List<String> differences = new ArrayList<>();
     for (int i = 0; i < replies.size(); i++) {
       Line line = section.lines().get(i);
-      String below = line.number() < file.size() ? file.get(line.number()) : "";
-      String recorded = below.startsWith(MARK) ? below.substring(MARK.length()) : "";
+      String recorded = recorded(file, line);
       String reply = replies.get(i).isEmpty() ? "" : text(line, replies.get(i));
-      if (recorded.equals(reply) == (line.reason() != null)) {
+      if (matches(recorded, reply) == (line.reason() != null)) {
         differences.add(
             line.number()
                 + ": "
@@ -71,6 +75,24 @@ public final class RecordedReplies {
       }
     }
     return differences;
+  }
+
+  private static String recorded(List<String> file, Line line) {
+    String below = line.number() < file.size() ? file.get(line.number()) : "";
+    return below.startsWith(MARK) ? below.substring(MARK.length()) : "";
+  }
+
+  private static boolean matches(String recorded, String reply) {
+    return recorded.equals(reply) || recorded.equals(shortened(reply));
+  }
+
+  /** A long reply is recorded as its length and checksum. */
+  private static String shortened(String reply) {
+    CRC32C sum = new CRC32C();
+    sum.update(reply.getBytes(UTF_8));
+    return reply.length() <= SHOWN_MAX
+        ? reply
+        : "(%d characters, CRC-32C %08x)".formatted(reply.length(), sum.getValue());
   }
 
   /** All that came in answer to a line, as far as it matters. */

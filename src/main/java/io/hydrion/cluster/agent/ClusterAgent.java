@@ -53,6 +53,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
@@ -94,6 +95,38 @@ public final class ClusterAgent implements AutoCloseable {
    */
   public record Progress(long offset, boolean hasKeys, Set<String> inSync) {}
 
+  /** The life cycle. It only moves forward. */
+  private enum Phase {
+    /** It has had no lease since it started. */
+    STARTING,
+    SERVING,
+    /** It is shutting down, and has never had a lease. */
+    ABORTING,
+    /** It is shutting down, and waits for a replica to take over. */
+    LEAVING,
+    CLOSED;
+
+    Phase onLease() {
+      return this == STARTING ? SERVING : this;
+    }
+
+    Phase onShutdown() {
+      return switch (this) {
+        case STARTING -> ABORTING;
+        case SERVING -> LEAVING;
+        case ABORTING, LEAVING, CLOSED -> this;
+      };
+    }
+
+    boolean isShuttingDown() {
+      return this != STARTING && this != SERVING;
+    }
+
+    boolean hasServed() {
+      return this == SERVING || this == LEAVING;
+    }
+  }
+
   private final Settings settings;
   private final Clock clock;
   private final RandomGenerator random;
@@ -129,7 +162,7 @@ public final class ClusterAgent implements AutoCloseable {
   private volatile NodeInfo info;
   private volatile Topology topology = Topology.EMPTY;
 
-  private volatile boolean isClosed;
+  private volatile Phase phase = Phase.STARTING;
 
   /** Whether the slots that this node brings are not in its new cluster yet. */
   private volatile boolean isMoving;
@@ -142,16 +175,18 @@ public final class ClusterAgent implements AutoCloseable {
 
   // Confined to the loop:
   private @Nullable Leader leadership;
-  private boolean isRejoining;
+
   private boolean wasListed;
-  private boolean isLeaving;
-  private boolean hasServed;
+
   private long announcedNanos;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
 
-  private boolean hasRefused;
+  // The latest proposals, which are not repeated while they are pending.
+  private CompletableFuture<?> rejoining = CompletableFuture.completedFuture(null);
+  private CompletableFuture<?> sharing = CompletableFuture.completedFuture(null);
 
-  private boolean isSharing;
+  /** The cluster that it has last refused to join; that is logged once. */
+  private @Nullable String refusedCluster;
 
   /** The slots that this node brings from another cluster. */
   private @Nullable BitSet broughtSlots;
@@ -252,6 +287,10 @@ public final class ClusterAgent implements AutoCloseable {
             this::move);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
+  }
+
+  private synchronized void advance(UnaryOperator<Phase> transition) {
+    phase = transition.apply(phase);
   }
 
   private NodeInfo withPort(NodeInfo of) {
@@ -391,7 +430,7 @@ public final class ClusterAgent implements AutoCloseable {
         gossip.update(card());
         greetMissing();
       }
-      if (isLeaving && (!hasSuccessor() || reports.leader() == null)) {
+      if (phase.isShuttingDown() && (!hasSuccessor() || reports.leader() == null)) {
         replaced.complete(null);
       }
     } catch (IOException | RuntimeException e) {
@@ -424,11 +463,11 @@ public final class ClusterAgent implements AutoCloseable {
   /** Publishes the file of this node, the leader, as the shared cluster file. */
   private void shareFile(Leader leading) {
     ClusterFile own = file;
-    if (own != null && topology.file() == null && topology.node(id) != null && !isSharing) {
-      isSharing = true;
-      leading
-          .propose(new TopologyChange.Configure(own.toJson()))
-          .whenComplete((done, failure) -> loop.execute(() -> isSharing = false));
+    if (own != null && topology.file() == null && topology.node(id) != null && sharing.isDone()) {
+      sharing =
+          leading
+              .propose(new TopologyChange.Configure(own.toJson()))
+              .whenCompleteAsync((done, failure) -> {}, loop::execute);
     }
   }
 
@@ -462,11 +501,11 @@ public final class ClusterAgent implements AutoCloseable {
       boolean isContested =
           topology.node(id) == null || slots.stream().anyMatch(slot -> theirs.owner(slot) != null);
       if (isContested && progress.get().hasKeys()) {
-        if (!hasRefused) {
+        if (!to.equals(refusedCluster)) {
           LOG.error(
               "This node does not join cluster {}, which serves the same slots: it has keys", to);
         }
-        hasRefused = true;
+        refusedCluster = to;
         return;
       }
       membership.join(to);
@@ -565,8 +604,8 @@ public final class ClusterAgent implements AutoCloseable {
         lease.isHeld(clock.nanos()),
         current.offset(),
         inSync,
-        isLeaving,
-        !hasServed);
+        phase.isShuttingDown(),
+        !phase.hasServed());
   }
 
   private void report(long now) {
@@ -608,12 +647,12 @@ public final class ClusterAgent implements AutoCloseable {
       wasListed = true;
       membership.confirm();
     } else if (membership.isJoining()) {
-      if (current.left().contains(id) && !isRejoining) {
-        isRejoining = true;
+      if (current.left().contains(id) && rejoining.isDone()) {
         info = info.withWeight(settings.get(CLUSTER_WEIGHT)); // it was 0 for leaving
-        proposals
-            .submit(new TopologyChange.Join(id, info))
-            .whenComplete((done, failure) -> loop.execute(() -> isRejoining = false));
+        rejoining =
+            proposals
+                .submit(new TopologyChange.Join(id, info))
+                .whenCompleteAsync((done, failure) -> {}, loop::execute);
       }
     } else if (isReleased && !released.isDone()) {
       membership.release(current.nodes().isEmpty());
@@ -627,9 +666,11 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** Renews the lease. A node without one must first apply the topology: its slots may be gone. */
   private void renew(long askedNanos, long leaseNanos) {
-    if (leaseNanos <= 0 || (!isLeaving && (hasMajority() || delivered == topology))) {
+    if (leaseNanos <= 0 || (!phase.isShuttingDown() && (hasMajority() || delivered == topology))) {
       lease.renew(askedNanos, leaseNanos);
-      hasServed |= leaseNanos > 0;
+      if (leaseNanos > 0) {
+        advance(Phase::onLease);
+      }
     }
   }
 
@@ -680,7 +721,7 @@ public final class ClusterAgent implements AutoCloseable {
     Node self = topology.node(id);
     if (self == null ? topology.left().contains(id) : self.info().equals(info)) {
       result.complete(topology);
-    } else if (!isClosed) {
+    } else if (phase != Phase.CLOSED) {
       var unused = loop.schedule(() -> awaitSelf(result), RETRY_MILLIS, TimeUnit.MILLISECONDS);
     }
   }
@@ -724,17 +765,17 @@ public final class ClusterAgent implements AutoCloseable {
   /** Stops serving, and waits a little until a replica has taken over. */
   @Override
   public void close() {
-    if (isClosed) {
+    if (phase == Phase.CLOSED) {
       return;
     }
     loop.execute(
         () -> {
           lease.end();
-          isLeaving = true;
+          advance(Phase::onShutdown);
           report(clock.nanos());
         });
     replaced.completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS).join();
-    isClosed = true;
+    advance(any -> Phase.CLOSED);
     watch.interrupt();
     loop.shutdown();
     delivery.shutdown();

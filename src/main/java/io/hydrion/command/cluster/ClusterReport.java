@@ -157,7 +157,7 @@ final class ClusterReport {
   }
 
   void nodes(Cluster cluster, Request request, RespWriter out) {
-    request.session().setKnowsCluster(true);
+    request.session().cluster().setKnowsCluster(true);
     StringBuilder text = new StringBuilder();
     for (Node node : cluster.view().topology().nodes()) {
       text.append(line(cluster.view(), node)).append('\n');
@@ -237,7 +237,7 @@ final class ClusterReport {
   // ---- structures
 
   void slots(Cluster cluster, Request request, RespWriter out) {
-    request.session().setKnowsCluster(true);
+    request.session().cluster().setKnowsCluster(true);
     Topology topology = cluster.view().topology();
     record Range(int first, int last, Node owner) {}
     List<Range> ranges = new ArrayList<>();
@@ -295,7 +295,7 @@ final class ClusterReport {
   }
 
   void shards(Cluster cluster, Request request, RespWriter out) {
-    request.session().setKnowsCluster(true);
+    request.session().cluster().setKnowsCluster(true);
     Topology topology = cluster.view().topology();
     List<Node> primaries = topology.nodes().stream().filter(Node::isPrimary).toList();
     out.array(primaries.size());

@@ -16,6 +16,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -212,9 +213,9 @@ public final class ClientCommands {
 
   private void acks(Request request, RespWriter out) {
     if (request.is(2, "default")) {
-      request.session().setAcks(Session.Acks.DEFAULT);
+      request.session().cluster().setAcks(ClusterState.Acks.DEFAULT);
     } else if (request.is(2, "async")) {
-      request.session().setAcks(Session.Acks.ASYNC);
+      request.session().cluster().setAcks(ClusterState.Acks.ASYNC);
     } else if (!request.is(2, "in-sync")) {
       out.error(Errors.SYNTAX);
       return;
@@ -223,7 +224,7 @@ public final class ClientCommands {
       return;
     } else {
       environment.conditions().holdForClients();
-      request.session().setAcks(Session.Acks.IN_SYNC);
+      request.session().cluster().setAcks(ClusterState.Acks.IN_SYNC);
     }
     out.ok();
   }
@@ -231,14 +232,14 @@ public final class ClientCommands {
   private static void capabilities(Request request, RespWriter out) {
     for (int i = 2; i < request.argc(); i++) {
       if (request.is(i, "redirect")) {
-        request.session().setFollowsRedirects();
+        request.session().cluster().setFollowsRedirects();
       }
     }
     out.ok();
   }
 
   private static void getName(Request request, RespWriter out) {
-    String name = request.session().name();
+    String name = request.session().labels().name();
     if (name.isEmpty()) {
       out.nil();
     } else {
@@ -360,14 +361,14 @@ public final class ClientCommands {
   private static void reply(Request request, RespWriter out) {
     Session session = request.session();
     if (request.is(2, "on")) {
-      session.replyOn();
+      session.replies().replyOn();
       out.setMuted(false);
       out.ok();
     } else if (request.is(2, "off")) {
-      session.replyOff();
+      session.replies().replyOff();
       out.setMuted(true);
     } else if (request.is(2, "skip")) {
-      session.skipNextReply();
+      session.replies().skipNextReply();
     } else {
       out.error(Errors.SYNTAX);
     }
@@ -382,9 +383,9 @@ public final class ClientCommands {
           "ERR " + request.text(2) + " cannot contain spaces, newlines or special characters.");
     } else {
       if (isName) {
-        request.session().setLibraryName(request.text(3));
+        request.session().labels().setLibraryName(request.text(3));
       } else {
-        request.session().setLibraryVersion(request.text(3));
+        request.session().labels().setLibraryVersion(request.text(3));
       }
       out.ok();
     }
@@ -408,7 +409,7 @@ public final class ClientCommands {
 
   private static void setName(Request request, RespWriter out) {
     if (isPlain(request, 2)) {
-      request.session().setName(request.text(2));
+      request.session().labels().setName(request.text(2));
       out.ok();
     } else {
       out.error(BAD_NAME);
@@ -537,7 +538,7 @@ public final class ClientCommands {
       out.error(Errors.NOT_INTEGER);
     } else {
       Session session = environment.sessions().find(request.longAt(2));
-      Session.Forwarding forwarding = session == null ? null : session.forwarding();
+      ClusterState.Forwarding forwarding = session == null ? null : session.cluster().forwarding();
       if (session != null && execution.blocking().unblock(request.worker(), session, withError)) {
         out.integer(1);
       } else if (forwarding != null && request.mayOffload()) {

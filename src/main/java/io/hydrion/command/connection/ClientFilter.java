@@ -28,7 +28,7 @@ final class ClientFilter {
       return switch (session.peer()) {
         case REPLICA -> REPLICA;
         case PRIMARY -> MASTER;
-        case CLIENT, NODE -> session.isSubscribed() ? PUBSUB : NORMAL;
+        case CLIENT, NODE -> session.subscriptions().isSubscribed() ? PUBSUB : NORMAL;
       };
     }
   }
@@ -111,13 +111,14 @@ final class ClientFilter {
           q.worker().environment().users().find(value) != null
               ? session -> value.equals(session.user())
               : wrong("ERR No such user '" + value + "'");
-      case "name" -> text(value, Session::name);
-      case "lib-name" -> text(value, Session::libraryName);
-      case "lib-ver" -> text(value, Session::libraryVersion);
+      case "name" -> text(value, session -> session.labels().name());
+      case "lib-name" -> text(value, session -> session.labels().libraryName());
+      case "lib-ver" -> text(value, session -> session.labels().libraryVersion());
       case "db" -> database(i, isNot ? "NOT-DB" : "DB");
       case "flags" -> letters(i, FLAGS, "flags", isNot, ClientInfo::flags);
       case "capa" ->
-          letters(i, "r", "capa", isNot, session -> session.followsRedirects() ? "r" : "");
+          letters(
+              i, "r", "capa", isNot, session -> session.cluster().followsRedirects() ? "r" : "");
       default -> wrong(Errors.SYNTAX);
     };
   }

@@ -17,6 +17,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.AdmissionControl;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Version;
 import java.util.List;
@@ -210,7 +211,7 @@ public final class ConnectionCommands {
       return;
     }
     if (name > 0) {
-      session.setName(request.text(name));
+      session.labels().setName(request.text(name));
     }
     if (protocol > 0) {
       session.setResp3(protocol == 3);
@@ -240,7 +241,7 @@ public final class ConnectionCommands {
   private static void ping(Request request, RespWriter out) {
     if (request.argc() > 2) {
       out.error(Errors.wrongArity("ping"));
-    } else if (request.session().isSubscribed() && !request.session().isResp3()) {
+    } else if (request.session().subscriptions().isSubscribed() && !request.session().isResp3()) {
       out.array(2);
       out.bulk("pong");
       if (request.argc() == 2) {
@@ -271,14 +272,14 @@ public final class ConnectionCommands {
     session.setResp3(false);
     out.setResp3(false);
     admission.begin(session);
-    session.setName("");
+    session.labels().setName("");
     session.setNoEvict(false);
     session.setNoTouch(false);
-    session.setReadsFromReplicas(false);
-    session.setKnowsCluster(false);
-    session.setAcks(Session.Acks.DEFAULT);
+    session.cluster().setReadsFromReplicas(false);
+    session.cluster().setKnowsCluster(false);
+    session.cluster().setAcks(ClusterState.Acks.DEFAULT);
     session.setAsking(false);
-    session.replyOn();
+    session.replies().replyOn();
     out.setMuted(false);
     out.simple("RESET");
   }

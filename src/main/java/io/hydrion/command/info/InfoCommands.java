@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.metrics.MetricSink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import java.util.EnumSet;
@@ -45,6 +46,22 @@ public final class InfoCommands {
         default -> InfoSections.named(name).ifPresent(wanted::add);
       }
     }
-    out.verbatim("txt", Bytes.utf8(new InfoSections(sources, request).text(wanted)));
+    InfoText info = new InfoText();
+    new InfoSections(sources, info).report(wanted);
+    out.verbatim("txt", Bytes.utf8(info.text.toString()));
+  }
+
+  private static final class InfoText implements MetricSink {
+    final StringBuilder text = new StringBuilder(8192);
+
+    @Override
+    public void section(String title) {
+      text.append(text.isEmpty() ? "# " : "\r\n# ").append(title).append("\r\n");
+    }
+
+    @Override
+    public void field(String name, Object value) {
+      text.append(name).append(':').append(value).append("\r\n");
+    }
   }
 }

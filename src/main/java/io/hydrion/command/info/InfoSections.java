@@ -17,14 +17,15 @@ import io.hydrion.acl.Denial;
 import io.hydrion.command.replication.ReplicationReport;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.metrics.InstantaneousMetrics;
-import io.hydrion.metrics.InstantaneousMetrics.Metric;
+import io.hydrion.metrics.InstantaneousMetrics.Counter;
 import io.hydrion.metrics.LatencyHistogram;
+import io.hydrion.metrics.Metric;
+import io.hydrion.metrics.MetricSink;
 import io.hydrion.metrics.StatsCollector;
 import io.hydrion.metrics.StatsSnapshot;
 import io.hydrion.persistence.lifecycle.AofRewriter;
@@ -63,8 +64,8 @@ import java.util.StringJoiner;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the sections of INFO. */
-final class InfoSections {
+/** Collects the state of the server for INFO and for Prometheus. */
+public final class InfoSections {
   /** The sections in their order. */
   enum Section {
     SERVER,
@@ -95,17 +96,16 @@ final class InfoSections {
   /** How many keys of each shard are sampled to estimate the average time to live. */
   private static final int TTL_SAMPLES = 4;
 
-  private final Request q;
+  private final MetricSink out;
   private final InfoSources sources;
   private final ServerContext environment;
   private final Settings settings;
   private final StatsSnapshot totals;
-  private final StringBuilder text = new StringBuilder(8192);
 
-  InfoSections(InfoSources sources, Request request) {
+  InfoSections(InfoSources sources, MetricSink out) {
     this.sources = sources;
     environment = sources.environment();
-    this.q = request;
+    this.out = out;
     settings = environment.settings();
     totals = environment.observation().counters().totals();
   }
@@ -117,17 +117,16 @@ final class InfoSections {
         .findFirst();
   }
 
-  String text(Set<Section> wanted) {
-    for (Section section : Section.values()) {
-      if (wanted.contains(section)) {
-        if (!text.isEmpty()) {
-          text.append("\r\n");
-        }
-        text.append("# ").append(title(section)).append("\r\n");
-        write(section);
-      }
+  /** Reports everything that INFO everything shows. */
+  public static void reportAll(InfoSources sources, MetricSink out) {
+    new InfoSections(sources, out).report(ALL);
+  }
+
+  void report(Set<Section> wanted) {
+    for (Section section : wanted) {
+      out.section(title(section));
+      write(section);
     }
-    return text.toString();
   }
 
   private static String title(Section section) {
@@ -147,37 +146,22 @@ final class InfoSections {
       case STATS -> stats();
       case REPLICATION ->
           new ReplicationReport(environment, sources.replication(), sources.persistence().loading())
-              .info(this::line);
+              .info(out);
       case CPU -> cpu();
       case MODULES -> {}
       case COMMANDSTATS -> commandStats();
-      case ERRORSTATS ->
-          environment
-              .observation()
-              .errors()
-              .byCode()
-              .forEach((c, n) -> line("errorstat_" + c, "count=" + n));
+      case ERRORSTATS -> environment.observation().errors().byCode().forEach(this::errorStats);
       case LATENCYSTATS -> latencyStats();
-      case CLUSTER -> line("cluster_enabled", settings.get(CLUSTER_ENABLED) ? 1 : 0);
+      case CLUSTER -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
       case KEYSPACE -> keyspace();
       case KEYSIZES -> keySizes();
       case DEBUG -> debug();
     }
   }
 
-  private void line(String name, Object value) {
-    text.append(name).append(':').append(value).append("\r\n");
-  }
-
-  private void zero(String... names) {
-    for (String name : names) {
-      line(name, 0);
-    }
-  }
-
-  private void bytes(String name, long bytes) {
-    line(name, bytes);
-    line(name + "_human", MemoryStats.human(bytes));
+  private void bytes(Metric metric, long bytes) {
+    out.put(metric, bytes);
+    out.field(metric.field + "_human", MemoryStats.human(bytes));
   }
 
   private static String decimals(String format, double value) {
@@ -187,51 +171,80 @@ final class InfoSections {
   private void server() {
     long uptime = sources.metrics().uptimeMillis(environment.clock().nanos()) / 1000;
     long micros = environment.clock().micros();
-    line("redis_version", Version.REDIS);
-    line("redis_git_sha1", "00000000");
-    line("redis_git_dirty", 0);
-    line("redis_build_id", Integer.toHexString(Version.text().hashCode()));
-    line("redis_mode", settings.get(CLUSTER_ENABLED) ? "cluster" : "standalone");
-    line("hydrion_version", Version.text());
-    line("os", ProcessStats.systemName());
-    line("arch_bits", 64);
-    line("monotonic_clock", "System.nanoTime");
-    line("multiplexing_api", transport());
-    line("atomicvar_api", "java-varhandle");
-    line("java_version", System.getProperty("java.runtime.version"));
-    line("java_vm", System.getProperty("java.vm.name"));
-    line("process_id", ProcessHandle.current().pid());
-    line("process_supervised", "no");
-    line("run_id", sources.runId());
-    line("tcp_port", settings.get(PORT));
-    line("server_time_usec", micros);
-    line("uptime_in_seconds", uptime);
-    line("uptime_in_days", uptime / 86400);
-    line("hz", settings.get(HZ));
-    line("configured_hz", settings.get(HZ));
-    line("lru_clock", micros / 1_000_000 & 0xffffff);
-    line("executable", ProcessHandle.current().info().command().orElse("java"));
+    out.field("redis_version", Version.REDIS);
+    out.field("redis_git_sha1", "00000000");
+    out.field("redis_git_dirty", 0);
+    String build = Integer.toHexString(Version.text().hashCode());
+    String mode = settings.get(CLUSTER_ENABLED) ? "cluster" : "standalone";
+    out.field("redis_build_id", build);
+    out.field("redis_mode", mode);
+    instanceInfo(build, mode);
+    out.field("hydrion_version", Version.text());
+    out.field("os", ProcessStats.systemName());
+    out.field("arch_bits", 64);
+    out.field("monotonic_clock", "System.nanoTime");
+    out.field("multiplexing_api", transport());
+    out.field("atomicvar_api", "java-varhandle");
+    out.field("java_version", System.getProperty("java.runtime.version"));
+    out.field("java_vm", System.getProperty("java.vm.name"));
+    out.put(Metric.PROCESS_ID, ProcessHandle.current().pid());
+    out.field("process_supervised", "no");
+    out.field("run_id", sources.runId());
+    out.field("tcp_port", settings.get(PORT));
+    out.field("server_time_usec", micros);
+    out.put(Metric.UPTIME_IN_SECONDS, uptime);
+    out.field("uptime_in_days", uptime / 86400);
+    out.put(Metric.HZ, settings.get(HZ));
+    out.put(Metric.CONFIGURED_HZ, settings.get(HZ));
+    out.field("lru_clock", micros / 1_000_000 & 0xffffff);
+    out.field("executable", ProcessHandle.current().info().command().orElse("java"));
     Path file = settings.snapshot().file();
-    line("config_file", file == null ? "" : file);
-    line("io_threads", settings.ioThreads());
-    line("io_threads_active", settings.ioThreads() > 1 ? 1 : 0);
+    out.field("config_file", file == null ? "" : file);
+    out.field("io_threads", settings.ioThreads());
+    out.put(Metric.IO_THREADS_ACTIVE, settings.ioThreads() > 1 ? 1 : 0);
     long shutdownMillis = sources.replication().replicas().shutdownMillisLeft();
     if (shutdownMillis >= 0) {
-      line("shutdown_in_milliseconds", shutdownMillis);
+      out.field("shutdown_in_milliseconds", shutdownMillis);
     }
     listeners();
-    line("shards", environment.keyspace().shardCount());
+    out.field("shards", environment.keyspace().shardCount());
+  }
+
+  private void instanceInfo(String build, String mode) {
+    out.sample(
+        Metric.INSTANCE_INFO,
+        1,
+        "role",
+        sources.replication().link() == null ? "master" : "slave",
+        "redis_version",
+        Version.REDIS,
+        "redis_build_id",
+        build,
+        "redis_mode",
+        mode,
+        "os",
+        ProcessStats.systemName(),
+        "maxmemory_policy",
+        settings.text(MAXMEMORY_POLICY),
+        "tcp_port",
+        settings.text(PORT),
+        "run_id",
+        sources.runId(),
+        "process_id",
+        Long.toString(ProcessHandle.current().pid()),
+        "master_replid",
+        sources.replication().history().ids().id());
   }
 
   private void listeners() {
     int number = 0;
     if (settings.get(PORT) != 0) {
       String addresses = ",bind=" + String.join(",bind=", settings.get(BIND));
-      line("listener" + number++, "name=tcp" + addresses + ",port=" + settings.get(PORT));
+      out.field("listener" + number++, "name=tcp" + addresses + ",port=" + settings.get(PORT));
     }
     String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
-      line("listener" + number, "name=unix,bind=" + path);
+      out.field("listener" + number, "name=unix,bind=" + path);
     }
   }
 
@@ -253,25 +266,25 @@ final class InfoSections {
     int clients = 0;
     int watching = 0;
     for (Session session : environment.sessions().all()) {
-      input = Math.max(input, session.queryCapacity);
-      output = Math.max(output, session.outputBytesMax);
+      input = Math.max(input, session.buffers().queryCapacity);
+      output = Math.max(output, session.buffers().outputBytesMax);
       clients += session.peer() == Session.Peer.REPLICA ? 0 : 1;
       blocked += session.isBlocked() || awaitsShutdown(session) ? 1 : 0;
-      watching += session.watchedKeys() > 0 ? 1 : 0;
+      watching += session.watched().watchedKeys() > 0 ? 1 : 0;
     }
-    line("connected_clients", clients);
-    zero("cluster_connections");
-    line("maxclients", settings.get(MAXCLIENTS));
-    line("client_recent_max_input_buffer", input);
-    line("client_recent_max_output_buffer", output);
-    line("blocked_clients", blocked);
-    zero("tracking_clients");
-    line("pubsub_clients", environment.pubSub().clients());
-    line("watching_clients", watching);
-    line("clients_in_timeout_table", environment.waiters().timed().size());
-    line("total_watched_keys", environment.watches().distinctKeys());
-    line("total_blocking_keys", awaitedKeys(false));
-    line("total_blocking_keys_on_nokey", awaitedKeys(true));
+    out.put(Metric.CONNECTED_CLIENTS, clients);
+    out.field("cluster_connections", 0);
+    out.put(Metric.MAXCLIENTS, settings.get(MAXCLIENTS));
+    out.put(Metric.CLIENT_RECENT_MAX_INPUT_BUFFER, input);
+    out.put(Metric.CLIENT_RECENT_MAX_OUTPUT_BUFFER, output);
+    out.put(Metric.BLOCKED_CLIENTS, blocked);
+    out.put(Metric.TRACKING_CLIENTS, 0);
+    out.put(Metric.PUBSUB_CLIENTS, environment.pubSub().clients());
+    out.put(Metric.WATCHING_CLIENTS, watching);
+    out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, environment.waiters().timed().size());
+    out.put(Metric.TOTAL_WATCHED_KEYS, environment.watches().distinctKeys());
+    out.put(Metric.TOTAL_BLOCKING_KEYS, awaitedKeys(false));
+    out.put(Metric.TOTAL_BLOCKING_KEYS_ON_NOKEY, awaitedKeys(true));
   }
 
   /**
@@ -292,79 +305,83 @@ final class InfoSections {
 
   private void memory() {
     MemoryStats m = MemoryStats.of(sources);
-    bytes("used_memory", m.used());
-    bytes("used_memory_rss", m.rss());
-    bytes("used_memory_peak", m.peak());
-    line("used_memory_peak_perc", decimals("%.2f%%", m.peakPercent()));
-    line("used_memory_overhead", m.overhead());
-    zero("used_memory_startup");
-    line("used_memory_dataset", m.dataset());
-    line("used_memory_dataset_perc", decimals("%.2f%%", m.datasetPercent()));
-    line("allocator_allocated", m.used());
-    line("allocator_active", m.active());
-    line("allocator_resident", m.resident());
-    zero("allocator_muzzy");
-    bytes("total_system_memory", ProcessStats.machineBytes());
+    bytes(Metric.USED_MEMORY, m.used());
+    bytes(Metric.USED_MEMORY_RSS, m.rss());
+    bytes(Metric.USED_MEMORY_PEAK, m.peak());
+    out.field("used_memory_peak_perc", decimals("%.2f%%", m.peakPercent()));
+    out.put(Metric.USED_MEMORY_OVERHEAD, m.overhead());
+    out.put(Metric.USED_MEMORY_STARTUP, 0);
+    out.put(Metric.USED_MEMORY_DATASET, m.dataset());
+    out.field("used_memory_dataset_perc", decimals("%.2f%%", m.datasetPercent()));
+    out.put(Metric.ALLOCATOR_ALLOCATED, m.used());
+    out.put(Metric.ALLOCATOR_ACTIVE, m.active());
+    out.put(Metric.ALLOCATOR_RESIDENT, m.resident());
+    out.field("allocator_muzzy", 0);
+    out.field("total_system_memory", ProcessStats.machineBytes());
+    out.field("total_system_memory_human", MemoryStats.human(ProcessStats.machineBytes()));
     scripts();
-    bytes("maxmemory", settings.get(MAXMEMORY));
-    line("maxmemory_policy", settings.text(MAXMEMORY_POLICY));
-    line("allocator_frag_ratio", decimals("%.2f", m.fragmentation()));
-    line("allocator_frag_bytes", m.active() - m.used());
-    line("allocator_rss_ratio", decimals("%.2f", m.residentRatio()));
-    line("allocator_rss_bytes", m.resident() - m.active());
-    line("rss_overhead_ratio", decimals("%.2f", m.rssRatio()));
-    line("rss_overhead_bytes", m.rss() - m.resident());
-    line("mem_fragmentation_ratio", decimals("%.2f", m.totalRatio()));
-    line("mem_fragmentation_bytes", m.rss() - m.used());
+    bytes(Metric.MAXMEMORY, settings.get(MAXMEMORY));
+    out.field("maxmemory_policy", settings.text(MAXMEMORY_POLICY));
+    out.put(Metric.ALLOCATOR_FRAG_RATIO, decimals("%.2f", m.fragmentation()));
+    out.put(Metric.ALLOCATOR_FRAG_BYTES, m.active() - m.used());
+    out.put(Metric.ALLOCATOR_RSS_RATIO, decimals("%.2f", m.residentRatio()));
+    out.put(Metric.ALLOCATOR_RSS_BYTES, m.resident() - m.active());
+    out.field("rss_overhead_ratio", decimals("%.2f", m.rssRatio()));
+    out.field("rss_overhead_bytes", m.rss() - m.resident());
+    out.put(Metric.MEM_FRAGMENTATION_RATIO, decimals("%.2f", m.totalRatio()));
+    out.put(Metric.MEM_FRAGMENTATION_BYTES, m.rss() - m.used());
     long changes = sources.replication().history().memory();
     MemoryBudget budget = environment.budget();
-    line("mem_not_counted_for_evict", Math.max(0, budget.used() - budget.charged()));
-    line("mem_replication_backlog", changes);
-    line("mem_total_replication_buffers", changes);
-    zero("mem_replica_full_sync_buffer", "mem_clients_slaves");
-    line("mem_clients_normal", m.clients());
-    zero("mem_cluster_links");
-    line("mem_aof_buffer", budget.bytes(Part.LOG));
-    line("mem_allocator", "hydrion-arena");
-    zero("mem_overhead_db_hashtable_rehashing");
-    line("active_defrag_running", sources.reclaimer().isDefragmenting() ? 1 : 0);
-    zero("lazyfree_pending_objects");
-    line("lazyfreed_objects", totals.lazyFreed() + environment.observation().errors().dropped());
-    line("maxmemory_effective", budget.limit());
+    out.put(Metric.MEM_NOT_COUNTED_FOR_EVICT, Math.max(0, budget.used() - budget.charged()));
+    out.put(Metric.MEM_REPLICATION_BACKLOG, changes);
+    out.put(Metric.MEM_TOTAL_REPLICATION_BUFFERS, changes);
+    out.field("mem_replica_full_sync_buffer", 0);
+    out.put(Metric.MEM_CLIENTS_SLAVES, 0);
+    out.put(Metric.MEM_CLIENTS_NORMAL, m.clients());
+    out.put(Metric.MEM_CLUSTER_LINKS, 0);
+    out.put(Metric.MEM_AOF_BUFFER, budget.bytes(Part.LOG));
+    out.field("mem_allocator", "hydrion-arena");
+    out.field("mem_overhead_db_hashtable_rehashing", 0);
+    out.put(Metric.ACTIVE_DEFRAG_RUNNING, sources.reclaimer().isDefragmenting() ? 1 : 0);
+    out.put(Metric.LAZYFREE_PENDING_OBJECTS, 0);
+    out.put(
+        Metric.LAZYFREED_OBJECTS,
+        totals.lazyFreed() + environment.observation().errors().dropped());
+    out.field("maxmemory_effective", budget.limit());
     Runtime heap = Runtime.getRuntime();
-    line("heap_used", heap.totalMemory() - heap.freeMemory());
-    line("heap_committed", heap.totalMemory());
-    line("heap_max", heap.maxMemory());
+    out.field("heap_used", heap.totalMemory() - heap.freeMemory());
+    out.field("heap_committed", heap.totalMemory());
+    out.field("heap_max", heap.maxMemory());
     MemoryUsage other = ManagementFactory.getMemoryMXBean().getNonHeapMemoryUsage();
-    line("non_heap_used", other.getUsed());
-    line("non_heap_committed", other.getCommitted());
+    out.field("non_heap_used", other.getUsed());
+    out.field("non_heap_committed", other.getCommitted());
   }
 
   private void defragmentation() {
     Reclaimer reclaimer = sources.reclaimer();
     Defragmenter.Counts counts = reclaimer.defragCounts();
-    line("active_defrag_hits", counts.hits());
-    line("active_defrag_misses", counts.misses());
-    line("active_defrag_key_hits", counts.keyHits());
-    line("active_defrag_key_misses", counts.keyMisses());
-    line("total_active_defrag_time", reclaimer.totalDefragMillis());
-    line("current_active_defrag_time", reclaimer.currentDefragMillis());
+    out.put(Metric.ACTIVE_DEFRAG_HITS, counts.hits());
+    out.put(Metric.ACTIVE_DEFRAG_MISSES, counts.misses());
+    out.put(Metric.ACTIVE_DEFRAG_KEY_HITS, counts.keyHits());
+    out.put(Metric.ACTIVE_DEFRAG_KEY_MISSES, counts.keyMisses());
+    out.field("total_active_defrag_time", reclaimer.totalDefragMillis());
+    out.field("current_active_defrag_time", reclaimer.currentDefragMillis());
   }
 
   private void scripts() {
     Scripts scripts = sources.scripts();
     Functions functions = scripts.functions();
-    line("used_memory_lua", scripts.dataBytes());
-    line("used_memory_vm_eval", scripts.dataBytes());
-    line("used_memory_lua_human", MemoryStats.human(scripts.dataBytes()));
-    line("used_memory_scripts_eval", scripts.codeBytes());
-    line("number_of_cached_scripts", scripts.count());
-    line("number_of_functions", functions.count());
-    line("number_of_libraries", functions.libraries().size());
-    line("used_memory_vm_functions", functions.dataBytes());
-    bytes("used_memory_vm_total", scripts.dataBytes() + functions.dataBytes());
-    line("used_memory_functions", functions.codeBytes());
-    bytes("used_memory_scripts", scripts.codeBytes() + functions.codeBytes());
+    out.put(Metric.USED_MEMORY_LUA, scripts.dataBytes());
+    out.put(Metric.USED_MEMORY_VM_EVAL, scripts.dataBytes());
+    out.field("used_memory_lua_human", MemoryStats.human(scripts.dataBytes()));
+    out.put(Metric.USED_MEMORY_SCRIPTS_EVAL, scripts.codeBytes());
+    out.put(Metric.NUMBER_OF_CACHED_SCRIPTS, scripts.count());
+    out.put(Metric.NUMBER_OF_FUNCTIONS, functions.count());
+    out.put(Metric.NUMBER_OF_LIBRARIES, functions.libraries().size());
+    out.put(Metric.USED_MEMORY_VM_FUNCTIONS, functions.dataBytes());
+    bytes(Metric.USED_MEMORY_VM_TOTAL, scripts.dataBytes() + functions.dataBytes());
+    out.put(Metric.USED_MEMORY_FUNCTIONS, functions.codeBytes());
+    bytes(Metric.USED_MEMORY_SCRIPTS, scripts.codeBytes() + functions.codeBytes());
   }
 
   private void persistence() {
@@ -372,40 +389,41 @@ final class InfoSections {
     RdbSaver.Stats saves = saving.figures();
     DatasetLoader loading = sources.persistence().loading();
     SnapshotService snapshots = sources.persistence().snapshots();
-    line("loading", loading.isRunning() ? 1 : 0);
-    line("async_loading", sources.persistence().loading().isCopying() ? 1 : 0);
-    line("current_cow_peak", snapshots.bytesBeforeChanges());
-    line("current_cow_size", snapshots.bytesBeforeChanges());
-    line("current_cow_size_age", 0);
+    out.put(Metric.LOADING, loading.isRunning() ? 1 : 0);
+    out.put(Metric.ASYNC_LOADING, sources.persistence().loading().isCopying() ? 1 : 0);
+    out.field("current_cow_peak", snapshots.bytesBeforeChanges());
+    out.field("current_cow_size", snapshots.bytesBeforeChanges());
+    out.field("current_cow_size_age", 0);
     long keys = snapshots.keysToTake();
-    line(
+    out.field(
         "current_fork_perc",
         decimals("%.2f", keys == 0 ? 0 : Math.min(100, 100.0 * snapshots.keysTaken() / keys)));
-    line("current_save_keys_processed", snapshots.keysTaken());
-    line("current_save_keys_total", keys);
-    line("rdb_changes_since_last_save", saving.changes());
-    line("rdb_bgsave_in_progress", saving.isRunning() || snapshots.isCopying() ? 1 : 0);
-    line("rdb_last_save_time", saves.lastSaveSeconds());
-    line("rdb_last_bgsave_status", saves.lastWorked() ? "ok" : "err");
-    line("rdb_last_bgsave_time_sec", saves.lastTookSeconds());
-    line("rdb_current_bgsave_time_sec", secondsSince(saves.beganSeconds()));
-    line("rdb_saves", saves.saves());
-    line("rdb_last_cow_size", saves.bytesBeforeChanges());
-    line("rdb_last_load_keys_expired", loading.keysExpired());
-    line("rdb_last_load_keys_loaded", loading.keysLoaded());
+    out.field("current_save_keys_processed", snapshots.keysTaken());
+    out.field("current_save_keys_total", keys);
+    out.put(Metric.RDB_CHANGES_SINCE_LAST_SAVE, saving.changes());
+    out.put(Metric.RDB_BGSAVE_IN_PROGRESS, saving.isRunning() || snapshots.isCopying() ? 1 : 0);
+    out.put(Metric.RDB_LAST_SAVE_TIME, saves.lastSaveSeconds());
+    out.status(Metric.RDB_LAST_BGSAVE_STATUS, saves.lastWorked());
+    out.put(Metric.RDB_LAST_BGSAVE_TIME_SEC, saves.lastTookSeconds());
+    out.put(Metric.RDB_CURRENT_BGSAVE_TIME_SEC, secondsSince(saves.beganSeconds()));
+    out.put(Metric.RDB_SAVES, saves.saves());
+    out.put(Metric.RDB_LAST_COW_SIZE, saves.bytesBeforeChanges());
+    out.put(Metric.RDB_LAST_LOAD_KEYS_EXPIRED, loading.keysExpired());
+    out.put(Metric.RDB_LAST_LOAD_KEYS_LOADED, loading.keysLoaded());
     log();
-    zero("module_fork_in_progress", "module_fork_last_cow_size");
+    out.put(Metric.MODULE_FORK_IN_PROGRESS, 0);
+    out.put(Metric.MODULE_FORK_LAST_COW_SIZE, 0);
     if (sources.persistence().durability().isWanted()) {
       logSizes(sources.persistence().durability().log());
     }
     if (loading.isRunning()) {
-      line("loading_start_time", loading.beganSeconds());
-      line("loading_total_bytes", loading.totalBytes());
-      line("loading_rdb_used_mem", loading.writerMemory());
-      line("loading_loaded_bytes", loading.loadedBytes());
+      out.field("loading_start_time", loading.beganSeconds());
+      out.field("loading_total_bytes", loading.totalBytes());
+      out.field("loading_rdb_used_mem", loading.writerMemory());
+      out.field("loading_loaded_bytes", loading.loadedBytes());
       double share = 100.0 * loading.loadedBytes() / Math.max(1, loading.totalBytes());
-      line("loading_loaded_perc", decimals("%.2f", share));
-      line("loading_eta_seconds", loading.secondsLeft());
+      out.field("loading_loaded_perc", decimals("%.2f", share));
+      out.field("loading_eta_seconds", loading.secondsLeft());
     }
   }
 
@@ -413,28 +431,29 @@ final class InfoSections {
     AppendLogService durability = sources.persistence().durability();
     AofRewriter rewriting = sources.persistence().durability().rewriting();
     AofRewriter.Stats rewrites = rewriting.figures();
-    line("aof_enabled", durability.isWanted() ? 1 : 0);
-    line("aof_rewrite_in_progress", rewriting.isRunning() ? 1 : 0);
-    line("aof_rewrite_scheduled", rewriting.isScheduled() ? 1 : 0);
-    line("aof_last_rewrite_time_sec", rewrites.lastTookSeconds());
-    line("aof_current_rewrite_time_sec", secondsSince(rewrites.beganSeconds()));
-    line("aof_last_bgrewrite_status", rewrites.lastWorked() ? "ok" : "err");
-    line("aof_rewrites", rewrites.rewrites());
-    line("aof_rewrites_consecutive_failures", rewrites.failures());
-    line("aof_last_write_status", durability.failure() == null ? "ok" : "err");
-    line("aof_last_cow_size", rewrites.bytesBeforeChanges());
+    out.put(Metric.AOF_ENABLED, durability.isWanted() ? 1 : 0);
+    out.put(Metric.AOF_REWRITE_IN_PROGRESS, rewriting.isRunning() ? 1 : 0);
+    out.put(Metric.AOF_REWRITE_SCHEDULED, rewriting.isScheduled() ? 1 : 0);
+    out.put(Metric.AOF_LAST_REWRITE_TIME_SEC, rewrites.lastTookSeconds());
+    out.put(Metric.AOF_CURRENT_REWRITE_TIME_SEC, secondsSince(rewrites.beganSeconds()));
+    out.status(Metric.AOF_LAST_BGREWRITE_STATUS, rewrites.lastWorked());
+    out.field("aof_rewrites", rewrites.rewrites());
+    out.field("aof_rewrites_consecutive_failures", rewrites.failures());
+    out.status(Metric.AOF_LAST_WRITE_STATUS, durability.failure() == null);
+    out.put(Metric.AOF_LAST_COW_SIZE, rewrites.bytesBeforeChanges());
   }
 
   /** The sizes of the log, which are 0 until it has been started. */
   private void logSizes(@Nullable AppendLog log) {
-    line("aof_current_size", log == null ? 0 : log.directory().size());
-    line("aof_base_size", log == null ? 0 : log.directory().baseSize());
-    line(
-        "aof_pending_rewrite",
+    out.put(Metric.AOF_CURRENT_SIZE, log == null ? 0 : log.directory().size());
+    out.put(Metric.AOF_BASE_SIZE, log == null ? 0 : log.directory().baseSize());
+    out.put(
+        Metric.AOF_PENDING_REWRITE,
         sources.persistence().durability().rewriting().isScheduled() ? 1 : 0);
-    line("aof_buffer_length", log == null ? 0 : log.appendedPosition() - log.writtenPosition());
-    line("aof_pending_bio_fsync", log != null && log.isSyncing() ? 1 : 0);
-    line("aof_delayed_fsync", log == null ? 0 : log.delayedSyncs());
+    out.put(
+        Metric.AOF_BUFFER_LENGTH, log == null ? 0 : log.appendedPosition() - log.writtenPosition());
+    out.put(Metric.AOF_PENDING_BIO_FSYNC, log != null && log.isSyncing() ? 1 : 0);
+    out.put(Metric.AOF_DELAYED_FSYNC, log == null ? 0 : log.delayedSyncs());
   }
 
   private long secondsSince(long seconds) {
@@ -443,74 +462,82 @@ final class InfoSections {
 
   private void stats() {
     InstantaneousMetrics now = sources.metrics();
-    line("total_connections_received", environment.sessions().received());
-    line("total_commands_processed", totals.commands());
-    line("instantaneous_ops_per_sec", Math.round(now.perSecond(Metric.COMMANDS)));
-    line("total_net_input_bytes", totals.netInputBytes());
-    line("total_net_output_bytes", totals.netOutputBytes());
-    line("total_net_repl_input_bytes", sources.replication().receivedBytes());
-    line("total_net_repl_output_bytes", sources.replication().replicas().sentBytes());
-    line("instantaneous_input_kbps", decimals("%.2f", now.perSecond(Metric.INPUT_BYTES) / 1024));
-    line("instantaneous_output_kbps", decimals("%.2f", now.perSecond(Metric.OUTPUT_BYTES) / 1024));
-    line("instantaneous_input_repl_kbps", "0.00");
-    line("instantaneous_output_repl_kbps", "0.00");
-    line("rejected_connections", environment.sessions().rejected());
+    out.put(Metric.TOTAL_CONNECTIONS_RECEIVED, environment.sessions().received());
+    out.put(Metric.TOTAL_COMMANDS_PROCESSED, totals.commands());
+    out.field("instantaneous_ops_per_sec", Math.round(now.perSecond(Counter.COMMANDS)));
+    out.put(Metric.TOTAL_NET_INPUT_BYTES, totals.netInputBytes());
+    out.put(Metric.TOTAL_NET_OUTPUT_BYTES, totals.netOutputBytes());
+    out.put(Metric.TOTAL_NET_REPL_INPUT_BYTES, sources.replication().receivedBytes());
+    out.put(Metric.TOTAL_NET_REPL_OUTPUT_BYTES, sources.replication().replicas().sentBytes());
+    out.field(
+        "instantaneous_input_kbps", decimals("%.2f", now.perSecond(Counter.INPUT_BYTES) / 1024));
+    out.field(
+        "instantaneous_output_kbps", decimals("%.2f", now.perSecond(Counter.OUTPUT_BYTES) / 1024));
+    out.field("instantaneous_input_repl_kbps", "0.00");
+    out.field("instantaneous_output_repl_kbps", "0.00");
+    out.put(Metric.REJECTED_CONNECTIONS, environment.sessions().rejected());
     Replicas replicas = sources.replication().replicas();
-    line("sync_full", replicas.copied());
-    line("sync_partial_ok", replicas.resumed());
-    line("sync_partial_err", replicas.refused());
-    line("expired_subkeys", totals.expiredFields());
-    line("expired_keys", totals.expiredKeys());
-    line("expired_stale_perc", "0.00");
-    line("expired_time_cap_reached_count", sources.expiry().timeCapReached());
-    line("expire_cycle_cpu_milliseconds", sources.expiry().nanos() / 1_000_000);
-    line("evicted_keys", sources.eviction().evictedKeys());
-    line("evicted_clients", environment.clientMemory().evictedClients());
-    line("evicted_scripts", sources.scripts().evicted());
-    line("total_eviction_exceeded_time", now.exceededMs());
-    line("current_eviction_exceeded_time", now.exceededNowMs());
-    line("keyspace_hits", totals.keyspaceHits());
-    line("keyspace_misses", totals.keyspaceMisses());
-    line("pubsub_channels", environment.pubSub().size(PubSub.Kind.CHANNEL));
-    line("pubsub_patterns", environment.pubSub().size(PubSub.Kind.PATTERN));
-    line("pubsubshard_channels", environment.pubSub().size(PubSub.Kind.SHARD_CHANNEL));
-    zero("latest_fork_usec");
-    line("total_forks", sources.persistence().snapshots().begunInBackground());
-    zero("migrate_cached_sockets");
-    zero("slave_expires_tracked_keys");
+    out.put(Metric.SYNC_FULL, replicas.copied());
+    out.put(Metric.SYNC_PARTIAL_OK, replicas.resumed());
+    out.put(Metric.SYNC_PARTIAL_ERR, replicas.refused());
+    out.put(Metric.EXPIRED_SUBKEYS, totals.expiredFields());
+    out.put(Metric.EXPIRED_KEYS, totals.expiredKeys());
+    out.put(Metric.EXPIRED_STALE_PERC, "0.00");
+    out.put(Metric.EXPIRED_TIME_CAP_REACHED_COUNT, sources.expiry().timeCapReached());
+    out.put(Metric.EXPIRE_CYCLE_CPU_MILLISECONDS, sources.expiry().nanos() / 1_000_000);
+    out.put(Metric.EVICTED_KEYS, sources.eviction().evictedKeys());
+    out.put(Metric.EVICTED_CLIENTS, environment.clientMemory().evictedClients());
+    out.put(Metric.EVICTED_SCRIPTS, sources.scripts().evicted());
+    out.put(Metric.TOTAL_EVICTION_EXCEEDED_TIME, now.exceededMs());
+    out.put(Metric.CURRENT_EVICTION_EXCEEDED_TIME, now.exceededNowMs());
+    out.put(Metric.KEYSPACE_HITS, totals.keyspaceHits());
+    out.put(Metric.KEYSPACE_MISSES, totals.keyspaceMisses());
+    out.put(Metric.PUBSUB_CHANNELS, environment.pubSub().size(PubSub.Kind.CHANNEL));
+    out.put(Metric.PUBSUB_PATTERNS, environment.pubSub().size(PubSub.Kind.PATTERN));
+    out.put(Metric.PUBSUBSHARD_CHANNELS, environment.pubSub().size(PubSub.Kind.SHARD_CHANNEL));
+    out.field("latest_fork_usec", 0);
+    out.field("total_forks", sources.persistence().snapshots().begunInBackground());
+    out.put(Metric.MIGRATE_CACHED_SOCKETS, 0);
+    out.put(Metric.SLAVE_EXPIRES_TRACKED_KEYS, 0);
     defragmentation();
-    zero("tracking_total_keys", "tracking_total_items");
-    zero("tracking_total_prefixes", "unexpected_error_replies");
-    line("total_error_replies", environment.observation().errors().total());
-    zero("dump_payload_sanitizations");
-    line("total_reads_processed", totals.reads());
-    line("total_writes_processed", totals.writes());
-    line("io_threaded_reads_processed", totals.reads());
-    line("io_threaded_writes_processed", totals.writes());
-    line("client_query_buffer_limit_disconnections", environment.sessions().closedForInput());
-    line("client_output_buffer_limit_disconnections", environment.sessions().closedForOutput());
-    zero("reply_buffer_shrinks", "reply_buffer_expands");
-    double cycles = now.perSecond(Metric.CYCLES);
-    double nanos = now.perSecond(Metric.CYCLE_NANOS);
-    line("eventloop_cycles", totals.cycles());
-    line("eventloop_duration_sum", totals.cycleNanos() / 1000);
-    line("eventloop_duration_cmd_sum", totals.commandNanos() / 1000);
-    line("instantaneous_eventloop_cycles_per_sec", Math.round(cycles));
-    line("instantaneous_eventloop_duration_usec", Math.round(nanos / Math.max(1, cycles) / 1000));
+    out.put(Metric.TRACKING_TOTAL_KEYS, 0);
+    out.put(Metric.TRACKING_TOTAL_ITEMS, 0);
+    out.put(Metric.TRACKING_TOTAL_PREFIXES, 0);
+    out.put(Metric.UNEXPECTED_ERROR_REPLIES, 0);
+    out.put(Metric.TOTAL_ERROR_REPLIES, environment.observation().errors().total());
+    out.put(Metric.DUMP_PAYLOAD_SANITIZATIONS, 0);
+    out.put(Metric.TOTAL_READS_PROCESSED, totals.reads());
+    out.put(Metric.TOTAL_WRITES_PROCESSED, totals.writes());
+    out.put(Metric.IO_THREADED_READS_PROCESSED, totals.reads());
+    out.put(Metric.IO_THREADED_WRITES_PROCESSED, totals.writes());
+    out.put(
+        Metric.CLIENT_QUERY_BUFFER_LIMIT_DISCONNECTIONS, environment.sessions().closedForInput());
+    out.put(
+        Metric.CLIENT_OUTPUT_BUFFER_LIMIT_DISCONNECTIONS, environment.sessions().closedForOutput());
+    out.put(Metric.REPLY_BUFFER_SHRINKS, 0);
+    out.put(Metric.REPLY_BUFFER_EXPANDS, 0);
+    double cycles = now.perSecond(Counter.CYCLES);
+    double nanos = now.perSecond(Counter.CYCLE_NANOS);
+    out.field("eventloop_cycles", totals.cycles());
+    out.field("eventloop_duration_sum", totals.cycleNanos() / 1000);
+    out.field("eventloop_duration_cmd_sum", totals.commandNanos() / 1000);
+    out.field("instantaneous_eventloop_cycles_per_sec", Math.round(cycles));
+    out.field(
+        "instantaneous_eventloop_duration_usec", Math.round(nanos / Math.max(1, cycles) / 1000));
     AclLog refused = environment.users().log();
-    line("acl_access_denied_auth", refused.count(Denial.Reason.AUTH));
-    line("acl_access_denied_cmd", refused.count(Denial.Reason.COMMAND));
-    line("acl_access_denied_key", refused.count(Denial.Reason.KEY));
-    line("acl_access_denied_channel", refused.count(Denial.Reason.CHANNEL));
+    out.field("acl_access_denied_auth", refused.count(Denial.Reason.AUTH));
+    out.field("acl_access_denied_cmd", refused.count(Denial.Reason.COMMAND));
+    out.field("acl_access_denied_key", refused.count(Denial.Reason.KEY));
+    out.field("acl_access_denied_channel", refused.count(Denial.Reason.CHANNEL));
   }
 
   /** Figures for finding faults, which only INFO debug shows. */
   private void debug() {
     AppendLog log = sources.persistence().durability().log();
-    line("eventloop_duration_aof_sum", log == null ? 0 : log.writingNanos() / 1000);
-    line("eventloop_duration_cron_sum", sources.expiry().nanos() / 1000);
-    line("eventloop_duration_max", totals.cycleNanosMax() / 1000);
-    line("eventloop_cmd_per_cycle_max", totals.cycleCommandsMax());
+    out.field("eventloop_duration_aof_sum", log == null ? 0 : log.writingNanos() / 1000);
+    out.field("eventloop_duration_cron_sum", sources.expiry().nanos() / 1000);
+    out.field("eventloop_duration_max", totals.cycleNanosMax() / 1000);
+    out.field("eventloop_cmd_per_cycle_max", totals.cycleCommandsMax());
   }
 
   private void threads() {
@@ -520,19 +547,25 @@ final class InfoSections {
     }
     for (StatsCollector.IoThread t : environment.observation().counters().ioThreads()) {
       String reads = ",reads=" + t.reads() + ",writes=" + t.writes();
-      line("io_thread_" + t.number(), "clients=" + clients.getOrDefault(t.number(), 0) + reads);
+      out.field(
+          "io_thread_" + t.number(), "clients=" + clients.getOrDefault(t.number(), 0) + reads);
     }
   }
 
   private void cpu() {
     ProcessStats.CpuTime all = ProcessStats.cpuTime();
     ProcessStats.CpuTime io = ProcessStats.cpuTimeOfThreads("hydrion-io");
-    line("used_cpu_sys", decimals("%.6f", all.system()));
-    line("used_cpu_user", decimals("%.6f", all.user()));
-    line("used_cpu_sys_children", "0.000000");
-    line("used_cpu_user_children", "0.000000");
-    line("used_cpu_sys_main_thread", decimals("%.6f", io.system()));
-    line("used_cpu_user_main_thread", decimals("%.6f", io.user()));
+    out.put(Metric.USED_CPU_SYS, decimals("%.6f", all.system()));
+    out.put(Metric.USED_CPU_USER, decimals("%.6f", all.user()));
+    out.put(Metric.USED_CPU_SYS_CHILDREN, "0.000000");
+    out.put(Metric.USED_CPU_USER_CHILDREN, "0.000000");
+    out.put(Metric.USED_CPU_SYS_MAIN_THREAD, decimals("%.6f", io.system()));
+    out.put(Metric.USED_CPU_USER_MAIN_THREAD, decimals("%.6f", io.user()));
+  }
+
+  private void errorStats(String code, Number count) {
+    out.field("errorstat_" + code, "count=" + count);
+    out.sample(Metric.ERRORS_TOTAL, count, "err", code);
   }
 
   private void commandStats() {
@@ -541,7 +574,12 @@ final class InfoSections {
       long rejected = totals.rejected(command);
       if (calls > 0 || rejected > 0) {
         long micros = totals.nanos(command) / 1000;
-        line(
+        String[] labels = {"cmd", command.fullName()};
+        out.sample(Metric.COMMANDS_TOTAL, calls, labels);
+        out.sample(Metric.COMMANDS_DURATION_SECONDS_TOTAL, decimals("%.6f", micros / 1e6), labels);
+        out.sample(Metric.COMMANDS_REJECTED_CALLS_TOTAL, rejected, labels);
+        out.sample(Metric.COMMANDS_FAILED_CALLS_TOTAL, totals.failed(command), labels);
+        out.field(
             "cmdstat_" + command.fullName(),
             "calls="
                 + calls
@@ -564,17 +602,27 @@ final class InfoSections {
     for (CommandSpec command : environment.commands().all()) {
       LatencyHistogram counts = totals.latencies(command);
       if (counts != null) {
-        line("latency_percentiles_usec_" + command.fullName(), percentiles(counts));
+        out.field(
+            "latency_percentiles_usec_" + command.fullName(),
+            percentiles(command.fullName(), counts));
+        out.totals(
+            Metric.LATENCY_PERCENTILES_USEC,
+            totals.nanos(command) / 1000,
+            totals.calls(command),
+            "cmd",
+            command.fullName());
       }
     }
   }
 
-  private String percentiles(LatencyHistogram counts) {
+  private String percentiles(String command, LatencyHistogram counts) {
     StringBuilder all = new StringBuilder();
     for (double percent : settings.get(LATENCY_TRACKING_INFO_PERCENTILES)) {
       String name = decimals("%.6f", percent).replaceAll("\\.?0+$", "");
       all.append(all.isEmpty() ? "p" : ",p").append(name).append('=');
-      all.append(decimals("%.3f", counts.percentileNs(percent) / 1000.0));
+      String micros = decimals("%.3f", counts.percentileNs(percent) / 1000.0);
+      all.append(micros);
+      out.sample(Metric.LATENCY_PERCENTILES_USEC, micros, "cmd", command, "quantile", name);
     }
     return all.toString();
   }
@@ -587,7 +635,10 @@ final class InfoSections {
         long expires = keyspace.expiring(db);
         long ttl = expires == 0 ? 0 : averageTtl(keyspace, db);
         String ofKeys = "keys=" + keys + ",expires=" + expires + ",avg_ttl=" + ttl;
-        line("db" + db, ofKeys + ",subexpiry=" + keyspace.fieldExpiring(db));
+        out.field("db" + db, ofKeys + ",subexpiry=" + keyspace.fieldExpiring(db));
+        out.sample(Metric.DB_KEYS, keys, "db", "db" + db);
+        out.sample(Metric.DB_KEYS_EXPIRING, expires, "db", "db" + db);
+        out.sample(Metric.DB_AVG_TTL_SECONDS, decimals("%.6f", ttl / 1e3), "db", "db" + db);
       }
     }
   }
@@ -613,7 +664,7 @@ final class InfoSections {
       }
     }
     if (all.length() > 0) {
-      line(name, all);
+      out.field(name, all);
     }
   }
 
@@ -634,7 +685,7 @@ final class InfoSections {
           if (!partition.random(entry, ThreadLocalRandom.current(), true)) {
             break;
           }
-          sum += Math.max(0, entry.expireAt() - q.now());
+          sum += Math.max(0, entry.expireAt() - environment.clock().millis());
           samples++;
         }
       } finally {

@@ -19,6 +19,7 @@ import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import java.io.IOException;
 import java.util.List;
@@ -164,7 +165,8 @@ public final class ReplicationCommands {
         && request.session().peer() == Session.Peer.NODE) {
       request
           .session()
-          .setPeerEpoch(new Session.Epoch(request.longAt(2), environment.clock().nanos()));
+          .cluster()
+          .setPeerEpoch(new ClusterState.Epoch(request.longAt(2), environment.clock().nanos()));
       out.ok();
       return;
     }
@@ -197,18 +199,18 @@ public final class ReplicationCommands {
     }
     try {
       session.login(environment.users().guest(request.text(2), request.text(3)));
-      session.setAcks(Session.Acks.valueOf(request.text(4)));
+      session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
       session
           .closeAfterReply(); // the next commands must not run with the rights of the last client
       return;
     }
-    if (session.acks() == Session.Acks.IN_SYNC) {
+    if (session.cluster().acks() == ClusterState.Acks.IN_SYNC) {
       environment.conditions().holdForClients();
     }
     session.setPeer(Session.Peer.NODE);
-    session.setKnowsCluster(true);
+    session.cluster().setKnowsCluster(true);
     out.ok();
   }
 

@@ -9,6 +9,8 @@ import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.metrics.Metric;
+import io.hydrion.metrics.MetricSink;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.PrimaryLink;
@@ -18,7 +20,6 @@ import io.hydrion.replication.Replication;
 import io.hydrion.replication.ReplicationHistory;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.BiConsumer;
 
 /** The state of replication as INFO and ROLE show it. */
 public final class ReplicationReport {
@@ -36,36 +37,46 @@ public final class ReplicationReport {
   }
 
   /** Passes the lines of INFO's section on, as names and values. */
-  public void info(BiConsumer<String, Object> line) {
+  public void info(MetricSink out) {
     PrimaryLink link = replication.link();
-    line.accept("role", link == null ? "master" : "slave");
+    out.field("role", link == null ? "master" : "slave");
     if (link != null) {
-      primary(link, line);
+      primary(link, out);
     }
-    replicas(line);
+    replicas(out);
     ReplicationHistory history = replication.history();
     ReplicationHistory.Ids ids = history.ids();
-    line.accept("master_failover_state", replication.failover().state().text());
-    line.accept("master_replid", ids.id());
-    line.accept("master_replid2", ids.previousId());
-    line.accept("master_repl_offset", history.offset());
-    line.accept("second_repl_offset", ids.previousEnd() < 0 ? -1 : ids.previousEnd() + 1);
-    line.accept("repl_backlog_active", history.isKept() ? 1 : 0);
-    line.accept("repl_backlog_size", settings.get(REPL_BACKLOG_SIZE));
-    line.accept("repl_backlog_first_byte_offset", history.isKept() ? history.keptFrom() + 1 : 0);
-    line.accept("repl_backlog_histlen", history.keptBytes());
+    out.field("master_failover_state", replication.failover().state().text());
+    out.field("master_replid", ids.id());
+    out.field("master_replid2", ids.previousId());
+    out.put(Metric.MASTER_REPL_OFFSET, history.offset());
+    out.put(Metric.SECOND_REPL_OFFSET, ids.previousEnd() < 0 ? -1 : ids.previousEnd() + 1);
+    out.put(Metric.REPL_BACKLOG_ACTIVE, history.isKept() ? 1 : 0);
+    out.put(Metric.REPL_BACKLOG_SIZE, settings.get(REPL_BACKLOG_SIZE));
+    out.put(Metric.REPL_BACKLOG_FIRST_BYTE_OFFSET, history.isKept() ? history.keptFrom() + 1 : 0);
+    out.put(Metric.REPL_BACKLOG_HISTLEN, history.keptBytes());
   }
 
-  private void replicas(BiConsumer<String, Object> line) {
+  private void replicas(MetricSink out) {
     List<Replica> replicas = replication.replicas().connected();
-    line.accept("connected_slaves", replicas.size());
+    out.put(Metric.CONNECTED_SLAVES, replicas.size());
     if (settings.get(MIN_REPLICAS_TO_WRITE) > 0 && settings.get(MIN_REPLICAS_MAX_LAG) > 0) {
-      line.accept("min_slaves_good_slaves", replication.replicas().good());
+      out.field("min_slaves_good_slaves", replication.replicas().good());
     }
     int number = 0;
     for (Replica replica : replicas) {
       long lag = replica.isOnline() ? secondsSince(replica.heardMillis()) : 0;
-      line.accept(
+      String[] labels = {
+        "slave_ip",
+        replica.address(),
+        "slave_port",
+        "" + replica.port(),
+        "slave_state",
+        replica.state().text()
+      };
+      out.sample(Metric.CONNECTED_SLAVE_OFFSET_BYTES, replica.acknowledged(), labels);
+      out.sample(Metric.CONNECTED_SLAVE_LAG_SECONDS, lag, labels);
+      out.field(
           "slave" + number++,
           "ip="
               + replica.address()
@@ -80,34 +91,47 @@ public final class ReplicationReport {
     }
   }
 
-  private void primary(PrimaryLink link, BiConsumer<String, Object> line) {
+  private void primary(PrimaryLink link, MetricSink out) {
     long offset = replication.history().offset();
     boolean isSyncing = link.state() == State.SYNC;
-    line.accept("master_host", link.host());
-    line.accept("master_port", link.port());
-    line.accept("master_link_status", link.isUp() ? "up" : "down");
-    line.accept("master_last_io_seconds_ago", secondsSince(link.heardMillis()));
-    line.accept("master_sync_in_progress", isSyncing ? 1 : 0);
-    line.accept("slave_read_repl_offset", offset);
-    line.accept("slave_repl_offset", offset);
-    line.accept("replica_full_sync_buffer_size", 0);
-    line.accept("replica_full_sync_buffer_peak", 0);
+    String[] labels = {"master_host", link.host(), "master_port", "" + link.port()};
+    out.sample(Metric.MASTER_LINK_UP, link.isUp() ? 1 : 0, labels);
+    out.sample(Metric.MASTER_LAST_IO_SECONDS_AGO, secondsSince(link.heardMillis()), labels);
+    out.sample(Metric.MASTER_SYNC_IN_PROGRESS, isSyncing ? 1 : 0, labels);
+    out.sample(
+        Metric.SLAVE_INFO,
+        1,
+        "master_host",
+        link.host(),
+        "master_port",
+        "" + link.port(),
+        "read_only",
+        settings.get(REPLICA_READ_ONLY) ? "1" : "0");
+    out.field("master_host", link.host());
+    out.field("master_port", link.port());
+    out.field("master_link_status", link.isUp() ? "up" : "down");
+    out.field("master_last_io_seconds_ago", secondsSince(link.heardMillis()));
+    out.field("master_sync_in_progress", isSyncing ? 1 : 0);
+    out.field("slave_read_repl_offset", offset);
+    out.put(Metric.SLAVE_REPL_OFFSET, offset);
+    out.field("replica_full_sync_buffer_size", 0);
+    out.field("replica_full_sync_buffer_peak", 0);
     if (isSyncing) {
       long total = link.copyBytes();
       long read = loading.loadedBytes();
-      line.accept("master_sync_total_bytes", total);
-      line.accept("master_sync_read_bytes", read);
-      line.accept("master_sync_left_bytes", total - read);
+      out.field("master_sync_total_bytes", total);
+      out.field("master_sync_read_bytes", read);
+      out.field("master_sync_left_bytes", total - read);
       double part = total == 0 ? 0 : 100.0 * read / total;
-      line.accept("master_sync_perc", String.format(Locale.ROOT, "%.2f", part));
-      line.accept("master_sync_last_io_seconds_ago", 0);
+      out.field("master_sync_perc", String.format(Locale.ROOT, "%.2f", part));
+      out.field("master_sync_last_io_seconds_ago", 0);
     }
     if (!link.isUp()) {
-      line.accept("master_link_down_since_seconds", secondsSince(link.downMillis()));
+      out.field("master_link_down_since_seconds", secondsSince(link.downMillis()));
     }
-    line.accept("slave_priority", settings.get(REPLICA_PRIORITY));
-    line.accept("slave_read_only", settings.get(REPLICA_READ_ONLY) ? 1 : 0);
-    line.accept("replica_announced", settings.get(REPLICA_ANNOUNCED) ? 1 : 0);
+    out.put(Metric.SLAVE_PRIORITY, settings.get(REPLICA_PRIORITY));
+    out.field("slave_read_only", settings.get(REPLICA_READ_ONLY) ? 1 : 0);
+    out.field("replica_announced", settings.get(REPLICA_ANNOUNCED) ? 1 : 0);
   }
 
   private long secondsSince(long millis) {

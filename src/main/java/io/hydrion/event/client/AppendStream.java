@@ -3,10 +3,8 @@ package io.hydrion.event.client;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
-import io.hydrion.event.client.AppendCodec.Accepted;
-import io.hydrion.event.client.AppendCodec.Append;
-import io.hydrion.event.client.AppendCodec.Refused;
-import io.hydrion.event.client.AppendCodec.Result;
+import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.proto.Proto;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -35,7 +33,7 @@ final class AppendStream {
   private final Supplier<Future<GrpcClientRequest<Buffer, Buffer>>> opener;
 
   /** The unsent events and their waiting callers. */
-  private List<Append> events = new ArrayList<>();
+  private List<Proto.AppendRequest> events = new ArrayList<>();
 
   private List<Promise<AppendResult>> waiting = new ArrayList<>();
   private int bytes;
@@ -43,14 +41,20 @@ final class AppendStream {
   private boolean isSendingSoon;
   private @Nullable Call call;
 
-  private record Batch(List<Append> events, List<Promise<AppendResult>> waiting) {
-    void complete(List<Result> results) {
+  private record Batch(List<Proto.AppendRequest> events, List<Promise<AppendResult>> waiting) {
+    void complete(List<Proto.AppendResult> results) {
       for (int i = 0; i < results.size(); i++) {
         Promise<AppendResult> promise = waiting.get(i);
-        switch (results.get(i)) {
-          case Accepted(AppendResult where) -> promise.complete(where);
-          case Refused(String reason, String message, long version) ->
-              promise.fail(AppendErrors.read(reason, Long.toString(version), message));
+        Proto.AppendResult result = results.get(i);
+        if (result.getRefusal().isEmpty()) {
+          promise.complete(
+              new AppendResult(result.getPosition(), result.getVersion(), result.getDuplicate()));
+        } else {
+          promise.fail(
+              AppendErrors.read(
+                  result.getRefusal(),
+                  Long.toString(result.getCurrentVersion()),
+                  result.getMessage()));
         }
       }
     }
@@ -71,8 +75,8 @@ final class AppendStream {
   Future<AppendResult> append(String stream, NewEvent event, long expectedVersion) {
     Bytes.requireUnicode(event.id());
     Bytes.requireUnicode(event.type());
-    Append append = new Append(stream, event, expectedVersion);
-    int size = append.size();
+    Proto.AppendRequest append = EventMessages.of(stream, event, expectedVersion);
+    int size = append.getSerializedSize();
     if (size > EventMessages.MESSAGE_MAX - 2 * BATCH_BYTES) { // would end the call for all others
       throw new IllegalArgumentException("an event of more than " + Event.DATA_MAX + " bytes");
     }
@@ -80,7 +84,7 @@ final class AppendStream {
     events.add(append);
     waiting.add(promise);
     bytes += size;
-    if (bytes >= BATCH_BYTES || events.size() == AppendCodec.EVENTS_MAX) {
+    if (bytes >= BATCH_BYTES || events.size() == EventMessages.EVENTS_MAX) {
       endBatch();
     }
     if (!isSendingSoon) {
@@ -158,7 +162,13 @@ final class AppendStream {
         }
         Batch batch = full.remove();
         sent.add(batch);
-        to.write(Buffer.buffer(AppendCodec.encode(batch.events))).onFailure(this::end);
+        to.write(
+                Buffer.buffer(
+                    Proto.AppendBatch.newBuilder()
+                        .addAllEvents(batch.events)
+                        .build()
+                        .toByteArray()))
+            .onFailure(this::end);
         watch();
       }
     }
@@ -166,7 +176,8 @@ final class AppendStream {
     private void take(Buffer response) {
       responses++;
       try {
-        List<Result> results = AppendCodec.results(response.getBytes());
+        List<Proto.AppendResult> results =
+            Proto.AppendResults.parseFrom(response.getBytes()).getResultsList();
         if (sent.isEmpty() || sent.getFirst().waiting.size() != results.size()) {
           throw new IOException("the server's response does not fit the request");
         }

@@ -1,13 +1,13 @@
 package io.hydrion.event.client;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.Descriptors.MethodDescriptor;
-import com.google.protobuf.DynamicMessage;
+import com.google.protobuf.Message;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.proto.Proto;
 import io.vertx.core.Future;
 import io.vertx.core.http.Http2Settings;
 import io.vertx.core.http.HttpClientOptions;
@@ -49,7 +49,7 @@ final class GrpcEventClient extends EventClient {
             () ->
                 open(
                     this.connections[0],
-                    EventMessages.method("AppendMany"),
+                    "AppendMany",
                     GrpcMessageEncoder.IDENTITY,
                     GrpcMessageDecoder.IDENTITY));
   }
@@ -71,22 +71,19 @@ final class GrpcEventClient extends EventClient {
 
   // ---- calls
 
-  private Future<GrpcClientRequest<DynamicMessage, DynamicMessage>> open(
-      GrpcClient connection, MethodDescriptor method) {
+  private <T extends Message> Future<GrpcClientRequest<Message, T>> open(
+      GrpcClient connection, String method, T responseType) {
     return open(
-        connection,
-        method,
-        GrpcMessageEncoder.encoder(),
-        GrpcMessageDecoder.decoder(DynamicMessage.getDefaultInstance(method.getOutputType())));
+        connection, method, GrpcMessageEncoder.encoder(), GrpcMessageDecoder.decoder(responseType));
   }
 
-  private <T> Future<GrpcClientRequest<T, T>> open(
+  private <Q, T> Future<GrpcClientRequest<Q, T>> open(
       GrpcClient connection,
-      MethodDescriptor method,
-      GrpcMessageEncoder<T> encoder,
+      String method,
+      GrpcMessageEncoder<Q> encoder,
       GrpcMessageDecoder<T> decoder) {
-    ServiceName service = ServiceName.create(method.getService().getFullName());
-    ServiceMethod<T, T> called = ServiceMethod.client(service, method.getName(), encoder, decoder);
+    ServiceName service = ServiceName.create(EventMessages.service().getFullName());
+    ServiceMethod<T, Q> called = ServiceMethod.client(service, method, encoder, decoder);
     return connection
         .request(called)
         .onSuccess(
@@ -98,12 +95,12 @@ final class GrpcEventClient extends EventClient {
   }
 
   /**
-   * Calls a method with these fields: name, value, name, value.
+   * Calls a method.
    *
    * @return all response messages; fails unless the call succeeds
    */
-  private Future<List<DynamicMessage>> call(String name, Object... fields) {
-    return exchange(name, fields)
+  private <T extends Message> Future<List<T>> call(String name, Message message, T responseType) {
+    return exchange(name, message, responseType)
         .compose(
             reply ->
                 reply.refusal == null
@@ -112,8 +109,8 @@ final class GrpcEventClient extends EventClient {
   }
 
   /** As above, but returns no messages if the item does not exist. */
-  private Future<List<DynamicMessage>> find(String name, Object... fields) {
-    return exchange(name, fields)
+  private <T extends Message> Future<List<T>> find(String name, Message message, T responseType) {
+    return exchange(name, message, responseType)
         .compose(
             reply ->
                 reply.refusal == null || reply.status == GrpcStatus.NOT_FOUND
@@ -122,18 +119,18 @@ final class GrpcEventClient extends EventClient {
   }
 
   /** The result of a completed call. */
-  private record Reply(
-      List<DynamicMessage> messages, @Nullable GrpcStatus status, @Nullable Exception refusal) {}
+  private record Reply<T>(
+      List<T> messages, @Nullable GrpcStatus status, @Nullable Exception refusal) {}
 
-  private Future<Reply> exchange(String name, Object... fields) {
-    MethodDescriptor method = EventMessages.method(name);
-    DynamicMessage message = EventMessages.message(method.getInputType(), fields);
+  private <T extends Message> Future<Reply<T>> exchange(
+      String name, Message message, T responseType) {
+
     GrpcClient connection = connections[Math.floorMod(turn.getAndIncrement(), connections.length)];
-    return open(connection, method)
+    return open(connection, name, responseType)
         .compose(request -> request.idleTimeout(TIMEOUT_MS).send(message))
         .compose(
             response -> {
-              List<DynamicMessage> messages = new ArrayList<>();
+              List<T> messages = new ArrayList<>();
               response.handler(messages::add);
               // The end is a failure for each status but OK.
               return response
@@ -143,7 +140,7 @@ final class GrpcEventClient extends EventClient {
                           response.status() == null && end.failed()
                               ? Future.failedFuture(end.cause())
                               : Future.succeededFuture(
-                                  new Reply(messages, response.status(), refusal(response))));
+                                  new Reply<>(messages, response.status(), refusal(response))));
             });
   }
 
@@ -158,17 +155,6 @@ final class GrpcEventClient extends EventClient {
     return AppendErrors.read(response.headers(), isWrong, isWrong ? text : status + " " + text);
   }
 
-  private static Object[] selection(Selection which, Object... more) {
-    String stream = which.stream();
-    List<Object> fields = new ArrayList<>(Arrays.asList(more));
-    if (stream != null) {
-      fields.addAll(List.of("stream_id", stream));
-    }
-    fields.addAll(List.of(stream == null ? "from_position" : "from_version", which.from()));
-    fields.addAll(List.of("include_deleted", which.includesDeleted()));
-    return fields.toArray();
-  }
-
   // ---- the store
 
   @Override
@@ -178,24 +164,53 @@ final class GrpcEventClient extends EventClient {
 
   @Override
   Future<AppendResult> sendDelete(String stream, long expectedVersion) {
-    return call("Delete", "stream_id", stream, "expected_version", expectedVersion)
+    var request =
+        Proto.DeleteRequest.newBuilder().setStreamId(stream).setExpectedVersion(expectedVersion);
+    return call("Delete", request.build(), Proto.AppendResponse.getDefaultInstance())
         .map(messages -> EventMessages.appended(messages.getFirst()));
   }
 
   @Override
   Future<List<Event>> fetch(Selection which, int most) {
-    return find(which.stream() == null ? "ReadAll" : "ReadStream", selection(which, "count", most))
+    String stream = which.stream();
+    Message request =
+        stream == null
+            ? Proto.ReadAllRequest.newBuilder()
+                .setFromPosition(which.from())
+                .setIncludeDeleted(which.includesDeleted())
+                .setCount(most)
+                .build()
+            : Proto.ReadStreamRequest.newBuilder()
+                .setStreamId(stream)
+                .setFromVersion(which.from())
+                .setIncludeDeleted(which.includesDeleted())
+                .setCount(most)
+                .build();
+    return find(
+            stream == null ? "ReadAll" : "ReadStream", request, Proto.Event.getDefaultInstance())
         .map(messages -> messages.stream().map(EventMessages::event).toList());
   }
 
   /** Uses a dedicated connection, because servers limit concurrent calls per connection. */
   @Override
   Future<EventConnection<?>> connect(Selection which) {
-    MethodDescriptor method =
-        EventMessages.method(which.stream() == null ? "SubscribeToAll" : "SubscribeToStream");
-    DynamicMessage message = EventMessages.message(method.getInputType(), selection(which));
+    String stream = which.stream();
+    Message message =
+        stream == null
+            ? Proto.SubscribeToAllRequest.newBuilder()
+                .setFromPosition(which.from())
+                .setIncludeDeleted(which.includesDeleted())
+                .build()
+            : Proto.SubscribeToStreamRequest.newBuilder()
+                .setStreamId(stream)
+                .setFromVersion(which.from())
+                .setIncludeDeleted(which.includesDeleted())
+                .build();
     GrpcClient connection = connection();
-    return open(connection, method)
+    return open(
+            connection,
+            stream == null ? "SubscribeToAll" : "SubscribeToStream",
+            Proto.Event.getDefaultInstance())
         .compose(request -> request.send(message))
         .<EventConnection<?>>map(
             response ->
@@ -214,25 +229,23 @@ final class GrpcEventClient extends EventClient {
 
   @Override
   Future<Void> sendSnapshot(String stream, long version, byte[] data) {
-    return call(
-            "SaveSnapshot",
-            "stream_id",
-            stream,
-            "version",
-            version,
-            "data",
-            ByteString.copyFrom(data))
-        .mapEmpty();
+    Message request = EventMessages.of(new StoredSnapshot(stream, version, 0, data));
+    return call("SaveSnapshot", request, Proto.Done.getDefaultInstance()).mapEmpty();
   }
 
   @Override
   Future<@Nullable StoredSnapshot> fetchSnapshot(String stream) {
-    return find("LoadSnapshot", "stream_id", stream)
+    return find("LoadSnapshot", snapshotRequest(stream), Proto.Snapshot.getDefaultInstance())
         .map(messages -> messages.isEmpty() ? null : EventMessages.snapshot(messages.getFirst()));
   }
 
   @Override
   Future<Void> removeSnapshot(String stream) {
-    return call("DeleteSnapshot", "stream_id", stream).mapEmpty();
+    return call("DeleteSnapshot", snapshotRequest(stream), Proto.Done.getDefaultInstance())
+        .mapEmpty();
+  }
+
+  private static Message snapshotRequest(String stream) {
+    return Proto.SnapshotRequest.newBuilder().setStreamId(stream).build();
   }
 }

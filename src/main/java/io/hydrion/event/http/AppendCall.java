@@ -2,12 +2,9 @@ package io.hydrion.event.http;
 
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
-import io.hydrion.event.client.AppendCodec;
-import io.hydrion.event.client.AppendCodec.Accepted;
-import io.hydrion.event.client.AppendCodec.Append;
-import io.hydrion.event.client.AppendCodec.Refused;
-import io.hydrion.event.client.AppendCodec.Result;
 import io.hydrion.event.client.AppendErrors;
+import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.proto.Proto;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
 import io.vertx.ext.web.handler.HttpException;
@@ -31,7 +28,7 @@ final class AppendCall {
   private static final int RESULT_BYTES = 128;
 
   /** The results of a batch's events, and how many of them are missing. */
-  private record Batch(List<Result> results, AtomicInteger missing) {}
+  private record Batch(List<Proto.AppendResult> results, AtomicInteger missing) {}
 
   private final GrpcCall call;
   private final EventService events;
@@ -49,7 +46,7 @@ final class AppendCall {
 
   void begin() {
     call.request.pause();
-    call.receiveEach(message -> take(AppendCodec.batch(message)));
+    call.receiveEach(message -> take(EventMessages.batch(message)));
     call.request.endHandler(
         end -> {
           hasEnded = true;
@@ -58,9 +55,10 @@ final class AppendCall {
     call.request.fetch(PENDING_MAX);
   }
 
-  private void take(List<Append> appends) {
+  private void take(List<Proto.AppendRequest> appends) {
     int count = appends.size();
-    Batch batch = new Batch(Arrays.asList(new Result[count]), new AtomicInteger(count + 1));
+    Batch batch =
+        new Batch(Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1));
     pending.add(batch);
     call.exchange.hold((long) RESULT_BYTES * count);
     CompletableFuture<EventStore> opened = submitted.thenCompose(any -> events.whenOpen());
@@ -78,23 +76,23 @@ final class AppendCall {
             call.exchange::execute);
   }
 
-  private void submit(EventStore store, List<Append> appends, Batch batch) {
+  private void submit(EventStore store, List<Proto.AppendRequest> appends, Batch batch) {
     for (int i = 0; i < appends.size(); i++) {
       int index = i;
       append(store, appends.get(i))
           .whenComplete(
               (where, failure) -> {
-                batch.results.set(index, failure == null ? new Accepted(where) : refused(failure));
+                batch.results.set(index, failure == null ? accepted(where) : refused(failure));
                 arrived(batch);
               });
     }
     arrived(batch);
   }
 
-  private CompletableFuture<AppendResult> append(EventStore store, Append append) {
+  private CompletableFuture<AppendResult> append(EventStore store, Proto.AppendRequest append) {
     try {
-      EventPermission.APPEND.check(call.exchange, append.stream());
-      return store.append(append.stream(), append.event(), append.expectedVersion());
+      EventPermission.APPEND.check(call.exchange, append.getStreamId());
+      return EventMessages.append(store, append);
     } catch (IllegalArgumentException | HttpException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -110,12 +108,13 @@ final class AppendCall {
   /** Sends the responses that are ready. Another batch is read for each one that has been sent. */
   private void respond() {
     while (!pending.isEmpty() && pending.getFirst().missing.get() == 0) {
-      List<Result> results = pending.remove().results;
+      List<Proto.AppendResult> results = pending.remove().results;
       long held = (long) RESULT_BYTES * results.size();
       if (call.isOver()) {
         sent(held);
       } else {
-        call.write(AppendCodec.encode(results)).onComplete(any -> sent(held));
+        call.write(Proto.AppendResults.newBuilder().addAllResults(results).build().toByteArray())
+            .onComplete(any -> sent(held));
       }
     }
     if (hasEnded && pending.isEmpty()) {
@@ -128,14 +127,30 @@ final class AppendCall {
     call.request.fetch(1);
   }
 
-  private static Refused refused(Throwable thrown) {
+  private static Proto.AppendResult accepted(AppendResult where) {
+    return Proto.AppendResult.newBuilder()
+        .setPosition(where.position())
+        .setVersion(where.version())
+        .setDuplicate(where.isDuplicate())
+        .build();
+  }
+
+  private static Proto.AppendResult refused(String reason, String message, long currentVersion) {
+    return Proto.AppendResult.newBuilder()
+        .setRefusal(reason)
+        .setMessage(message)
+        .setCurrentVersion(currentVersion)
+        .build();
+  }
+
+  private static Proto.AppendResult refused(Throwable thrown) {
     EventFailure failure = EventFailure.of(thrown);
     AppendException refusal = failure.refusal();
     if (refusal != null) {
-      return new Refused(refusal.reason().name(), failure.text(), refusal.currentVersion());
+      return refused(refusal.reason().name(), failure.text(), refusal.currentVersion());
     }
     GrpcStatus status = failure.grpcStatus();
     String reason = status == GrpcStatus.INVALID_ARGUMENT ? AppendErrors.INVALID : status.name();
-    return new Refused(reason, failure.text(), -1);
+    return refused(reason, failure.text(), -1);
   }
 }

@@ -1,20 +1,15 @@
 package io.hydrion.event.http;
 
-import static io.hydrion.event.client.EventMessages.bytes;
-import static io.hydrion.event.client.EventMessages.expectedVersion;
-import static io.hydrion.event.client.EventMessages.flag;
-import static io.hydrion.event.client.EventMessages.number;
-import static io.hydrion.event.client.EventMessages.text;
+import static io.hydrion.event.proto.EventMessages.parse;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
-import com.google.protobuf.DiscardUnknownFieldsParser;
-import com.google.protobuf.DynamicMessage;
-import com.google.protobuf.Parser;
 import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
-import io.hydrion.event.client.EventMessages;
+import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.proto.Proto;
 import io.hydrion.event.service.EventService;
+import io.hydrion.event.store.EventStore;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
@@ -36,6 +31,7 @@ import io.vertx.grpc.server.GrpcServer;
 import io.vertx.grpc.server.GrpcServerOptions;
 import io.vertx.grpc.server.Service;
 import io.vertx.grpc.server.ServiceBuilder;
+import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -110,47 +106,51 @@ public final class EventGrpc implements Routes {
     if (method.isClientStreaming()) {
       new AppendCall(call, events).begin();
     } else {
-      Parser<DynamicMessage> parser =
-          DiscardUnknownFieldsParser.wrap(
-              DynamicMessage.getDefaultInstance(method.getInputType()).getParserForType());
-      call.receiveOne(message -> handle(method, call, parser.parseFrom(message)));
+      call.receiveOne(message -> handle(method, call, message));
     }
   }
 
-  private void handle(MethodDescriptor method, GrpcCall call, DynamicMessage message) {
+  private void handle(MethodDescriptor method, GrpcCall call, byte[] message) throws IOException {
     switch (method.getName()) {
-      case "Append" -> append(call, message);
-      case "Delete" -> delete(call, message);
-      case "Health" ->
-          call.end(EventMessages.message(method.getOutputType(), "status", "ok").toByteArray());
-      case "ReadStream" -> send(call, stream(message), count(message), false);
-      case "ReadAll" -> send(call, all(message), count(message), false);
-      case "SubscribeToStream" -> send(call, stream(message), 0, true);
-      case "SubscribeToAll" -> send(call, all(message), 0, true);
-      case "SaveSnapshot" -> saveSnapshot(call, message);
-      case "LoadSnapshot" -> loadSnapshot(call, message);
-      case "DeleteSnapshot" -> deleteSnapshot(call, message);
+      case "Append" -> append(call, parse(Proto.AppendRequest.parser(), message));
+      case "Delete" -> delete(call, parse(Proto.DeleteRequest.parser(), message));
+      case "Health" -> {
+        parse(Proto.HealthRequest.parser(), message);
+        call.end(Proto.HealthResponse.newBuilder().setStatus("ok").build().toByteArray());
+      }
+      case "ReadStream" -> {
+        var read = parse(Proto.ReadStreamRequest.parser(), message);
+        send(
+            call,
+            new Selection(read.getStreamId(), read.getFromVersion(), read.getIncludeDeleted()),
+            read.getCount(),
+            false);
+      }
+      case "ReadAll" -> {
+        var read = parse(Proto.ReadAllRequest.parser(), message);
+        send(
+            call,
+            new Selection(null, read.getFromPosition(), read.getIncludeDeleted()),
+            read.getCount(),
+            false);
+      }
+      case "SubscribeToStream" -> {
+        var read = parse(Proto.SubscribeToStreamRequest.parser(), message);
+        send(
+            call,
+            new Selection(read.getStreamId(), read.getFromVersion(), read.getIncludeDeleted()),
+            0,
+            true);
+      }
+      case "SubscribeToAll" -> {
+        var read = parse(Proto.SubscribeToAllRequest.parser(), message);
+        send(call, new Selection(null, read.getFromPosition(), read.getIncludeDeleted()), 0, true);
+      }
+      case "SaveSnapshot" -> saveSnapshot(call, parse(Proto.Snapshot.parser(), message));
+      case "LoadSnapshot" -> loadSnapshot(call, parse(Proto.SnapshotRequest.parser(), message));
+      case "DeleteSnapshot" -> deleteSnapshot(call, parse(Proto.SnapshotRequest.parser(), message));
       default -> throw new IllegalStateException(method.getFullName());
     }
-  }
-
-  private static Selection stream(DynamicMessage message) {
-    return new Selection(
-        text(message, "stream_id"),
-        number(message, "from_version"),
-        flag(message, "include_deleted"));
-  }
-
-  private static Selection all(DynamicMessage message) {
-    return new Selection(null, number(message, "from_position"), flag(message, "include_deleted"));
-  }
-
-  private static int count(DynamicMessage message) {
-    int count = (int) number(message, "count");
-    if (count < 0) {
-      throw new IllegalArgumentException("count: " + count);
-    }
-    return count;
   }
 
   // ---- calls with one response
@@ -169,50 +169,50 @@ public final class EventGrpc implements Routes {
                 }));
   }
 
-  /** The stream that a message names, if the client may access it. */
-  private static String allowed(GrpcCall call, EventPermission right, DynamicMessage message) {
-    String stream = text(message, "stream_id");
+  /** The name of a stream, if the client may access it. */
+  private static String allowed(GrpcCall call, EventPermission right, String stream) {
     right.check(call.exchange, stream);
     return stream;
   }
 
-  private void append(GrpcCall call, DynamicMessage message) {
-    EventPermission.APPEND.check(call.exchange, text(message, "stream_id"));
+  private void append(GrpcCall call, Proto.AppendRequest message) {
+    EventPermission.APPEND.check(call.exchange, message.getStreamId());
     await(
         call,
         events.whenOpen().thenCompose(store -> EventMessages.append(store, message)),
         where -> call.end(EventMessages.of(where).toByteArray()));
   }
 
-  private void delete(GrpcCall call, DynamicMessage message) {
-    String stream = allowed(call, EventPermission.DELETE, message);
-    long expected = expectedVersion(message);
+  private void delete(GrpcCall call, Proto.DeleteRequest message) {
+    String stream = allowed(call, EventPermission.DELETE, message.getStreamId());
+    long expected =
+        message.hasExpectedVersion() ? message.getExpectedVersion() : EventStore.ANY_VERSION;
     await(
         call,
         events.whenOpen().thenCompose(store -> store.delete(stream, expected)),
         where -> call.end(EventMessages.of(where).toByteArray()));
   }
 
-  private void saveSnapshot(GrpcCall call, DynamicMessage message) {
-    String stream = allowed(call, EventPermission.SAVE_SNAPSHOT, message);
-    long version = number(message, "version");
-    byte[] data = bytes(message, "data");
+  private void saveSnapshot(GrpcCall call, Proto.Snapshot message) {
+    String stream = allowed(call, EventPermission.SAVE_SNAPSHOT, message.getStreamId());
+    long version = message.getVersion();
+    byte[] data = message.getData().toByteArray();
     await(
         call,
         events.whenOpen().thenCompose(store -> store.saveSnapshot(stream, version, data)),
         where -> call.end(Bytes.EMPTY));
   }
 
-  private void loadSnapshot(GrpcCall call, DynamicMessage message) {
-    String stream = allowed(call, EventPermission.LOAD_SNAPSHOT, message);
+  private void loadSnapshot(GrpcCall call, Proto.SnapshotRequest message) {
+    String stream = allowed(call, EventPermission.LOAD_SNAPSHOT, message.getStreamId());
     await(
         call,
         events.call(store -> RequiredReads.snapshot(store, stream)),
         snapshot -> call.end(EventMessages.of(snapshot).toByteArray()));
   }
 
-  private void deleteSnapshot(GrpcCall call, DynamicMessage message) {
-    String stream = allowed(call, EventPermission.DELETE_SNAPSHOT, message);
+  private void deleteSnapshot(GrpcCall call, Proto.SnapshotRequest message) {
+    String stream = allowed(call, EventPermission.DELETE_SNAPSHOT, message.getStreamId());
     await(
         call,
         events.whenOpen().thenCompose(store -> store.deleteSnapshot(stream)),
@@ -222,6 +222,9 @@ public final class EventGrpc implements Routes {
   // ---- calls with many responses
 
   private void send(GrpcCall call, Selection which, int count, boolean isLive) {
+    if (count < 0) {
+      throw new IllegalArgumentException("count: " + count);
+    }
     EventStream stream =
         new EventStream(call.exchange, which.stream(), isLive) {
           @Override

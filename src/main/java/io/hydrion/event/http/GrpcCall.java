@@ -1,6 +1,6 @@
 package io.hydrion.event.http;
 
-import io.hydrion.event.client.EventMessages;
+import io.hydrion.event.proto.EventMessages;
 import io.hydrion.server.http.Exchange;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;

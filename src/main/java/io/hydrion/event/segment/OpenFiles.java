@@ -1,20 +1,19 @@
 package io.hydrion.event.segment;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.hydrion.util.io.Disk;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
-import org.jspecify.annotations.Nullable;
+import java.util.Objects;
 
 /**
- * Reads files and keeps the most recently used ones open. Thread-safe: a file may be closed while
+ * Reads files and keeps those open that are used most. Thread-safe: a file may be closed while
  * another thread reads it, which then opens it again.
  */
 public final class OpenFiles implements Closeable {
@@ -22,13 +21,15 @@ public final class OpenFiles implements Closeable {
   private static final int TRIES = 100;
 
   private final Disk disk;
-  private final ReentrantLock lock = new ReentrantLock();
+  private volatile boolean isClosed;
 
-  @GuardedBy("lock")
-  private boolean isClosed;
-
-  @GuardedBy("lock")
-  private final LinkedHashMap<Path, Disk.RandomInput> files = new LinkedHashMap<>(16, 0.75f, true);
+  private final Cache<Path, Disk.RandomInput> files =
+      Caffeine.newBuilder()
+          .maximumSize(FILES_MAX)
+          .executor(Runnable::run)
+          .<Path, Disk.RandomInput>removalListener(
+              (path, in, cause) -> Objects.requireNonNull(in).close())
+          .build();
 
   public OpenFiles(Disk disk) {
     this.disk = disk;
@@ -52,10 +53,10 @@ public final class OpenFiles implements Closeable {
         }
         done += n;
       } catch (ClosedByInterruptException e) {
-        forget(file, in);
+        files.asMap().remove(file, in);
         throw e;
       } catch (ClosedChannelException e) {
-        forget(file, in);
+        files.asMap().remove(file, in);
         if (++closed == TRIES) {
           throw e;
         }
@@ -84,54 +85,35 @@ public final class OpenFiles implements Closeable {
   }
 
   private Disk.RandomInput open(Path file) throws IOException {
-    lock.lock();
+    Disk.RandomInput in;
     try {
-      if (isClosed) {
-        throw new IOException("the event store is closed");
-      }
-      Disk.RandomInput in = files.get(file);
-      if (in == null) {
-        in = disk.openRandom(file);
-        files.put(file, in);
-        if (files.size() > FILES_MAX) {
-          Map.Entry<Path, Disk.RandomInput> eldest = files.entrySet().iterator().next();
-          files.remove(eldest.getKey());
-          eldest.getValue().close();
-        }
-      }
-      return in;
-    } finally {
-      lock.unlock();
+      in = files.get(file, this::openNew);
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+    if (isClosed) {
+      forget(file);
+      throw new IOException("the event store is closed");
+    }
+    return in;
+  }
+
+  private Disk.RandomInput openNew(Path file) {
+    try {
+      return disk.openRandom(file);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
   /** Closes a file that will not be read any more. */
   public void forget(Path file) {
-    forget(file, null);
-  }
-
-  private void forget(Path file, Disk.@Nullable RandomInput which) {
-    lock.lock();
-    try {
-      Disk.RandomInput in = files.get(file);
-      if (in != null && (which == null || in.equals(which))) {
-        files.remove(file);
-        in.close();
-      }
-    } finally {
-      lock.unlock();
-    }
+    files.invalidate(file);
   }
 
   @Override
   public void close() {
-    lock.lock();
-    try {
-      isClosed = true;
-      files.values().forEach(Disk.RandomInput::close);
-      files.clear();
-    } finally {
-      lock.unlock();
-    }
+    isClosed = true;
+    files.asMap().keySet().forEach(this::forget);
   }
 }

@@ -57,7 +57,7 @@ public final class EventReplies {
     out.push(3);
     out.bulk(what);
     name(out, stream);
-    out.integer(session.eventSubscriptions());
+    out.integer(session.subscriptions().eventSubscriptions());
     out.setMuted(muted);
   }
 

@@ -41,7 +41,7 @@ public final class EventSubscriptions {
     synchronized (own) {
       Push old = own.put(push.key(), push);
       if (old == null) {
-        s.countEventSubscription(push.name(), true);
+        s.subscriptions().countEventSubscription(push.name(), true);
       } else {
         old.end();
       }
@@ -65,7 +65,7 @@ public final class EventSubscriptions {
         Push push = own.remove(stream == null ? ALL : stream);
         if (push != null) {
           push.end();
-          session.countEventSubscription(push.name(), false);
+          session.subscriptions().countEventSubscription(push.name(), false);
         }
       }
     }

@@ -368,7 +368,11 @@ public final class EventStore implements Closeable {
 
   // ---- copies of the store
 
-  /** Receives every appended record. */
+  /**
+   * Receives every appended record.
+   *
+   * @hidden for the server
+   */
   @FunctionalInterface
   public interface RecordListener {
     /**
@@ -384,12 +388,15 @@ public final class EventStore implements Closeable {
    *
    * @param bytes what {@link #follow} takes
    * @param next the position after them
+   * @hidden for the server
    */
   @SuppressWarnings("ArrayRecordComponent") // not compared
   public record Records(byte[] bytes, long next) {}
 
   /**
    * Sets the listener for appended records. It is called in order, before the writers are notified.
+   *
+   * @hidden for the server
    */
   public void setListener(RecordListener listener) {
     appender.setListener(listener);
@@ -398,6 +405,8 @@ public final class EventStore implements Closeable {
   /**
    * Sets what else a write waits for, such as copies of the store. The function gets the result of
    * each write, and returns the one for its caller.
+   *
+   * @hidden for the server
    */
   public void confirm(UnaryOperator<CompletableFuture<AppendResult>> confirmation) {
     appender.confirm(confirmation);
@@ -406,6 +415,8 @@ public final class EventStore implements Closeable {
   /**
    * Sets a check that is called for each event. It returns the reason to reject appends, or null to
    * allow them. Records from another store are exempt.
+   *
+   * @hidden for the server
    */
   public void refuse(Supplier<@Nullable AppendException> why) {
     appender.refuse(why);
@@ -413,6 +424,8 @@ public final class EventStore implements Closeable {
 
   /**
    * Reads a batch of records starting at a position; none at the end. Blocks like {@link #read}.
+   *
+   * @hidden for the server
    */
   public Records records(long from) throws IOException {
     return reader.records(from);
@@ -426,6 +439,7 @@ public final class EventStore implements Closeable {
    * @param mayLeaveOut whether positions may be missing, because the other store was scavenged
    * @throws AppendException if they do not continue this store's log, or can't be written
    * @throws IOException if the bytes are not valid records
+   * @hidden for the server
    */
   public void follow(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
     appender.follow(requests(a, off, len), mayLeaveOut);
@@ -444,29 +458,49 @@ public final class EventStore implements Closeable {
 
   // ---- stores that divide the streams among them
 
-  /** Starts forwarding reads and appends to the stores that own their streams. */
+  /**
+   * Starts forwarding reads and appends to the stores that own their streams.
+   *
+   * @hidden for the server
+   */
   public void join(StorePeers peers) {
     StreamRouter joined = new StreamRouter(peers, appender, reader);
     appender.setRouter(joined);
     router = joined;
   }
 
-  /** Handles a request from one of the {@link StorePeers}; blocks. */
+  /**
+   * Handles a request from one of the {@link StorePeers}; blocks.
+   *
+   * @hidden for the server
+   */
   public byte[] answer(byte[] question) throws IOException {
     return Objects.requireNonNull(router, "the store has no peers").answer(question);
   }
 
-  /** Lets subscribers look for events that other stores have appended to their streams. */
+  /**
+   * Lets subscribers look for events that other stores have appended to their streams.
+   *
+   * @hidden for the server
+   */
   public void poll() {
     subscriptions.wakeStreams();
   }
 
-  /** Like {@link #end}, but first waits for the appends that are being written. */
+  /**
+   * Like {@link #end}, but first waits for the appends that are being written.
+   *
+   * @hidden for the server
+   */
   public long awaitEnd() {
     return appender.awaitEnd();
   }
 
-  /** As {@link #records}, but keeps only those of some streams, and no outdated snapshots. */
+  /**
+   * As {@link #records}, but keeps only those of some streams, and no outdated snapshots.
+   *
+   * @hidden for the server
+   */
   public Records export(long from, Predicate<byte[]> streams) throws IOException {
     Records all = records(from);
     ByteArrayOutputStream kept = new ByteArrayOutputStream();
@@ -488,6 +522,7 @@ public final class EventStore implements Closeable {
    * ids and times, and get new positions. Those that are here already are skipped.
    *
    * @throws AppendException when a stream has other events here, or they can't be written
+   * @hidden for the server
    */
   public void adopt(byte[] records) throws IOException {
     List<AppendRequest> requests = requests(records, 0, records.length);

@@ -4,6 +4,7 @@ import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import java.util.function.Consumer;
 
@@ -38,7 +39,7 @@ public final class ClientLifecycle {
     endDeliveries(session);
     transactions.discard(session);
     forgetReplica.accept(session);
-    Session.Forwarding forwarding = session.forwarding();
+    ClusterState.Forwarding forwarding = session.cluster().forwarding();
     if (forwarding != null) {
       forwarding.close();
     }

@@ -110,10 +110,12 @@ public final class Dispatcher {
         session.setLastCommand(worker.running());
       }
       if (sessions.isReplyBufferResizing()) {
-        session.noteReplies(
-            out.drained() - drained + out.length(),
-            worker.nowMillis(),
-            sessions.replyPeakResetMs());
+        session
+            .buffers()
+            .noteReplies(
+                out.drained() - drained + out.length(),
+                worker.nowMillis(),
+                sessions.replyPeakResetMs());
       }
       worker.end();
       if (end - from > COUNTED_FROM) {
@@ -135,13 +137,13 @@ public final class Dispatcher {
       return;
     }
     RespWriter out = worker.out();
-    out.setMuted(session.beginReply());
+    out.setMuted(session.replies().beginReply());
     boolean asks = session.isAsking();
     runChecked(session, worker, a, i, command);
     if (asks && !session.isInTransaction()) {
       session.setAsking(false); // it holds for one command or transaction
     }
-    session.endReply();
+    session.replies().endReply();
     out.setMuted(false);
   }
 

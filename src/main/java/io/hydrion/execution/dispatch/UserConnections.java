@@ -32,7 +32,8 @@ public final class UserConnections implements Users.Clients {
         user,
         session -> {
           session.updateRights();
-          boolean seesEvents = session.isLimited() && session.eventSubscriptions() > 0;
+          boolean seesEvents =
+              session.isLimited() && session.subscriptions().eventSubscriptions() > 0;
           if (seesEvents || (channels != null && isBeyond(session, channels))) {
             close(session);
           }

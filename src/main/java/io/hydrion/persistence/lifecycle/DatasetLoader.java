@@ -14,6 +14,7 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.script.Functions;
 import io.hydrion.script.Functions.Policy;
 import io.hydrion.script.InvalidScriptException;
+import io.hydrion.store.KeyListener;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
@@ -116,7 +117,8 @@ public final class DatasetLoader {
    */
   public void end(Runnable before) {
     if (!hasObjectFormat && environment.settings().get(REPLICAOF).isEmpty()) {
-      upgradeStrings(); // not on a replica, whose primary may still append to such strings
+      // Not on a replica, whose primary may be of the earlier version and append to such strings.
+      forEachPartition((shard, database, partition) -> partition.upgradeStrings());
     }
     running = false;
     environment.keyspace().slabs().setLoading(false);
@@ -125,8 +127,11 @@ public final class DatasetLoader {
     environment.conditions().restrict(ServerFlags.LOADING, false);
   }
 
-  /** Converts the strings in which earlier versions have kept objects. */
-  private void upgradeStrings() {
+  private interface PartitionTask {
+    void run(int shard, int database, Partition partition);
+  }
+
+  private void forEachPartition(PartitionTask task) {
     Keyspace keyspace = environment.keyspace();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
@@ -135,13 +140,26 @@ public final class DatasetLoader {
         for (int database = 0; database < keyspace.databases(); database++) {
           Partition partition = shard.partition(database);
           if (partition != null) {
-            partition.upgradeStrings();
+            task.run(i, database, partition);
           }
         }
       } finally {
         shard.unlock();
       }
     }
+  }
+
+  private void signal(
+      int shard, int database, @Nullable Partition before, @Nullable Partition after) {
+    environment
+        .keyListeners()
+        .partitionReplaced(
+            shard,
+            database,
+            before,
+            after,
+            KeyListener.Replacement.LOAD,
+            environment.clock().millis());
   }
 
   /**
@@ -178,6 +196,7 @@ public final class DatasetLoader {
 
   /** Removes all keys and functions, in whose place others will be loaded. */
   void clear() {
+    forEachPartition((shard, database, partition) -> signal(shard, database, partition, null));
     environment.keyspace().clear();
     functions.flush();
   }
@@ -191,6 +210,7 @@ public final class DatasetLoader {
   void loaded(KeyspaceLoader by, boolean replaces) {
     finish(by);
     restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
+    forEachPartition((shard, database, partition) -> signal(shard, database, null, partition));
     place = by.place();
     hasObjectFormat = by.hasObjectFormat();
   }

@@ -164,7 +164,7 @@ public final class Exchange {
 
   private void count(int length, int more) {
     if (length > UNCOUNTED_MAX) {
-      session.session().queryCapacity = length;
+      session.session().buffers().queryCapacity = length;
       clientMemory.update(session.session());
       if (length / UNCOUNTED_MAX != (length - more) / UNCOUNTED_MAX) {
         connection.awaitBody(); // progress extends the client's timeout

@@ -328,7 +328,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       return; // closed with the connection
     }
     if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
-      session.session().queryCapacity = 0;
+      session.session().buffers().queryCapacity = 0;
       idle.push(session);
     } else {
       session.close();

@@ -176,7 +176,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (order != null) {
       order.clear();
     }
-    session.queryCapacity = 0;
+    session.buffers().queryCapacity = 0;
     backend.clients().disconnected(session);
   }
 
@@ -222,7 +222,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         System.arraycopy(scratch, consumed, pending, pendingTo, n - consumed);
         pendingTo += n - consumed;
       }
-      session.queryBytes = pendingTo - pendingFrom;
+      session.buffers().queryBytes = pendingTo - pendingFrom;
       if (unfinished) {
         continueLater();
       }
@@ -280,7 +280,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
             < backend.environment().budget().allowanceMax()) {
       boolean unused = backend.reclaimer().makeRoomOnHeap(loop.worker, size);
     }
-    session.queryCapacity =
+    session.buffers().queryCapacity =
         idle == null ? size : Math.max(size, session.decoder().declaredLength());
     backend.environment().clientMemory().update(session);
     if (session.isCutOff()) {
@@ -309,7 +309,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         continueLater();
       }
     }
-    session.queryBytes = pendingTo - pendingFrom;
+    session.buffers().queryBytes = pendingTo - pendingFrom;
   }
 
   private void continueLater() {
@@ -361,7 +361,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       pendingTo = 0;
       if (pending.length >= KEPT_MAX) {
         pending = BufferPool.release(pending);
-        session.queryCapacity = 0;
+        session.buffers().queryCapacity = 0;
       }
     }
   }

@@ -9,7 +9,7 @@ import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.Replies;
-import io.hydrion.session.Session;
+import io.hydrion.session.ClusterState;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import io.netty.buffer.ByteBuf;
@@ -58,7 +58,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   // How the other node runs the next command.
   private @Nullable AclRules rights;
   private long sentEpoch;
-  private Session.Acks acks = Session.Acks.DEFAULT;
+  private ClusterState.Acks acks = ClusterState.Acks.DEFAULT;
 
   private volatile boolean isClosed;
   private volatile long clientId;
@@ -119,7 +119,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     waitingBytes += commands.length;
   }
 
-  private static byte[] actFor(String user, String permissions, Session.Acks acks) {
+  private static byte[] actFor(String user, String permissions, ClusterState.Acks acks) {
     return command("REPLCONF", "cluster-node", user, permissions, acks.name());
   }
 
@@ -155,7 +155,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     }
     ctx.writeAndFlush(
         Unpooled.wrappedBuffer(
-            hello(), actFor("", "", Session.Acks.DEFAULT), command("CLIENT", "ID")),
+            hello(), actFor("", "", ClusterState.Acks.DEFAULT), command("CLIENT", "ID")),
         ctx.voidPromise());
   }
 

@@ -318,7 +318,7 @@ public final class RespServer implements AutoCloseable {
           && !session.outlet().isBusy()
           && !session.isBlocked()
           && !session.isServedInBackground()
-          && !session.isSubscribed()
+          && !session.subscriptions().isSubscribed()
           && !session.isMonitor()
           && session.peer() == Session.Peer.CLIENT) {
         LOG.debug("Closing idle client {}", session.address());

@@ -1,15 +1,14 @@
 package io.hydrion.table.sql;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.hydrion.table.Schema;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.plan.Plan;
 import io.hydrion.table.plan.Plan.Scan;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /** Plans SQL queries. Thread-safe; its first use loads Apache Calcite. */
 public final class Sql {
@@ -32,15 +31,8 @@ public final class Sql {
     boolean isShort();
   }
 
-  /** The most recently used statements. */
-  @GuardedBy("STATEMENTS")
-  private static final Map<Key, Statement> STATEMENTS =
-      new LinkedHashMap<>(16, 0.75f, true) {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Key, Statement> eldest) {
-          return size() > STATEMENTS_MAX;
-        }
-      };
+  private static final Cache<Key, Statement> STATEMENTS =
+      Caffeine.newBuilder().maximumSize(STATEMENTS_MAX).executor(Runnable::run).build();
 
   private Sql() {}
 
@@ -64,7 +56,7 @@ public final class Sql {
 
   /** Whether a query was planned for the same tables before, as a few operations on one of them. */
   public static boolean isShort(String text, List<Scan> tables) {
-    Statement known = known(key(text, tables));
+    Statement known = STATEMENTS.getIfPresent(key(text, tables));
     return known != null && known.isShort();
   }
 
@@ -74,14 +66,8 @@ public final class Sql {
     return new Key(text, schemas);
   }
 
-  private static @Nullable Statement known(Key key) {
-    synchronized (STATEMENTS) {
-      return STATEMENTS.get(key);
-    }
-  }
-
   private static Statement statement(Key key, Map<String, Scan> tables, Runnable check) {
-    Statement known = known(key);
+    Statement known = STATEMENTS.getIfPresent(key);
     if (known != null) {
       return known;
     }
@@ -92,9 +78,7 @@ public final class Sql {
       throw TableException.invalid(
           "SQL needs calcite-core and calcite-babel of org.apache.calcite on the class path");
     }
-    synchronized (STATEMENTS) {
-      STATEMENTS.put(key, planned);
-    }
+    STATEMENTS.put(key, planned);
     return planned;
   }
 }

@@ -8,8 +8,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.DynamicMessage;
-import io.hydrion.event.client.AppendCodec;
-import io.hydrion.event.client.EventMessages;
+import io.hydrion.event.proto.EventMessages;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
@@ -73,7 +72,7 @@ class HydraDbGrpcTest {
       Consumer<Object> events, String name, Object... fields) {
     Descriptor input = service.findMethodByName(name).getInputType();
     return open(name)
-        .compose(request -> request.send(EventMessages.message(input, fields)))
+        .compose(request -> request.send(message(input, fields)))
         .onSuccess(response -> response.handler(events::accept));
   }
 
@@ -163,9 +162,7 @@ class HydraDbGrpcTest {
       DynamicMessage.Builder batch = DynamicMessage.newBuilder(method.getInputType());
       for (String stream : new String[] {"a", "b", ""}) {
         batch.addRepeatedField(
-            events,
-            EventMessages.message(
-                events.getMessageType(), "stream_id", stream, "expected_version", 0L));
+            events, message(events.getMessageType(), "stream_id", stream, "expected_version", 0L));
       }
       request.write(batch.build());
     }
@@ -234,7 +231,7 @@ class HydraDbGrpcTest {
     assertThat(http.get("/all")).isEqualTo("200 ");
     assertThat(status("Append", "gzip", append)).isEqualTo("OK");
     assertThat(status("Append", "gzip", new byte[20 << 20])).isEqualTo("RESOURCE_EXHAUSTED");
-    byte[] tooMany = Bytes.of("\n\0".repeat(AppendCodec.EVENTS_MAX + 1));
+    byte[] tooMany = Bytes.of("\n\0".repeat(EventMessages.EVENTS_MAX + 1));
     assertThat(status("AppendMany", "identity", tooMany)).isEqualTo("INVALID_ARGUMENT");
   }
 
@@ -264,7 +261,7 @@ class HydraDbGrpcTest {
     for (int i = 0; i < 20; i++) {
       var request = await(open("SubscribeToAll"));
       Descriptor input = service.findMethodByName("SubscribeToAll").getInputType();
-      await(request.send(EventMessages.message(input)));
+      await(request.send(message(input)));
       request.cancel();
       append("a", "1");
     }
@@ -314,5 +311,14 @@ class HydraDbGrpcTest {
     http.server.client().call("CONFIG", "SET", "requirepass", "secret");
     assertThat(call("Health"))
         .containsExactly("UNAUTHENTICATED", "WRONGPASS invalid or missing auth token");
+  }
+
+  /** A message of these fields: name, value, name, value. */
+  private static DynamicMessage message(Descriptor type, Object... fields) {
+    DynamicMessage.Builder message = DynamicMessage.newBuilder(type);
+    for (int i = 0; i < fields.length; i += 2) {
+      message.setField(type.findFieldByName((String) fields[i]), fields[i + 1]);
+    }
+    return message.build();
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.TestServers;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.http.HttpRequest.BodyPublishers;
@@ -44,7 +45,7 @@ class HttpAuthenticatorTest {
       }
       assertThat(http.get("/health")).isEqualTo("200 {\"status\":\"ok\"}");
       assertThat(http.get("/ready")).isEqualTo("200 {\"status\":\"ready\"}");
-      http.server.settings().set("requirepass", "new");
+      TestServers.settings(http.server).set("requirepass", "new");
       assertThat(http.get("/ping", "Authorization", "Bearer new")).isEqualTo(pong);
     }
   }
@@ -76,7 +77,8 @@ class HttpAuthenticatorTest {
       assertThat(http.get("/ping", "Sec-Fetch-Site", "none")).startsWith("200 ");
       String own = "http://127.0.0.1:" + http.server.httpPort();
       assertThat(http.get("/ping", "Origin", own)).startsWith("200 ");
-      assertThat(http.server.settings().set("http-cors-origin", "https://a.org " + page)).isNull();
+      assertThat(TestServers.settings(http.server).set("http-cors-origin", "https://a.org " + page))
+          .isNull();
       HttpResponse<String> allowed = http.send(http.request("/ping").header("Origin", page));
       assertThat(allowed.statusCode()).isEqualTo(200);
       assertThat(allowed.headers().firstValue("access-control-allow-origin")).contains(page);
@@ -102,7 +104,7 @@ class HttpAuthenticatorTest {
           .startsWith("HTTP/1.1 403 ")
           .contains("{\"error\":\"DENIED ");
       assertThat(http.exchange(request + "localhost:80\r\n\r\n")).startsWith("HTTP/1.1 200 ");
-      http.server.settings().set("protected-mode", "no");
+      TestServers.settings(http.server).set("protected-mode", "no");
       assertThat(http.exchange(request + "example.com\r\n\r\n")).startsWith("HTTP/1.1 200 ");
     }
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.WireClient;
@@ -60,7 +61,7 @@ class ConnectionLimitsTest {
   }
 
   private void set(String name, String value) {
-    assertThat(server.settings().set(name, value)).isNull();
+    assertThat(TestServers.settings(server).set(name, value)).isNull();
   }
 
   private static String big(WireClient wire) throws IOException {

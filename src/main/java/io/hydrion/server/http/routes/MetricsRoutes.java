@@ -4,6 +4,8 @@ import static io.hydrion.config.Directives.MAXCLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY;
 
 import io.hydrion.config.Settings;
+import io.hydrion.metrics.Metric;
+import io.hydrion.metrics.MetricSink;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.http.Exchange;
 import io.hydrion.server.http.HttpErrors;
@@ -17,18 +19,18 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * {@code /metrics}: the server's statistics for Prometheus. They come from the replies of INFO,
- * SLOWLOG and LATENCY.
- */
+/** {@code /metrics}: the server's statistics for Prometheus. */
 public final class MetricsRoutes implements Routes {
   private static final String TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
   private final HttpGateway gateway;
+  private final Consumer<MetricSink> source;
 
-  public MetricsRoutes(HttpGateway gateway) {
+  public MetricsRoutes(HttpGateway gateway, Consumer<MetricSink> source) {
+    this.source = source;
     this.gateway = gateway;
   }
 
@@ -41,7 +43,7 @@ public final class MetricsRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.run(
         new OutputBuffer(256)
-            .command("INFO", "everything")
+            .command("INFO", "modules") // empty: only asks whether the client may see INFO
             .command("SLOWLOG", "LEN")
             .command("SLOWLOG", "GET", "1")
             .command("LATENCY", "LATEST"),
@@ -51,16 +53,16 @@ public final class MetricsRoutes implements Routes {
   private String text(byte[] replies) {
     RespReader reader = new RespReader(replies, replies.length);
     Object reply = reader.next();
-    if (!(reply instanceof byte[] info)) {
+    if (!(reply instanceof byte[])) {
       String why = reply instanceof RespReader.ReplyError error ? error.message() : "ERR no INFO";
       throw new HttpException(HttpErrors.status(why), why);
     }
     PrometheusText out = new PrometheusText();
-    out.gauge("up", "1");
-    out.gauge("start_time_seconds", Long.toString(gateway.backend().startMillis() / 1000));
-    InfoMetrics.add(Bytes.string(info), out);
+    out.sample(Metric.UP, "1");
+    out.sample(Metric.START_TIME_SECONDS, Long.toString(gateway.backend().startMillis() / 1000));
+    source.accept(out);
     if (reader.next() instanceof Long length) {
-      out.gauge("slowlog_length", length.toString());
+      out.sample(Metric.SLOWLOG_LENGTH, length.toString());
     }
     if (reader.next() instanceof List<?> slowest && !slowest.isEmpty()) {
       addSlowCommand((List<?>) slowest.getFirst(), out);
@@ -69,23 +71,23 @@ public final class MetricsRoutes implements Routes {
       spikes.forEach(spike -> addSpike((List<?>) spike, out));
     }
     Settings settings = gateway.backend().settings();
-    out.gauge("config_maxclients", Integer.toString(settings.get(MAXCLIENTS)));
-    out.gauge("config_maxmemory", Long.toUnsignedString(settings.get(MAXMEMORY)));
+    out.sample(Metric.CONFIG_MAXCLIENTS, Integer.toString(settings.get(MAXCLIENTS)));
+    out.sample(Metric.CONFIG_MAXMEMORY, Long.toUnsignedString(settings.get(MAXMEMORY)));
     return out.toString();
   }
 
   /** The newest entry of the slow log: id, time, microseconds. */
   private static void addSlowCommand(List<? extends @Nullable Object> entry, PrometheusText out) {
     double seconds = (Long) entry.get(2) / 1e6;
-    out.gauge("slowlog_last_id", String.valueOf(entry.get(0)));
-    out.gauge("last_slow_execution_duration_seconds", Double.toString(seconds));
+    out.sample(Metric.SLOWLOG_LAST_ID, String.valueOf(entry.get(0)));
+    out.sample(Metric.LAST_SLOW_EXECUTION_DURATION_SECONDS, Double.toString(seconds));
   }
 
   /** An event of the latency monitor: name, time, milliseconds. */
   private static void addSpike(List<? extends @Nullable Object> event, PrometheusText out) {
     String name = Bytes.string((byte[]) event.get(0));
     double seconds = (Long) event.get(2) / 1e3;
-    out.gauge("latency_spike_last", String.valueOf(event.get(1)), "event_name", name);
-    out.gauge("latency_spike_duration_seconds", Double.toString(seconds), "event_name", name);
+    out.sample(Metric.LATENCY_SPIKE_LAST, String.valueOf(event.get(1)), "event_name", name);
+    out.sample(Metric.LATENCY_SPIKE_DURATION_SECONDS, Double.toString(seconds), "event_name", name);
   }
 }

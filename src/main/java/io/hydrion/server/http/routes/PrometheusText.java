@@ -1,38 +1,35 @@
 package io.hydrion.server.http.routes;
 
+import io.hydrion.metrics.Metric;
+import io.hydrion.metrics.MetricSink;
+import java.util.EnumMap;
+import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
 
 /** Metrics in Prometheus's text format, each with all its samples in one place. */
-final class PrometheusText {
-  private static final String PREFIX = "redis_";
+final class PrometheusText implements MetricSink {
+  private final Map<Metric, StringBuilder> metrics = new EnumMap<>(Metric.class);
 
-  private final Map<String, StringBuilder> metrics = new TreeMap<>();
-
-  /**
-   * Adds a sample of a gauge.
-   *
-   * @param labels name, value, name, value
-   */
-  void gauge(String name, String value, String... labels) {
-    sample(name, "gauge", "", value, labels);
+  @Override
+  public void sample(Metric metric, Object value, String... labels) {
+    add(metric, "", value, labels);
   }
 
-  /** Adds a sample of a counter. */
-  void counter(String name, String value, String... labels) {
-    sample(name, "counter", "", value, labels);
+  @Override
+  public void totals(Metric metric, long sum, long count, String... labels) {
+    add(metric, "_sum", sum, labels);
+    add(metric, "_count", count, labels);
   }
 
-  /**
-   * Adds a sample of a histogram or a summary.
-   *
-   * @param suffix {@code _sum}, {@code _count}, {@code _bucket}, or nothing for a quantile
-   */
-  void sample(String name, String type, String suffix, String value, String... labels) {
-    StringBuilder text =
-        metrics.computeIfAbsent(
-            name, any -> new StringBuilder("# TYPE " + PREFIX + name + " " + type + "\n"));
-    text.append(PREFIX).append(name).append(suffix);
+  private static StringBuilder head(Metric metric) {
+    String type = metric.type.name().toLowerCase(Locale.ROOT);
+    return new StringBuilder("# HELP " + metric.prometheusName + " " + metric.help + "\n")
+        .append("# TYPE " + metric.prometheusName + " " + type + "\n");
+  }
+
+  private void add(Metric metric, String suffix, Object value, String... labels) {
+    StringBuilder text = metrics.computeIfAbsent(metric, PrometheusText::head);
+    text.append(metric.prometheusName).append(suffix);
     for (int i = 0; i < labels.length; i += 2) {
       text.append(i == 0 ? '{' : ',').append(labels[i]).append("=\"");
       text.append(escaped(labels[i + 1])).append('"');

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.HydrionClient;
+import io.hydrion.TestServers;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.util.Bytes;
 import java.io.BufferedReader;
@@ -83,7 +84,7 @@ class MessageStreamTest {
       throws Exception {
     try (http;
         Socket socket = http.connect()) {
-      assertThat(http.server.settings().set(directive, limit)).isNull();
+      assertThat(TestServers.settings(http.server).set(directive, limit)).isNull();
       socket
           .getOutputStream()
           .write(Bytes.of("GET /subscribe/chat HTTP/1.1\r\nHost: localhost\r\n\r\n"));

@@ -60,14 +60,19 @@ class MetricsRoutesTest {
     }
   }
 
-  /** Each metric has one TYPE line, right before its samples, and no sample comes twice. */
+  /**
+   * Each metric has one HELP and one TYPE line, right before its samples, and no sample comes
+   * twice.
+   */
   private static void assertIsWellFormed(String text) {
     Set<String> seen = new HashSet<>();
     String current = "";
     for (String line : text.split("\n")) {
-      if (line.startsWith("# TYPE ")) {
+      if (line.startsWith("# HELP ")) {
         current = line.split(" ")[2];
         assertThat(seen.add(current)).as(line).isTrue();
+      } else if (line.startsWith("# TYPE ")) {
+        assertThat(line.split(" ")[2]).isEqualTo(current);
       } else {
         assertThat(line).matches(SAMPLE).startsWith(current);
         assertThat(seen.add(line.substring(0, line.lastIndexOf(' ')) + " ")).as(line).isTrue();

@@ -1,0 +1,131 @@
+package io.hydrion.event.proto;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
+import com.google.protobuf.DiscardUnknownFieldsParser;
+import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
+import com.google.protobuf.WireFormat;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
+import io.hydrion.event.NewEvent;
+import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.store.EventStore;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Converts between the messages of the gRPC service {@code eventstore.EventStore} and our types.
+ */
+public final class EventMessages {
+  /** Fits an event with the largest data, and its names. */
+  public static final long MESSAGE_MAX = Event.DATA_MAX + (1 << 20);
+
+  /** How many events a batch may have. */
+  public static final int EVENTS_MAX = 10_000;
+
+  private EventMessages() {}
+
+  public static ServiceDescriptor service() {
+    return Proto.getDescriptor().findServiceByName("EventStore");
+  }
+
+  /** Parses a client's message, without keeping fields that we do not know. */
+  public static <T extends Message> T parse(Parser<T> parser, byte[] message) throws IOException {
+    return DiscardUnknownFieldsParser.wrap(parser).parseFrom(message);
+  }
+
+  /** Parses a batch. Its events are counted first: two bytes are enough for one. */
+  public static List<Proto.AppendRequest> batch(byte[] message) throws IOException {
+    CodedInputStream in = CodedInputStream.newInstance(message);
+    int events = 0;
+    for (int tag = in.readTag(); tag != 0 && in.skipField(tag); tag = in.readTag()) {
+      if (WireFormat.getTagFieldNumber(tag) == Proto.AppendBatch.EVENTS_FIELD_NUMBER
+          && ++events > EVENTS_MAX) {
+        throw new IOException("a batch has more than " + EVENTS_MAX + " events");
+      }
+    }
+    return parse(Proto.AppendBatch.parser(), message).getEventsList();
+  }
+
+  public static Proto.AppendRequest of(String stream, NewEvent event, long expectedVersion) {
+    return Proto.AppendRequest.newBuilder()
+        .setStreamId(stream)
+        .setEventId(event.id())
+        .setEventType(event.type())
+        .setData(ByteString.copyFrom(event.data()))
+        .setExpectedVersion(expectedVersion)
+        .build();
+  }
+
+  /** Appends the event of a request; invalid arguments also fail the future. */
+  public static CompletableFuture<AppendResult> append(
+      EventStore store, Proto.AppendRequest request) {
+    try {
+      NewEvent event =
+          new NewEvent(
+              request.getEventId(), request.getEventType(), request.getData().toByteArray());
+      long expected =
+          request.hasExpectedVersion() ? request.getExpectedVersion() : EventStore.ANY_VERSION;
+      return store.append(request.getStreamId(), event, expected);
+    } catch (IllegalArgumentException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  public static Proto.AppendResponse of(AppendResult where) {
+    return Proto.AppendResponse.newBuilder()
+        .setPosition(where.position())
+        .setVersion(where.version())
+        .setDuplicate(where.isDuplicate())
+        .build();
+  }
+
+  public static AppendResult appended(Proto.AppendResponse message) {
+    return new AppendResult(message.getPosition(), message.getVersion(), message.getDuplicate());
+  }
+
+  public static Proto.Event of(Event event) {
+    return Proto.Event.newBuilder()
+        .setPosition(event.position())
+        .setStreamId(event.stream())
+        .setVersion(event.version())
+        .setData(ByteString.copyFrom(event.data()))
+        .setEventId(event.id())
+        .setEventType(event.type())
+        .setTime(event.timeMillis())
+        .setDeleted(event.isDeletion())
+        .build();
+  }
+
+  public static Event event(Proto.Event message) {
+    return new Event(
+        message.getPosition(),
+        message.getStreamId(),
+        message.getVersion(),
+        message.getEventId(),
+        message.getEventType(),
+        message.getTime(),
+        message.getData().toByteArray(),
+        message.getDeleted());
+  }
+
+  public static Proto.Snapshot of(StoredSnapshot snapshot) {
+    return Proto.Snapshot.newBuilder()
+        .setStreamId(snapshot.stream())
+        .setVersion(snapshot.version())
+        .setData(ByteString.copyFrom(snapshot.data()))
+        .setTime(snapshot.timeMillis())
+        .build();
+  }
+
+  public static StoredSnapshot snapshot(Proto.Snapshot message) {
+    return new StoredSnapshot(
+        message.getStreamId(),
+        message.getVersion(),
+        message.getTime(),
+        message.getData().toByteArray());
+  }
+}

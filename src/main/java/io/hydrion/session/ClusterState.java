@@ -1,0 +1,120 @@
+package io.hydrion.session;
+
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a client has asked of the cluster, and what other nodes do for it. Part of a {@link
+ * Session}.
+ */
+public final class ClusterState {
+  /** For {@link #onlySlot}: the client's commands may use any slot. */
+  public static final int ANY_SLOT = -1;
+
+  /** For {@link #onlySlot}: the next command decides which slot it is. */
+  public static final int NEXT_SLOT = -2;
+
+  /** Who must have a change before the client is told of it (CLIENT ACKS). */
+  public enum Acks {
+    /** What cluster-acks says. */
+    DEFAULT,
+    ASYNC,
+    IN_SYNC
+  }
+
+  /** What other nodes of a cluster do for a client. */
+  public interface Forwarding {
+    /** Ends the client's watches there. */
+    void unwatch();
+
+    /** Runs CLIENT UNBLOCK where the client waits; completes with the reply. */
+    CompletableFuture<byte[]> unblock(boolean withError);
+
+    /** Ends its waits there, because it has disconnected. */
+    void close();
+  }
+
+  /** The newest topology that another node has reported, and when it did so. */
+  public record Epoch(long number, long sinceNanos) {}
+
+  private volatile boolean readsFromReplicas;
+
+  private volatile boolean knowsCluster;
+
+  private volatile boolean followsRedirects;
+
+  private volatile Acks acks = Acks.DEFAULT;
+
+  private int onlySlot = ANY_SLOT;
+
+  private volatile @Nullable Forwarding forwarding;
+
+  private @Nullable Epoch peerEpoch;
+
+  /** Whether the client has said that it follows redirections (CLIENT CAPA). */
+  public boolean followsRedirects() {
+    return followsRedirects;
+  }
+
+  public void setFollowsRedirects() {
+    followsRedirects = true;
+  }
+
+  /** Whether the client reads from replicas of a cluster (READONLY). */
+  public boolean readsFromReplicas() {
+    return readsFromReplicas;
+  }
+
+  public void setReadsFromReplicas(boolean value) {
+    readsFromReplicas = value;
+  }
+
+  /** Whether the client sends commands to the nodes that have their keys, or can learn to. */
+  public boolean knowsCluster() {
+    return knowsCluster;
+  }
+
+  public void setKnowsCluster(boolean value) {
+    knowsCluster = value;
+  }
+
+  /** Who must have a change before the client is told of it. */
+  public Acks acks() {
+    return acks;
+  }
+
+  public void setAcks(Acks value) {
+    acks = value;
+  }
+
+  /** The slot to which a script has bound itself. Only its own thread uses it. */
+  public int onlySlot() {
+    return onlySlot;
+  }
+
+  public void setOnlySlot(int value) {
+    onlySlot = value;
+  }
+
+  /** Null until a command of the client is forwarded. */
+  public @Nullable Forwarding forwarding() {
+    return forwarding;
+  }
+
+  public void setForwarding(Forwarding value) {
+    forwarding = value;
+  }
+
+  /** Null unless the peer is a node that forwards commands. */
+  public @Nullable Epoch peerEpoch() {
+    return peerEpoch;
+  }
+
+  public void setPeerEpoch(Epoch value) {
+    peerEpoch = value;
+  }
+
+  boolean isPristine() {
+    return !readsFromReplicas && !knowsCluster && acks == Acks.DEFAULT;
+  }
+}
