@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,7 @@ import redis.clients.jedis.params.XReadGroupParams;
 /**
  * A server whose heap is hardly larger than its data. No test may cause a forced full collection.
  */
+@Tag("long")
 class FullCacheTest {
   private static final int MB = 1 << 20;
   private static final int MAXMEMORY = 160 * MB;

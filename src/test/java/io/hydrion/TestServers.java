@@ -28,6 +28,6 @@ public final class TestServers {
   }
 
   public static KeyListeners keyListeners(Hydrion server) {
-    return server.server.engine().backend().environment().keyListeners();
+    return server.server.engine().backend().context().keyListeners();
   }
 }

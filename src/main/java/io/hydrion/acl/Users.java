@@ -270,7 +270,7 @@ public final class Users {
    */
   public synchronized @Nullable String set(String name, List<String> rules) {
     try {
-      put(name, rightsAfter(name, rules));
+      put(name, rulesAfter(name, rules));
       return null;
     } catch (RuleException e) {
       return e.getMessage();
@@ -278,7 +278,7 @@ public final class Users {
   }
 
   /** The rights that {@link #set} would give a user. */
-  public AclRules rightsAfter(String name, List<String> rules) throws RuleException {
+  public AclRules rulesAfter(String name, List<String> rules) throws RuleException {
     if (AclSelector.hasSpaces(name)) {
       throw RuleException.of("Usernames can't contain spaces or null characters");
     }

@@ -75,9 +75,9 @@ public final class Cluster implements AutoCloseable {
   private static final long RETRY_NANOS = 20_000_000;
 
   private final MetadataQuorum authority;
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Settings settings;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
   private final Sessions sessions;
   private final PubSub pubSub;
   private final Replication replication;
@@ -115,8 +115,8 @@ public final class Cluster implements AutoCloseable {
   public Cluster(
       String id,
       MetadataQuorum authority,
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Sessions sessions,
       Replication replication,
       Scheduler timers,
@@ -124,21 +124,21 @@ public final class Cluster implements AutoCloseable {
       @Nullable ForwardingTransport courier) {
     this.id = id;
     this.authority = authority;
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.sessions = sessions;
     this.replication = replication;
     this.pause = pause;
-    settings = environment.settings();
-    pubSub = environment.pubSub();
+    settings = context.settings();
+    pubSub = context.pubSub();
     proxy = new Proxy(this, timers, courier);
     guard = new SlotInterceptor(this, proxy, settings);
     file = new SharedFile(settings);
-    shared = new SharedState(this, environment.users(), settings);
+    shared = new SharedState(this, context.users(), settings);
     view = new TopologyView(authority.topology(), id, settings, held);
-    inSync = new InSyncReplicas(environment, replication, view);
+    inSync = new InSyncReplicas(context, replication, view);
     replication.confirmations().setInSync(inSync::offset);
-    execution.setGuard(guard);
+    executor.setInterceptor(guard);
   }
 
   /** Announces the node, and follows the topology from now on. */
@@ -351,7 +351,7 @@ public final class Cluster implements AutoCloseable {
       if (error != null && (!isHard || reachesMajority())) {
         return error;
       }
-      String nextId = isHard ? Node.randomId(environment.random()) : id;
+      String nextId = isHard ? Node.randomId(context.random()) : id;
       authority.reset(id, nextId);
       id = nextId;
       adopt(authority.topology());
@@ -409,7 +409,7 @@ public final class Cluster implements AutoCloseable {
   public boolean hasForgotten(String node) {
     synchronized (forgotten) {
       Long since = forgotten.get(node);
-      return since != null && environment.clock().monotonicMillis() - since < FORGOTTEN_MS;
+      return since != null && context.clock().monotonicMillis() - since < FORGOTTEN_MS;
     }
   }
 
@@ -421,12 +421,12 @@ public final class Cluster implements AutoCloseable {
   // ---- handing slots over
 
   /**
-   * Holds all commands on the given slots until {@link #endHandOver}, which the same thread must
+   * Holds all commands on the given slots until {@link #endSwitchover}, which the same thread must
    * call. Returns when none of them is running.
    */
-  public void beginHandOver(BitSet slots) {
+  public void beginSwitchover(BitSet slots) {
     // A script may use undeclared slots, and cannot be paused midway.
-    boolean isAlone = environment.keyspace().locks().beginReaching(Long.MAX_VALUE);
+    boolean isAlone = context.keyspace().locks().beginUndeclaredAccess(Long.MAX_VALUE);
     assert isAlone;
     hold(slots);
     awaitRunning();
@@ -438,7 +438,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Gives the slots of {@link #beginHandOver} to another node, which has all their keys.
+   * Gives the slots of {@link #beginSwitchover} to another node, which has all their keys.
    *
    * @param change the idempotent change that transfers them
    * @return the reason they stay here; null on success
@@ -469,9 +469,9 @@ public final class Cluster implements AutoCloseable {
   }
 
   /** Lets the commands that have been waiting run, here or where their slots are now. */
-  public void endHandOver() {
+  public void endSwitchover() {
     hold(new BitSet());
-    environment.keyspace().locks().endReaching();
+    context.keyspace().locks().endUndeclaredAccess();
     pause.tryAgain();
   }
 
@@ -524,7 +524,7 @@ public final class Cluster implements AutoCloseable {
     synchronized (forgotten) {
       for (Node node : old.nodes()) {
         if (next.node(node.id()) == null) {
-          forgotten.put(node.id(), environment.clock().monotonicMillis());
+          forgotten.put(node.id(), context.clock().monotonicMillis());
         }
       }
       while (forgotten.size() > FORGOTTEN_MAX) {
@@ -544,7 +544,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Waits for commands admitted before the slots moved away. */
   private void awaitRunning() {
-    Keyspace keyspace = environment.keyspace();
+    Keyspace keyspace = context.keyspace();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
       if (shard.isHeld()) {
@@ -572,7 +572,7 @@ public final class Cluster implements AutoCloseable {
   private void followLastSlot(Topology old, Topology next) {
     if (!old.hasSlots(id)
         || next.hasSlots(id)
-        || environment.keyspace().size(0) > 0
+        || context.keyspace().size(0) > 0
         || !settings.get(CLUSTER_ALLOW_REPLICA_MIGRATION)) {
       return;
     }
@@ -601,8 +601,8 @@ public final class Cluster implements AutoCloseable {
         if (error == null) {
           continue;
         } else if (!proxy.serves(session) || !error.startsWith("MOVED ")) {
-          execution.blocking().refuse(session, error);
-        } else if (execution.blocking().forget(session)) {
+          executor.blocking().refuse(session, error);
+        } else if (executor.blocking().forget(session)) {
           proxy.forwardBlocked(session, waiter.command, slot);
         }
       }
@@ -626,7 +626,7 @@ public final class Cluster implements AutoCloseable {
           view.isSelf(owner)
               || (owner != null && self != null && owner.id().equals(self.primary()));
       if (!isHere) {
-        pubSub.endShardChannel(channel);
+        pubSub.unsubscribeShardChannel(channel);
       }
     }
   }
@@ -634,6 +634,6 @@ public final class Cluster implements AutoCloseable {
   @Override
   public void close() {
     isClosed = true;
-    execution.setGuard(null);
+    executor.setInterceptor(null);
   }
 }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param rights null: it may do everything
  */
 public record ForwardedClient(
-    ClientOutput outlet,
+    ClientOutput output,
     boolean isResp3,
     String user,
     @Nullable AclRules rights,
@@ -21,7 +21,7 @@ public record ForwardedClient(
   static ForwardedClient of(Session session) {
     User user = session.account();
     return new ForwardedClient(
-        session.outlet(),
+        session.output(),
         session.isResp3(),
         session.user(),
         user != null && session.isLimited() ? user.rights() : null,

@@ -129,7 +129,7 @@ final class Forwarder implements ClusterState.Forwarding {
         return;
       }
     }
-    session.outlet().resume();
+    session.output().resume();
   }
 
   // ---- sending
@@ -203,7 +203,7 @@ final class Forwarder implements ClusterState.Forwarding {
       call.then.accept(reply);
     }
     if (resumes) {
-      session.outlet().resume();
+      session.output().resume();
     }
   }
 
@@ -305,12 +305,12 @@ final class Forwarder implements ClusterState.Forwarding {
 
   /** The caller for commands that must run whatever the client's permissions are. */
   private ForwardedClient asNode() {
-    return new ForwardedClient(session.outlet(), false, "", null, ClusterState.Acks.DEFAULT);
+    return new ForwardedClient(session.output(), false, "", null, ClusterState.Acks.DEFAULT);
   }
 
   @Override
   public void close() {
     isClosed = true;
-    courier.forget(session.outlet());
+    courier.forget(session.output());
   }
 }

@@ -40,7 +40,7 @@ public interface ForwardingTransport {
   Link link(ForwardedClient caller, NodeInfo to, boolean isDedicated);
 
   /** Called when a client disconnects. */
-  void forget(ClientOutput outlet);
+  void forget(ClientOutput output);
 
   /** Closes the connections to a node; commands that wait on them get no reply. */
   void disconnect(NodeInfo node);

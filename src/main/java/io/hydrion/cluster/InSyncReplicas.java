@@ -35,7 +35,7 @@ public final class InSyncReplicas {
   private final Clock clock;
   private final ReplicationHistory history;
   private final Replicas replicas;
-  private final ServerFlags conditions;
+  private final ServerFlags flags;
 
   /** By listening address: {@code host:port}. */
   private final Map<String, Member> members = new HashMap<>();
@@ -63,13 +63,13 @@ public final class InSyncReplicas {
     }
   }
 
-  InSyncReplicas(ServerContext environment, Replication replication, TopologyView view) {
+  InSyncReplicas(ServerContext context, Replication replication, TopologyView view) {
     replicas = replication.replicas();
     history = replication.history();
     this.view = view;
-    settings = environment.settings();
-    clock = environment.clock();
-    conditions = environment.conditions();
+    settings = context.settings();
+    clock = context.clock();
+    flags = context.flags();
   }
 
   /** Which replicas may take over, as {@code host:port}; call several times per lease. */
@@ -82,7 +82,7 @@ public final class InSyncReplicas {
       String name = replica.address() + ':' + replica.port();
       if (listed.contains(name)
           && replica.isOnline()
-          && clock.millis() - replica.heardMillis() <= SILENCE_MILLIS_MAX) {
+          && clock.millis() - replica.lastContactMillis() <= SILENCE_MILLIS_MAX) {
         Member member = members.computeIfAbsent(name, any -> new Member(offset, now));
         member.heardNanos = now;
         if (isInSync(member, replica.acknowledged(), offset, now)) {
@@ -110,7 +110,7 @@ public final class InSyncReplicas {
       replicas.askFor(member.target);
     }
     boolean isLate = now - member.reachedNanos > TimeUnit.MILLISECONDS.toNanos(SILENCE_MILLIS_MAX);
-    return member.isWhole && !(isLate && conditions.holdsReplies());
+    return member.isWhole && !(isLate && flags.holdsReplies());
   }
 
   /** Called with each new topology. */

@@ -119,7 +119,7 @@ final class Proxy {
   /** Runs a client's current command again in a moment. */
   void postponeBriefly(Session session) {
     session.setHalt(Session.Halt.POSTPONED);
-    var unused = timers.after(1, session.outlet()::resume);
+    var unused = timers.after(1, session.output()::resume);
   }
 
   /** Sends a refused command to the node that can run it; false when none can. */
@@ -270,7 +270,7 @@ final class Proxy {
   private static Consumer<byte[]> delivery(Request request, boolean suspends) {
     Session session = request.session();
     boolean isMuted = request.worker().out().isMuted();
-    ClientOutput.Place place = suspends || isMuted ? null : session.outlet().reserve();
+    ClientOutput.Place place = suspends || isMuted ? null : session.output().reserve();
     if (place != null) {
       return place::fill;
     }

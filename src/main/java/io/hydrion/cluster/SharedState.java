@@ -104,7 +104,7 @@ public final class SharedState {
       synchronized (this) {
         expected = applied.getOrDefault(key, "");
         try {
-          definition = users.rightsAfter(name, rules).definition();
+          definition = users.rulesAfter(name, rules).definition();
         } catch (RuleException e) {
           return "ERR " + e.getMessage();
         }

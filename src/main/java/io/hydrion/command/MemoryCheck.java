@@ -52,7 +52,7 @@ public final class MemoryCheck {
    * @throws StoreFullException in that case
    */
   public static void forGrowth(Request request) {
-    MemoryBudget budget = request.worker().environment().budget();
+    MemoryBudget budget = request.worker().context().budget();
     if (!request.isReplaying()
         && !request.session().isPrimary()
         && budget.heapExcess() > budget.capacity() / 32) {

@@ -23,7 +23,7 @@ public final class ScanOptions {
 
   private static final int DEFAULT_COUNT = 10;
 
-  private final Request q;
+  private final Request request;
   private final Of what;
   private final int cursorAt;
   private final MatchPattern pattern = new MatchPattern();
@@ -35,7 +35,7 @@ public final class ScanOptions {
    * @param cursorAt the position of the cursor; the options follow it
    */
   public ScanOptions(Request request, Of what, int cursorAt) {
-    this.q = request;
+    this.request = request;
     this.what = what;
     this.cursorAt = cursorAt;
   }
@@ -52,19 +52,19 @@ public final class ScanOptions {
   /** Parses the options; false when they are invalid: the error has been replied then. */
   public boolean read(RespWriter out) {
     String error = null;
-    for (int i = cursorAt + 1; i < q.argc() && error == null; i++) {
-      boolean hasValue = i + 1 < q.argc();
-      if (hasValue && q.is(i, "count")) {
+    for (int i = cursorAt + 1; i < request.argc() && error == null; i++) {
+      boolean hasValue = i + 1 < request.argc();
+      if (hasValue && request.is(i, "count")) {
         error = readCount(++i);
-      } else if (hasValue && q.is(i, "match")) {
+      } else if (hasValue && request.is(i, "match")) {
         i++;
-        pattern.set(q.bytes(), q.offset(i), q.length(i));
-      } else if (hasValue && what == Of.KEYS && q.is(i, "type")) {
-        type = q.text(++i);
-      } else if (q.is(i, "novalues")) {
+        pattern.set(request.bytes(), request.offset(i), request.length(i));
+      } else if (hasValue && what == Of.KEYS && request.is(i, "type")) {
+        type = request.text(++i);
+      } else if (request.is(i, "novalues")) {
         error = what == Of.FIELDS ? null : "ERR NOVALUES option can only be used in HSCAN";
         noValues = true;
-      } else if (what == Of.SCORED_MEMBERS && q.is(i, "noscores")) {
+      } else if (what == Of.SCORED_MEMBERS && request.is(i, "noscores")) {
         noValues = true;
       } else {
         error = Errors.SYNTAX;
@@ -77,10 +77,10 @@ public final class ScanOptions {
   }
 
   private @Nullable String readCount(int i) {
-    if (!q.isLong(i)) {
+    if (!request.isLong(i)) {
       return Errors.NOT_INTEGER;
     }
-    count = q.longAt(i);
+    count = request.longAt(i);
     return count < 1 ? Errors.SYNTAX : null;
   }
 
@@ -108,13 +108,13 @@ public final class ScanOptions {
    * strtoull accepts completely, up to a zero byte.
    */
   private boolean isCursor() {
-    if (q.isLong(cursorAt)) {
-      return q.longAt(cursorAt) >= 0;
+    if (request.isLong(cursorAt)) {
+      return request.longAt(cursorAt) >= 0;
     }
-    byte[] a = q.bytes();
-    int at = q.offset(cursorAt);
+    byte[] a = request.bytes();
+    int at = request.offset(cursorAt);
     int end = at;
-    while (end < q.offset(cursorAt) + q.length(cursorAt) && a[end] != 0) {
+    while (end < request.offset(cursorAt) + request.length(cursorAt) && a[end] != 0) {
       end++;
     }
     while (at < end && Character.isWhitespace(a[at])) {
@@ -145,9 +145,9 @@ public final class ScanOptions {
   public long cursor() {
     long value = 0;
     boolean isNegative = false;
-    int from = q.offset(cursorAt);
-    for (int at = from; at < from + q.length(cursorAt) && q.bytes()[at] != 0; at++) {
-      byte b = q.bytes()[at];
+    int from = request.offset(cursorAt);
+    for (int at = from; at < from + request.length(cursorAt) && request.bytes()[at] != 0; at++) {
+      byte b = request.bytes()[at];
       isNegative |= b == '-';
       value = b < '0' ? 0 : value * 10 + b - '0';
     }

@@ -44,7 +44,7 @@ final class ClusterMember implements AutoCloseable {
   static ClusterMember join(
       Config config, Engine engine, ForwardingTransport courier, Disk disk, boolean keepsFiles)
       throws IOException {
-    Settings settings = engine.environment.settings();
+    Settings settings = engine.context.settings();
     if (engine.admission.nodeSecret(true) == null) {
       throw ConfigException.of(
           "cluster-secret",
@@ -65,8 +65,8 @@ final class ClusterMember implements AutoCloseable {
                       port,
                       settings,
                       engine.admission::nodeSecret,
-                      engine.environment.clock(),
-                      engine.environment.random(),
+                      engine.context.clock(),
+                      engine.context.random(),
                       disk,
                       directory,
                       () -> progress(engine)));
@@ -85,7 +85,7 @@ final class ClusterMember implements AutoCloseable {
     Cluster cluster = engine.cluster();
     return new Progress(
         engine.replication.history().offset(),
-        engine.environment.keyspace().size(0) > 0,
+        engine.context.keyspace().size(0) > 0,
         cluster == null ? Set.of() : cluster.inSync().report());
   }
 

@@ -94,7 +94,7 @@ public final class Commands {
             ListBatchMoves.TABLE,
             GenericCommands.TABLE,
             DumpCommands.TABLE,
-            new MigrateCommand(engine.environment.sessions(), engine::network).table(),
+            new MigrateCommand(engine.context.sessions(), engine::network).table(),
             ExpireCommands.TABLE,
             ScanCommands.TABLE,
             ObjectCommands.TABLE,
@@ -111,35 +111,30 @@ public final class Commands {
             StreamIdempotencyCommands.TABLE,
             StreamInfoCommands.TABLE,
             new ConnectionCommands(
-                    engine.environment,
+                    engine.context,
                     engine.replication,
                     engine.transactions,
                     engine.events,
                     engine.admission)
                 .table(),
-            new AclCommands(engine.environment, engine::shared).table(),
+            new AclCommands(engine.context, engine::shared).table(),
             new ClusterCommands(
-                    engine.environment.settings(),
-                    engine.replication,
-                    engine::cluster,
-                    engine::moves)
+                    engine.context.settings(), engine.replication, engine::cluster, engine::moves)
                 .table(),
-            new ClientCommands(engine.environment, engine.clients, engine.pause, engine.execution)
+            new ClientCommands(engine.context, engine.clients, engine.pause, engine.executor)
                 .table(),
             new PersistenceCommands(engine.persistence).table(),
             new ReplicationCommands(
-                    engine.environment,
+                    engine.context,
                     engine.replication,
                     engine.persistence.loading(),
                     engine.events,
                     engine::cluster)
                 .table(),
             new WaitCommands(
-                    engine.environment.settings(),
-                    engine.replication,
-                    engine.persistence.durability())
+                    engine.context.settings(), engine.replication, engine.persistence.durability())
                 .table(),
-            new PubSubCommands(engine.environment.pubSub(), engine::cluster).table(),
+            new PubSubCommands(engine.context.pubSub(), engine::cluster).table(),
             new EventCommands(engine.events).table(),
             new TableCommands(engine.tables).table(),
             new CodecCommands(engine.tables).table(),
@@ -151,11 +146,10 @@ public final class Commands {
             CommandCommands.TABLE,
             new ConfigCommands(engine.sources::reset, engine::cluster, engine::shared).table(),
             new InfoCommands(engine.sources).table(),
-            new CommandLogCommands(engine.environment.observation()).table(),
+            new CommandLogCommands(engine.context.telemetry()).table(),
             new DiagnosticCommands(engine.sources).table(),
-            new HotKeysCommands(engine.environment.observation()).table(),
-            new DebugCommands(
-                    engine.environment, engine.persistence, engine.replication, engine.expiry)
+            new HotKeysCommands(engine.context.telemetry()).table(),
+            new DebugCommands(engine.context, engine.persistence, engine.replication, engine.expiry)
                 .table())
         .flatMap(List::stream)
         .toList();

@@ -83,10 +83,10 @@ import org.jspecify.annotations.Nullable;
 /** Creates the parts of one server, connects them, and closes them. Thread-safe. */
 public final class Engine implements AutoCloseable {
   // The parts that Commands, HttpRoutes and Server hand out.
-  final ServerContext environment;
+  final ServerContext context;
   final AdmissionControl admission;
   final Pause pause;
-  final CommandExecutor execution;
+  final CommandExecutor executor;
   final Transactions transactions;
   final ActiveExpiry expiry;
   final Scripts scripts;
@@ -128,23 +128,23 @@ public final class Engine implements AutoCloseable {
       Clock clock,
       RandomGenerator random,
       Disk disk) {
-    environment = environment(settings, clock, random);
-    Sessions sessions = environment.sessions();
+    context = context(settings, clock, random);
+    Sessions sessions = context.sessions();
     String runId = randomId();
-    admission = new AdmissionControl(settings, environment.users(), sessions);
-    pause = new Pause(clock, cron, environment.conditions());
-    execution = new CommandExecutor(environment, pause, cron);
-    eviction = new Eviction(environment, execution, cron);
-    reclaimer = new Reclaimer(environment, eviction, memoryThread);
-    execution.setDirectReclaim(reclaimer);
-    transactions = new Transactions(environment, execution);
-    expiry = new ActiveExpiry(environment, execution);
-    scripts = new Scripts(environment, execution, eviction, cron);
+    admission = new AdmissionControl(settings, context.users(), sessions);
+    pause = new Pause(clock, cron, context.flags());
+    executor = new CommandExecutor(context, pause, cron);
+    eviction = new Eviction(context, executor, cron);
+    reclaimer = new Reclaimer(context, eviction, memoryThread);
+    executor.setDirectReclaim(reclaimer);
+    transactions = new Transactions(context, executor);
+    expiry = new ActiveExpiry(context, executor);
+    scripts = new Scripts(context, executor, eviction, cron);
     persistence = persistence(disk, runId);
     replication =
         new Replication(
-            environment,
-            execution,
+            context,
+            executor,
             transactions,
             persistence.loading(),
             persistence.durability(),
@@ -164,19 +164,19 @@ public final class Engine implements AutoCloseable {
             pause,
             replication.replicas(),
             scripts);
-    events = new EventService(settings, clock, environment.journal(), replication, pause);
-    tables = new TableService(clock, environment.budget());
+    events = new EventService(settings, clock, context.journal(), replication, pause);
+    tables = new TableService(clock, context.budget());
     clients =
         new ClientLifecycle(
-            environment,
-            execution,
+            context,
+            executor,
             transactions,
             pause,
             session -> events.subscriptions().forget(session),
             replication.replicas()::forget);
     sources =
         new InfoSources(
-            environment,
+            context,
             runId,
             new InstantaneousMetrics(clock.nanos()),
             pause,
@@ -187,10 +187,10 @@ public final class Engine implements AutoCloseable {
             persistence,
             replication);
     Dispatcher dispatcher =
-        new Dispatcher(environment, execution, transactions, pause, eviction, reclaimer, sessions);
+        new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions);
     backend =
         new Backend(
-            environment,
+            context,
             admission,
             dispatcher,
             clients,
@@ -202,10 +202,8 @@ public final class Engine implements AutoCloseable {
             clock.millis());
     try {
       Collection<CommandDefinition> rows = families.apply(this);
-      environment
-          .commands()
-          .define(rows.stream().map(CommandDefinition::command).toList(), renamed);
-      rows.forEach(execution::define);
+      context.commands().define(rows.stream().map(CommandDefinition::command).toList(), renamed);
+      rows.forEach(executor::define);
       start();
     } catch (ConfigException e) {
       close();
@@ -213,19 +211,19 @@ public final class Engine implements AutoCloseable {
     }
   }
 
-  private static ServerContext environment(Settings settings, Clock clock, RandomGenerator random) {
+  private static ServerContext context(Settings settings, Clock clock, RandomGenerator random) {
     // Not from the generator: its state can be worked out from IDs that clients see.
     long seed = Long.getLong("hydrion.hash.seed", SeededHash.newSeed());
     Keyspace keyspace =
         new Keyspace(shardCount(settings), settings.get(DATABASES), seed, ObjectTypes.ALL);
     MemoryBudget budget = new MemoryBudget(keyspace.slabs());
-    ServerFlags conditions = new ServerFlags(settings);
-    KeyListeners keyListeners = new KeyListeners(conditions::setHasKeyListeners);
+    ServerFlags flags = new ServerFlags(settings);
+    KeyListeners keyListeners = new KeyListeners(flags::setHasKeyListeners);
     SharedRandom shared = new SharedRandom(random);
     CommandTable table = new CommandTable();
     Sessions sessions = new Sessions();
-    HotKeys hotKeys = new HotKeys(clock, shared, conditions::setTracksKeys);
-    Monitors monitors = new Monitors(clock, any -> conditions.restrict(ServerFlags.MONITORED, any));
+    HotKeys hotKeys = new HotKeys(clock, shared, flags::setTracksKeys);
+    Monitors monitors = new Monitors(clock, any -> flags.restrict(ServerFlags.MONITORED, any));
     return new ServerContext(
         settings,
         clock,
@@ -233,7 +231,7 @@ public final class Engine implements AutoCloseable {
         keyspace,
         budget,
         table,
-        conditions,
+        flags,
         new Users(settings, table, clock),
         sessions,
         new AccessTracker(),
@@ -255,26 +253,26 @@ public final class Engine implements AutoCloseable {
   }
 
   private Persistence persistence(Disk disk, String runId) {
-    DatasetLoader loading = new DatasetLoader(environment, scripts.functions());
+    DatasetLoader loading = new DatasetLoader(context, scripts.functions());
     SnapshotService snapshots =
-        new SnapshotService(environment, disk, loading, environment.budget()::used, runId);
-    RdbSaver saving = new RdbSaver(environment, snapshots, loading, pause, cron, disk, runId);
+        new SnapshotService(context, disk, loading, context.budget()::used, runId);
+    RdbSaver saving = new RdbSaver(context, snapshots, loading, pause, cron, disk, runId);
     return new Persistence(
         loading,
         snapshots,
         saving,
-        new AppendLogService(environment, execution, snapshots, saving, loading, cron, disk));
+        new AppendLogService(context, executor, snapshots, saving, loading, cron, disk));
   }
 
   /** Starts the background tasks, and tracks changes to the settings. */
   private void start() {
-    Settings settings = environment.settings();
-    environment.users().start();
-    environment.users().setClients(new UserConnections(environment, clients));
-    environment.conditions().followSettings();
+    Settings settings = context.settings();
+    context.users().start();
+    context.users().setClients(new UserConnections(context, clients));
+    context.flags().followSettings();
     settings.addListener(
         () ->
-            environment
+            context
                 .usage()
                 .configure(
                     settings.get(MAXMEMORY_POLICY).lfu(),
@@ -283,10 +281,10 @@ public final class Engine implements AutoCloseable {
         MAXMEMORY_POLICY,
         LFU_LOG_FACTOR,
         LFU_DECAY_TIME);
-    settings.addListener(environment.clientMemory()::updateAll, MAXMEMORY_CLIENTS);
+    settings.addListener(context.clientMemory()::updateAll, MAXMEMORY_CLIENTS);
     settings.addListener(
         () ->
-            environment
+            context
                 .sessions()
                 .all()
                 .forEach(
@@ -302,9 +300,9 @@ public final class Engine implements AutoCloseable {
   }
 
   private void startBudget() {
-    MemoryBudget budget = environment.budget();
-    Settings settings = environment.settings();
-    budget.register(Part.KEYS, environment.keyspace()::memory);
+    MemoryBudget budget = context.budget();
+    Settings settings = context.settings();
+    budget.register(Part.KEYS, context.keyspace()::memory);
     budget.register(Part.EVENTS, events::memory);
     budget.register(
         Part.BACKLOG,
@@ -313,28 +311,28 @@ public final class Engine implements AutoCloseable {
         Part.REPLICAS,
         () -> Math.max(0, replication.history().memory() - settings.get(REPL_BACKLOG_SIZE)));
     budget.register(
-        Part.LOG, () -> environment.journal().log() instanceof AppendLog log ? log.memory() : 0);
+        Part.LOG, () -> context.journal().log() instanceof AppendLog log ? log.memory() : 0);
     budget.open();
     reclaimer.start();
-    memoryThread.every(Worker.FORGET_MILLIS, execution::forgetValues);
+    memoryThread.every(Worker.FORGET_MILLIS, executor::forgetValues);
   }
 
   private void sample() {
-    sources.metrics().noteMemory(environment.budget().used());
-    environment
-        .observation()
+    sources.metrics().noteMemory(context.budget().used());
+    context
+        .telemetry()
         .counters()
-        .sample(sources.metrics(), environment.clock().nanos(), !eviction.isWithinLimit());
+        .sample(sources.metrics(), context.clock().nanos(), !eviction.isWithinLimit());
   }
 
   /** 40 random hexadecimal digits. */
   private String randomId() {
-    return Node.randomId(environment.random());
+    return Node.randomId(context.random());
   }
 
   /** What all threads that run commands share. */
-  public ServerContext environment() {
-    return environment;
+  public ServerContext context() {
+    return context;
   }
 
   /** What transports need. */
@@ -345,8 +343,8 @@ public final class Engine implements AutoCloseable {
   /** Access to keys for threads of the embedding application. */
   public DirectAccess directAccess() {
     return new DirectAccess(
-        environment,
-        execution,
+        context,
+        executor,
         eviction,
         reclaimer,
         pause,
@@ -400,9 +398,9 @@ public final class Engine implements AutoCloseable {
         new Cluster(
             id,
             authority,
-            environment,
-            execution,
-            environment.sessions(),
+            context,
+            executor,
+            context.sessions(),
             replication,
             cron,
             pause,
@@ -416,8 +414,8 @@ public final class Engine implements AutoCloseable {
             new MigrationContext(
                 joined,
                 authority,
-                environment,
-                execution,
+                context,
+                executor,
                 transactions,
                 eviction,
                 expiry,
@@ -460,7 +458,7 @@ public final class Engine implements AutoCloseable {
     }
     scripts.close(); // one may hold a key that the primary has changed
     replication.close();
-    execution.close();
+    executor.close();
     events.close();
     tables.close();
     persistence.saving().close();
@@ -468,6 +466,6 @@ public final class Engine implements AutoCloseable {
     pause.close();
     cron.close();
     memoryThread.close();
-    environment.budget().close();
+    context.budget().close();
   }
 }

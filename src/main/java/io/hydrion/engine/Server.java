@@ -169,8 +169,7 @@ public final class Server implements AutoCloseable {
    * @return false when the server has been told to stop meanwhile
    */
   public boolean load() {
-    Runnable announcement =
-        isProcess ? announcement(engine.environment.settings(), server) : () -> {};
+    Runnable announcement = isProcess ? announcement(engine.context.settings(), server) : () -> {};
     engine.persistence.loading().onBegin(announcement);
     if (isProcess) {
       engine.replication.onRole(ServerLog::setReplica);
@@ -181,7 +180,7 @@ public final class Server implements AutoCloseable {
         boolean saves = isProcess || config.isExplicit(SAVE);
         engine.persistence.durability().start(saves);
         if (saves) {
-          engine.persistence.saving().keepToSavePoints();
+          engine.persistence.saving().enableSavePoints();
         }
       }
     } catch (IOException e) {
@@ -329,7 +328,7 @@ public final class Server implements AutoCloseable {
 
   /** The settings, as CONFIG GET and CONFIG SET see them. */
   public Settings settings() {
-    return engine.environment.settings();
+    return engine.context.settings();
   }
 
   public Engine engine() {

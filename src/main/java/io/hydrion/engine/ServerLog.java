@@ -33,7 +33,7 @@ public final class ServerLog {
           + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#}"
           + " %m%n%throwable";
 
-  /** Libraries for clusters, which tell at length how they are. */
+  /** Ratis and ScaleCube log verbosely. */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
 
   private ServerLog() {}

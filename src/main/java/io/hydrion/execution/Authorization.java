@@ -63,8 +63,8 @@ public final class Authorization {
       AclLog.Context context,
       String object,
       String user) {
-    ServerContext environment = request.worker().environment();
-    environment
+    ServerContext serverContext = request.worker().context();
+    serverContext
         .users()
         .log()
         .add(reason, context, object, user, () -> ClientInfo.of(session, request), request.now());

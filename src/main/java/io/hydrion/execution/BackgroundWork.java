@@ -24,8 +24,8 @@ public final class BackgroundWork {
    */
   private static final long CLOSE_MILLIS_MAX = 1000;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final WorkerPool workers;
   private final Set<Thread> running = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
@@ -34,9 +34,9 @@ public final class BackgroundWork {
   private record Job(
       Session session, QueuedCommand command, long shards, long redacted, long beganNanos) {}
 
-  BackgroundWork(ServerContext environment, CommandExecutor execution, WorkerPool workers) {
-    this.environment = environment;
-    this.execution = execution;
+  BackgroundWork(ServerContext context, CommandExecutor executor, WorkerPool workers) {
+    this.context = context;
+    this.executor = executor;
     this.workers = workers;
   }
 
@@ -54,7 +54,7 @@ public final class BackgroundWork {
             request.queue(),
             request.shardSet(),
             request.redacted(),
-            environment.clock().nanos());
+            context.clock().nanos());
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.setBackgroundThread(thread);
@@ -106,7 +106,7 @@ public final class BackgroundWork {
       request.point(job.command, job.session);
       request.setRetry();
       request.setRedacted(job.redacted);
-      reply = execution.finish(worker, request, job.shards, then);
+      reply = executor.finish(worker, request, job.shards, then);
       more = request.work();
     } finally {
       worker.end();
@@ -114,9 +114,9 @@ public final class BackgroundWork {
     if (reply != null) {
       job.session.setBackgroundThread(null);
       Blocking.release(
-          job.session, reply, worker.effects().takePosition(), worker.takeUnconfirmed());
+          job.session, reply, worker.effects().takePosition(), worker.takePendingReplies());
     }
-    execution.settle(worker);
+    executor.settle(worker);
     return reply == null ? more : null;
   }
 

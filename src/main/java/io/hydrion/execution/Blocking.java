@@ -42,8 +42,8 @@ public final class Blocking {
   /** A wait that takes less memory is counted only by the periodic check of all clients. */
   private static final int UNCOUNTED_MAX = 4096;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Scheduler timers;
   private final Keyspace keyspace;
   private final BlockedClients waiters;
@@ -59,14 +59,14 @@ public final class Blocking {
   private @Nullable WorkerStats refusals;
 
   private @Nullable Future<?> nextCheck;
-  private long nextLookMillis;
+  private long nextCheckMillis;
 
-  Blocking(ServerContext environment, CommandExecutor execution, Scheduler timers) {
-    this.environment = environment;
-    this.execution = execution;
+  Blocking(ServerContext context, CommandExecutor executor, Scheduler timers) {
+    this.context = context;
+    this.executor = executor;
     this.timers = timers;
-    keyspace = environment.keyspace();
-    waiters = environment.waiters();
+    keyspace = context.keyspace();
+    waiters = context.waiters();
   }
 
   /** Blocks the client of a command, whose locks are held. */
@@ -86,7 +86,7 @@ public final class Blocking {
             deadline,
             wait.timeoutReply(),
             order.getAndIncrement());
-    if (waiter.memory() > UNCOUNTED_MAX && environment.clientMemory().isEvictionBehind()) {
+    if (waiter.memory() > UNCOUNTED_MAX && context.clientMemory().isEvictionBehind()) {
       request.worker().out().error(Errors.OUT_OF_MEMORY);
       return;
     }
@@ -94,7 +94,7 @@ public final class Blocking {
     session.setWaiter(waiter);
     waiters.add(waiter);
     if (waiter.memory() > UNCOUNTED_MAX) {
-      environment.clientMemory().update(session);
+      context.clientMemory().update(session);
     }
     if (deadline != Long.MAX_VALUE) {
       scheduleCheck();
@@ -112,12 +112,12 @@ public final class Blocking {
   private void tryAgain(DatabaseKey key) {
     Worker worker = retrying;
     if (worker == null) {
-      worker = new Worker(environment);
+      worker = new Worker(context);
       retrying = worker;
     }
     worker.readClock();
     worker.changes().addReady(key);
-    execution.settle(worker);
+    executor.settle(worker);
   }
 
   /** Schedules the next check of the clock for the earliest deadline, or earlier. */
@@ -130,15 +130,15 @@ public final class Blocking {
     if (first == Long.MAX_VALUE) {
       return;
     }
-    long now = environment.clock().millis();
+    long now = context.clock().millis();
     long soonest = Math.min(first, now + CHECK_MILLIS_MAX);
     if (nextCheck != null) {
-      if (nextLookMillis <= soonest) {
+      if (nextCheckMillis <= soonest) {
         return;
       }
       nextCheck.cancel(false);
     }
-    nextLookMillis = soonest;
+    nextCheckMillis = soonest;
     nextCheck = timers.after(Math.max(1, soonest - now), this::endTimedOut);
   }
 
@@ -148,7 +148,7 @@ public final class Blocking {
       nextCheck = null;
     }
     try {
-      long now = environment.clock().millis();
+      long now = context.clock().millis();
       for (BlockedClient waiter : waiters.timed()) {
         if (waiter.deadlineMillis > now) {
           break;
@@ -196,7 +196,7 @@ public final class Blocking {
 
   private synchronized void countFailure(BlockedClient waiter) {
     if (refusals == null) {
-      refusals = environment.observation().counters().newStats();
+      refusals = context.telemetry().counters().newStats();
     }
     refusals.failed[waiter.command.command().id()]++;
   }
@@ -214,7 +214,7 @@ public final class Blocking {
       return false;
     }
     RespWriter out = new RespWriter();
-    out.setErrorListener(environment.observation().errors()::count);
+    out.setErrorListener(context.telemetry().errors()::count);
     out.setResp3(waiter.session.isResp3());
     reply.accept(out);
     waiter.session.setWaiter(null);
@@ -245,14 +245,14 @@ public final class Blocking {
   public static void release(
       Session session, byte[] reply, long position, @Nullable PendingReplies unconfirmed) {
     reply(session, reply, position, unconfirmed);
-    session.outlet().resume();
+    session.output().resume();
   }
 
   /** Sends a waiting client replies to some of its commands; {@link #release} follows. */
   static void reply(
       Session session, byte[] replies, long position, @Nullable PendingReplies unconfirmed) {
     if (session.replies().takesReplies() && replies.length > 0) {
-      session.outlet().reply(replies, position, unconfirmed);
+      session.output().reply(replies, position, unconfirmed);
     }
   }
 
@@ -287,7 +287,7 @@ public final class Blocking {
       shard.unlock();
     }
     for (BlockedClient waiter : waiting) {
-      byte[] reply = execution.serve(worker, waiter);
+      byte[] reply = executor.serve(worker, waiter);
       if (reply != null) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());

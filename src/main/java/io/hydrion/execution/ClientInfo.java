@@ -24,7 +24,7 @@ public final class ClientInfo {
 
   /** A client's line without its end, as seen by a command. */
   public static String of(Session session, Request request) {
-    Sessions sessions = request.worker().environment().sessions();
+    Sessions sessions = request.worker().context().sessions();
     boolean self = session == request.worker().current();
     long seconds = request.now() / 1000;
     long input = self ? request.worker().inputBytes() : session.buffers().queryBytes;
@@ -33,7 +33,7 @@ public final class ClientInfo {
             ? request.worker().inputFree()
             : Math.max(0, session.buffers().queryCapacity - session.buffers().queryBytes);
     long arguments = self ? argumentBytes(request) : 0;
-    long pending = session.outlet().pendingBytes();
+    long pending = session.output().pendingBytes();
     boolean resizing = sessions.isReplyBufferResizing();
     long peak =
         session.buffers().replyPeak(request.now(), resizing ? sessions.replyPeakResetMs() : -1);
@@ -43,7 +43,7 @@ public final class ClientInfo {
     to.append("id=").append(session.id());
     to.append(" addr=").append(session.address());
     to.append(" laddr=").append(session.localAddress());
-    to.append(" fd=").append(session.outlet().descriptor());
+    to.append(" fd=").append(session.output().descriptor());
     to.append(" name=").append(session.labels().name());
     to.append(" age=").append(Math.max(0, seconds - session.createdMillis() / 1000));
     to.append(" idle=").append(Math.max(0, seconds - session.lastActiveMillis() / 1000));
@@ -61,7 +61,7 @@ public final class ClientInfo {
     to.append(" rbs=").append(bufferSize(peak));
     to.append(" rbp=").append(peak);
     to.append(" obl=").append(self ? request.worker().out().length() : 0);
-    to.append(" oll=").append(session.outlet().pendingPieces());
+    to.append(" oll=").append(session.output().pendingPieces());
     to.append(" omem=").append(pending);
     to.append(" tot-mem=").append(memory);
     to.append(" events=").append(pending > 0 ? "rw" : "r");
@@ -71,7 +71,7 @@ public final class ClientInfo {
     to.append(" resp=").append(session.isResp3() ? 3 : 2);
     to.append(" lib-name=").append(session.labels().libraryName());
     to.append(" lib-ver=").append(session.labels().libraryVersion());
-    to.append(" io-thread=").append(session.outlet().ioThread());
+    to.append(" io-thread=").append(session.output().ioThread());
     return to.toString();
   }
 

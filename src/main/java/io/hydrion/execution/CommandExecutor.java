@@ -72,9 +72,9 @@ public final class CommandExecutor {
     NO_MEMORY
   }
 
-  private final ServerContext environment;
-  private final ServerFlags conditions;
-  private final Telemetry observation;
+  private final ServerContext context;
+  private final ServerFlags serverFlags;
+  private final Telemetry telemetry;
   private final KeyspaceNotifier notifications;
   private final SlabAllocator slabs;
   private final CommandHandler[] handlers;
@@ -87,19 +87,19 @@ public final class CommandExecutor {
   private volatile @Nullable CommandInterceptor guard;
   private volatile @Nullable DirectReclaim reclaim;
 
-  public CommandExecutor(ServerContext environment, Pause pause, Scheduler timers) {
+  public CommandExecutor(ServerContext context, Pause pause, Scheduler timers) {
     this.pause = pause;
-    slabs = environment.keyspace().slabs();
-    localExpiries = new LocalExpiries(environment.keyspace());
-    this.environment = environment;
-    conditions = environment.conditions();
-    observation = environment.observation();
-    notifications = new KeyspaceNotifier(conditions, environment.pubSub());
+    slabs = context.keyspace().slabs();
+    localExpiries = new LocalExpiries(context.keyspace());
+    this.context = context;
+    serverFlags = context.flags();
+    telemetry = context.telemetry();
+    notifications = new KeyspaceNotifier(serverFlags, context.pubSub());
     handlers = new CommandHandler[CommandTable.CAPACITY];
-    blocking = new Blocking(environment, this, timers);
-    workers = new WorkerPool(environment);
-    background = new BackgroundWork(environment, this, workers);
-    longCommands = new LongCommands(environment, this, workers);
+    blocking = new Blocking(context, this, timers);
+    workers = new WorkerPool(context);
+    background = new BackgroundWork(context, this, workers);
+    longCommands = new LongCommands(context, this, workers);
   }
 
   /** Sets the handlers of a command of the table and of its subcommands. */
@@ -150,7 +150,7 @@ public final class CommandExecutor {
   }
 
   /** Sets a check for every command under its locks; null: none. */
-  public void setGuard(@Nullable CommandInterceptor value) {
+  public void setInterceptor(@Nullable CommandInterceptor value) {
     guard = value;
   }
 
@@ -179,7 +179,7 @@ public final class CommandExecutor {
         current != null && request.mayOffload() && current.forward(request, refusal);
     boolean runsAgain = request.session().halt() == Session.Halt.POSTPONED;
     if (isPassedOn && !runsAgain && request.command().has(CommandFlags.LOCKS_QUEUED)) {
-      Transactions.discard(environment, request.session());
+      Transactions.discard(context, request.session());
     }
     return isPassedOn;
   }
@@ -207,7 +207,7 @@ public final class CommandExecutor {
     if (!locks.hold(request.shardOfKey(1))) {
       return Outcome.BUSY;
     }
-    if (conditions.restrictions() != restrictions) {
+    if (serverFlags.restrictions() != restrictions) {
       locks.release();
       return Outcome.CHECK_AGAIN;
     }
@@ -235,7 +235,7 @@ public final class CommandExecutor {
     }
     Outcome outcome;
     try {
-      if (conditions.restrictions() != restrictions) {
+      if (serverFlags.restrictions() != restrictions) {
         return Outcome.CHECK_AGAIN;
       }
       outcome = invoke(worker, request, handlers[request.command().id()], worker.out(), true);
@@ -282,7 +282,7 @@ public final class CommandExecutor {
         direct != null && request.command().has(CommandFlags.DENYOOM) && !worker.isReplaying();
     long lacking = 0;
     for (int failures = 0; ; failures++) {
-      if (direct != null && mayEvict && (lacking > 0 || environment.budget().heapExcess() > 0)) {
+      if (direct != null && mayEvict && (lacking > 0 || context.budget().heapExcess() > 0)) {
         direct.makeRoomNested(worker, lacking);
       }
       worker.timer().calling(request.command());
@@ -330,7 +330,7 @@ public final class CommandExecutor {
       request.setRetry();
       CommandInterceptor current = guard;
       if (current != null && current.isHeld(request)) {
-        long soon = environment.clock().millis() + HELD_MILLIS;
+        long soon = context.clock().millis() + HELD_MILLIS;
         waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
         return null;
       }
@@ -344,7 +344,7 @@ public final class CommandExecutor {
       if (request.waits() || !waiter.done.compareAndSet(false, true)) {
         return null;
       }
-      environment.waiters().remove(waiter);
+      context.waiters().remove(waiter);
       return out.toBytes();
     } finally {
       worker.locks().release();
@@ -370,14 +370,14 @@ public final class CommandExecutor {
   }
 
   /** Runs a command on a thread of its own while only its client waits. */
-  byte[] runAside(Worker worker, Request request) {
+  byte[] offload(Worker worker, Request request) {
     try {
       awaitAllowed(worker, request);
       worker.timer().calling(request.command());
       invoke(worker, request, handlers[request.command().id()], worker.out());
       byte[] reply = Heap.tryBytes(worker.out().length());
       if (reply == null) {
-        request.session().outlet().close(true);
+        request.session().output().close(true);
         return Bytes.EMPTY;
       }
       System.arraycopy(worker.out().bytes(), 0, reply, 0, reply.length);
@@ -503,12 +503,12 @@ public final class CommandExecutor {
         effects.append();
       }
     }
-    if (conditions.isWritableReplica()
+    if (serverFlags.isWritableReplica()
         && worker.stats().dirty != changes
         && !request.session().isPrimary()) {
       localExpiries.note(request);
     }
-    if (conditions.holdsReplies() && !worker.isNested()) {
+    if (serverFlags.holdsReplies() && !worker.isNested()) {
       hold(worker, request, out, written, worker.stats().dirty != changes);
     }
     boolean failed = out.takeErrors();
@@ -537,9 +537,9 @@ public final class CommandExecutor {
       Worker worker, Request request, RespWriter out, long written, boolean isChange) {
     if (out.drained() + out.length() > written
         && (isChange || worker.locks().held() != 0) // it has read a key
-        && conditions.holds(request.session(), isChange)) {
-      long offset = environment.journal().changedOffset();
-      worker.holdReply(out, written, offset, isChange, conditions.needsAll(request.session()));
+        && serverFlags.holds(request.session(), isChange)) {
+      long offset = context.journal().changedOffset();
+      worker.holdReply(out, written, offset, isChange, serverFlags.needsAll(request.session()));
     }
   }
 
@@ -548,16 +548,16 @@ public final class CommandExecutor {
     if (!command.isBrief()) {
       worker.readClock();
     }
-    observation.ran(command, request, request.session(), worker.nowMillis(), elapsedNs);
+    telemetry.ran(command, request, request.session(), worker.nowMillis(), elapsedNs);
     long requestBytes = worker.isNested() ? 0 : request.respLength();
-    observation.carried(
+    telemetry.carried(
         command, request, request.session(), worker.nowMillis(), requestBytes, replyBytes);
     // What a script calls is part of the script's cost.
-    if (observation.hotKeys().isActive() && !worker.isCalledByScript()) {
-      observation.hotKeys().ran(command, request, elapsedNs, request.respLength() + replyBytes);
+    if (telemetry.hotKeys().isActive() && !worker.isCalledByScript()) {
+      telemetry.hotKeys().ran(command, request, elapsedNs, request.respLength() + replyBytes);
     }
     if (!request.isRetry()) {
-      observation.show(worker, command, request, request.session(), request.db().index());
+      telemetry.show(worker, command, request, request.session(), request.db().index());
     }
   }
 
@@ -567,7 +567,7 @@ public final class CommandExecutor {
     if (request.isRetry()) {
       return; // it is already waiting
     }
-    observation.show(worker, request.command(), request, request.session(), request.db().index());
+    telemetry.show(worker, request.command(), request, request.session(), request.db().index());
     Request.Wait wait = request.waitForKeys();
     Request.Work work = request.work();
     if (wait != null) {
@@ -639,7 +639,7 @@ public final class CommandExecutor {
   private void refuse(Request request, String refusal, RespWriter out) {
     if (!forward(request, refusal)) {
       if (request.command().has(CommandFlags.LOCKS_QUEUED)) {
-        Transactions.discard(environment, request.session());
+        Transactions.discard(context, request.session());
       }
       out.error(refusal);
     }

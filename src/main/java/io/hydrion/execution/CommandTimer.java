@@ -20,7 +20,7 @@ final class CommandTimer {
   static final long IN_RUN = -1;
 
   private final Clock clock;
-  private final ServerFlags conditions;
+  private final ServerFlags flags;
   private final WorkerStats stats;
   private final int[] run = new int[RUN_MAX];
   private int runLength;
@@ -29,9 +29,9 @@ final class CommandTimer {
   private long turnNsMax = Long.MAX_VALUE;
   private boolean turnOver;
 
-  CommandTimer(Clock clock, ServerFlags conditions, WorkerStats stats) {
+  CommandTimer(Clock clock, ServerFlags flags, WorkerStats stats) {
     this.clock = clock;
-    this.conditions = conditions;
+    this.flags = flags;
     this.stats = stats;
   }
 
@@ -53,7 +53,7 @@ final class CommandTimer {
   /**
    * Ends a client's turn once its commands have run for this long; by default a turn never ends.
    */
-  void setTurnNsMax(long ns) {
+  void setTimeSliceNanos(long ns) {
     turnNsMax = ns;
   }
 
@@ -62,7 +62,7 @@ final class CommandTimer {
   }
 
   /** Whether the remaining commands have to wait for another turn. */
-  boolean isTurnOver() {
+  boolean isTimeSliceOver() {
     return turnOver;
   }
 
@@ -104,10 +104,7 @@ final class CommandTimer {
    * @return how long it took in ns, or {@link #IN_RUN}
    */
   long called(CommandSpec command, long bytes, long began, boolean isRetry) {
-    if (command.isBrief()
-        && bytes < BRIEF_BYTES_MAX
-        && !conditions.timesEachCommand()
-        && !isRetry) {
+    if (command.isBrief() && bytes < BRIEF_BYTES_MAX && !flags.timesEachCommand() && !isRetry) {
       if (runLength == RUN_MAX) { // inside a transaction
         endRun(clock.nanos(), Long.MAX_VALUE);
       }
@@ -123,9 +120,9 @@ final class CommandTimer {
     lastNanos = now;
     checkTurn(now);
     if (isRetry) {
-      stats.served(command.id(), elapsed, conditions.tracksLatency());
+      stats.served(command.id(), elapsed, flags.tracksLatency());
     } else {
-      stats.called(command.id(), elapsed, 1, conditions.tracksLatency());
+      stats.called(command.id(), elapsed, 1, flags.tracksLatency());
     }
     return elapsed;
   }
@@ -159,7 +156,7 @@ final class CommandTimer {
     long each = Math.min((now - lastNanos) / runLength, eachMaxNs);
     lastNanos = eachMaxNs == Long.MAX_VALUE ? now : lastNanos + each * runLength;
     checkTurn(now);
-    boolean track = conditions.tracksLatency();
+    boolean track = flags.tracksLatency();
     for (int i = 0; i < runLength; ) {
       int command = run[i];
       int from = i;

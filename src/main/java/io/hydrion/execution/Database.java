@@ -46,7 +46,7 @@ public final class Database implements AggregateValue.Owner {
   private final Request request;
   private final Worker worker;
   private final Settings settings;
-  private final ServerFlags conditions;
+  private final ServerFlags flags;
   private final AccessTracker usage;
   private final KeyListeners listeners;
   private final BlockedClients waiters;
@@ -71,13 +71,13 @@ public final class Database implements AggregateValue.Owner {
   Database(Request request, Worker worker) {
     this.request = request;
     this.worker = worker;
-    ServerContext environment = worker.environment();
-    settings = environment.settings();
-    conditions = environment.conditions();
-    usage = environment.usage();
-    listeners = environment.keyListeners();
-    waiters = environment.waiters();
-    keyspace = environment.keyspace();
+    ServerContext context = worker.context();
+    settings = context.settings();
+    flags = context.flags();
+    usage = context.usage();
+    listeners = context.keyListeners();
+    waiters = context.waiters();
+    keyspace = context.keyspace();
   }
 
   /** Switches to another database. */
@@ -146,7 +146,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Looks up a key without side effects, except that an expired key is removed. */
   public boolean peek(Entry entry) {
-    return lookUp(entry, conditions.expiresKeys());
+    return lookUp(entry, flags.expiresKeys());
   }
 
   /** An expired key counts as missing, whether or not it is removed. */
@@ -385,12 +385,12 @@ public final class Database implements AggregateValue.Owner {
     hash = hash == null ? new HashValue(this, partition(entry), entry) : hash;
     hash.open(partition(entry), entry);
     long now = request.ignoresExpiry() ? Long.MIN_VALUE : worker.nowMillis();
-    hash.setNow(now, conditions.expiresKeys(), onExpiredField);
+    hash.setNow(now, flags.expiresKeys(), onExpiredField);
     return hash;
   }
 
   private void fieldExpires(byte[] a, int off, int len) {
-    if (conditions.notifiesFields()) {
+    if (flags.notifiesFields()) {
       expiredNames.add(Bytes.copy(a, off, len));
     }
     worker.effects().deletedField(index, Objects.requireNonNull(hash).entry(), a, off, len);
@@ -554,7 +554,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Names a field that changes, by its argument, for {@link #changedFields}. */
   public void changesField(int argument) {
-    if (conditions.notifiesFields()) {
+    if (flags.notifiesFields()) {
       changedNames.add(request.copy(argument));
     }
   }
@@ -689,7 +689,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void signalChange(Entry entry, String event, List<byte[]> fields) {
-    if (conditions.isObserved()) {
+    if (flags.isObserved()) {
       listeners.keyChanged(index, entry, Change.WRITE);
       noteEvent(entry, event, fields);
     }
@@ -701,7 +701,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void signal(Entry entry, Change change, int eventClass, String event) {
-    if (conditions.isObserved()) {
+    if (flags.isObserved()) {
       listeners.keyChanged(index, entry, change);
       noteEvent(entry, eventClass, event);
     }
@@ -718,7 +718,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void noteEvent(Entry entry, int eventClass, String event) {
-    if ((conditions.notifiedClasses() & eventClass) != 0) {
+    if ((flags.notifiedClasses() & eventClass) != 0) {
       worker
           .changes()
           .add(new PostCommandTasks.Event(eventClass, event, index, entry.copyKey(), List.of()));
@@ -727,7 +727,7 @@ public final class Database implements AggregateValue.Owner {
 
   /** Publishes an event of a hash with the names of its fields. */
   private void noteEvent(Entry entry, String event, List<byte[]> fields) {
-    if ((conditions.notifiedClasses() & KeyspaceEvents.HASH) != 0) {
+    if ((flags.notifiedClasses() & KeyspaceEvents.HASH) != 0) {
       List<byte[]> names = List.copyOf(fields);
       worker
           .changes()

@@ -36,7 +36,7 @@ public final class HeldLocks {
       return true;
     }
     release();
-    if (!keyspace.shard(shard).tryLock() && !locks.lock(1L << shard, patienceNs())) {
+    if (!keyspace.shard(shard).tryLock() && !locks.lock(1L << shard, timeoutNs())) {
       return false;
     }
     single = shard;
@@ -50,7 +50,7 @@ public final class HeldLocks {
    * @return false when another thread has held one, or the right to need more, for too long
    */
   public boolean holdAll(long shards, boolean mayReach) {
-    return lock(shards, mayReach, patienceNs());
+    return lock(shards, mayReach, timeoutNs());
   }
 
   /** Holds exactly these shards, however long that takes. */
@@ -63,16 +63,16 @@ public final class HeldLocks {
     boolean unused = lock(shards, mayReach, Long.MAX_VALUE);
   }
 
-  private boolean lock(long shards, boolean mayReach, long patienceNs) {
+  private boolean lock(long shards, boolean mayReach, long timeoutNs) {
     release();
     // A thread that replaces all data, and replays a log for it, has the right already.
-    if (mayReach && !locks.isReaching()) {
-      if (!locks.beginReaching(patienceNs)) {
+    if (mayReach && !locks.hasUndeclaredAccess()) {
+      if (!locks.beginUndeclaredAccess(timeoutNs)) {
         return false;
       }
       reaches = true;
     }
-    if (!locks.lock(shards, patienceNs)) {
+    if (!locks.lock(shards, timeoutNs)) {
       release();
       return false;
     }
@@ -81,7 +81,7 @@ public final class HeldLocks {
   }
 
   /** How long to wait before clients are told that the server is busy. */
-  private long patienceNs() {
+  private long timeoutNs() {
     long millis = settings.get(BUSY_REPLY_THRESHOLD);
     return millis <= 0 ? Long.MAX_VALUE : TimeUnit.MILLISECONDS.toNanos(millis);
   }
@@ -94,7 +94,7 @@ public final class HeldLocks {
   void holdMore(long shards) {
     long missing = shards & ~held();
     if (missing != 0) {
-      if (!locks.isReaching()) {
+      if (!locks.hasUndeclaredAccess()) {
         throw new IllegalStateException("keys that are not locked");
       }
       locks.reach(missing);
@@ -121,7 +121,7 @@ public final class HeldLocks {
     }
     if (reaches) {
       reaches = false;
-      locks.endReaching();
+      locks.endUndeclaredAccess();
     }
   }
 }

@@ -9,11 +9,11 @@ import java.util.List;
 
 /** Publishes keyspace events, as set by notify-keyspace-events. Thread-safe. */
 final class KeyspaceNotifier {
-  private final ServerFlags conditions;
+  private final ServerFlags flags;
   private final PubSub pubSub;
 
-  KeyspaceNotifier(ServerFlags conditions, PubSub pubSub) {
-    this.conditions = conditions;
+  KeyspaceNotifier(ServerFlags flags, PubSub pubSub) {
+    this.flags = flags;
     this.pubSub = pubSub;
   }
 
@@ -32,7 +32,7 @@ final class KeyspaceNotifier {
   }
 
   private void publish(MessageSender messenger, PostCommandTasks.Event event) {
-    int classes = conditions.notifiedClasses();
+    int classes = flags.notifiedClasses();
     String database = "@" + event.database() + "__:";
     if ((classes & KeyspaceEvents.KEYSPACE) != 0) {
       publish(messenger, join("__keyspace" + database, event.key()), Bytes.of(event.name()));

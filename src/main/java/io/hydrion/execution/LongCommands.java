@@ -37,15 +37,15 @@ public final class LongCommands {
   /** Larger replies are sent by themselves, which saves two copies. */
   private static final int JOINED_MAX = 64 * 1024;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final ExecutorService threads = threads("hydrion-long-", THREADS);
   private final ExecutorService reachingThread = threads("hydrion-reach-", 1);
   private final WorkerPool workers;
 
-  LongCommands(ServerContext environment, CommandExecutor execution, WorkerPool workers) {
-    this.environment = environment;
-    this.execution = execution;
+  LongCommands(ServerContext context, CommandExecutor executor, WorkerPool workers) {
+    this.context = context;
+    this.executor = executor;
     this.workers = workers;
   }
 
@@ -109,7 +109,7 @@ public final class LongCommands {
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     long position = 0;
     PendingReplies unconfirmed = null;
-    long began = environment.clock().nanos();
+    long began = context.clock().nanos();
     for (QueuedCommand command : turn.commands) {
       if (session.isClosing() || threads.isShutdown()) {
         break;
@@ -119,13 +119,14 @@ public final class LongCommands {
         Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
         replies.reset();
         unconfirmed = null;
-        Blocking.reply(session, reply, worker.effects().takePosition(), worker.takeUnconfirmed());
+        Blocking.reply(
+            session, reply, worker.effects().takePosition(), worker.takePendingReplies());
         reply = Bytes.EMPTY;
       }
       position = Math.max(position, worker.effects().takePosition());
-      unconfirmed = PendingReplies.join(unconfirmed, worker.takeUnconfirmed(), replies.size());
+      unconfirmed = PendingReplies.join(unconfirmed, worker.takePendingReplies(), replies.size());
       replies.writeBytes(reply);
-      long now = environment.clock().nanos();
+      long now = context.clock().nanos();
       // Nobody waits for the next command's end to learn of this one's.
       if (now - began > REPLY_DELAY_NS || !worker.changes().isEmpty()) {
         Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
@@ -133,7 +134,7 @@ public final class LongCommands {
         position = 0;
         unconfirmed = null;
         began = now;
-        execution.settle(worker);
+        executor.settle(worker);
       }
     }
     Blocking.release(session, replies.toByteArray(), position, unconfirmed);
@@ -141,12 +142,12 @@ public final class LongCommands {
   }
 
   private byte[] run(Worker worker, Session session, QueuedCommand command) {
-    worker.begin(environment.clock().nanos());
+    worker.begin(context.clock().nanos());
     try {
       worker.out().setResp3(session.isResp3());
       Request request = worker.request();
       request.point(command, session);
-      return execution.runAside(worker, request);
+      return executor.offload(worker, request);
     } finally {
       worker.end();
     }

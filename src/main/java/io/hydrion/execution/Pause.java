@@ -25,7 +25,7 @@ public final class Pause {
 
   private final Clock clock;
   private final Scheduler timers;
-  private final ServerFlags conditions;
+  private final ServerFlags serverFlags;
   private final Set<Session> postponed = new LinkedHashSet<>();
   private volatile Mode mode = Mode.OFF;
   private volatile long untilMillis;
@@ -35,10 +35,10 @@ public final class Pause {
   /** How many calls of {@link #holdWrites} have not been ended. */
   private volatile int holds;
 
-  public Pause(Clock clock, Scheduler timers, ServerFlags conditions) {
+  public Pause(Clock clock, Scheduler timers, ServerFlags serverFlags) {
     this.clock = clock;
     this.timers = timers;
-    this.conditions = conditions;
+    this.serverFlags = serverFlags;
   }
 
   public Mode mode() {
@@ -50,14 +50,14 @@ public final class Pause {
   public synchronized void begin(Mode wanted, long until) {
     untilMillis = mode == Mode.OFF ? until : Math.max(untilMillis, until);
     mode = mode == Mode.ALL ? Mode.ALL : wanted;
-    conditions.restrict(ServerFlags.PAUSED, true);
+    serverFlags.restrict(ServerFlags.PAUSED, true);
     schedule();
   }
 
   /** Postpones writes until {@link #releaseWrites}; CLIENT UNPAUSE does not end this. */
   public synchronized void holdWrites() {
     holds++;
-    conditions.restrict(ServerFlags.PAUSED, true);
+    serverFlags.restrict(ServerFlags.PAUSED, true);
   }
 
   /** Ends one call of {@link #holdWrites}. */
@@ -92,13 +92,13 @@ public final class Pause {
   public synchronized void end() {
     mode = Mode.OFF;
     untilMillis = 0;
-    conditions.restrict(ServerFlags.PAUSED, holds > 0);
+    serverFlags.restrict(ServerFlags.PAUSED, holds > 0);
     if (timer != null) {
       timer.cancel(false);
       timer = null;
     }
     for (Session session : postponed) {
-      session.outlet().resume();
+      session.output().resume();
     }
     postponed.clear();
     notifyAll();
@@ -115,7 +115,7 @@ public final class Pause {
     end();
     return CompletableFuture.allOf(
         resumed.stream()
-            .map(session -> CompletableFuture.runAsync(() -> {}, session.outlet()::execute))
+            .map(session -> CompletableFuture.runAsync(() -> {}, session.output()::execute))
             .toArray(CompletableFuture<?>[]::new));
   }
 
@@ -145,7 +145,7 @@ public final class Pause {
   public synchronized void tryAgain() {
     List<Session> all = List.copyOf(postponed);
     postponed.clear();
-    all.forEach(session -> session.outlet().resume());
+    all.forEach(session -> session.output().resume());
   }
 
   /** Whether commands of these flags are held back. */

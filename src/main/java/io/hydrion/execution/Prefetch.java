@@ -28,7 +28,7 @@ public final class Prefetch {
   private int[] hashes = new int[INITIAL_ARGUMENTS];
   private final int[] touchSlots = new int[KEYS_MAX];
   private final int[] touchHashes = new int[KEYS_MAX];
-  private final long[] touchElements = new long[KEYS_MAX];
+  private final long[] prefetchElements = new long[KEYS_MAX];
   private final int[] elementKeys = new int[KEYS_MAX];
   private final long[] elementHashes = new long[KEYS_MAX];
   private final long[] elementPlaces = new long[KEYS_MAX];
@@ -103,12 +103,12 @@ public final class Prefetch {
       }
     }
     if (keys > 1) {
-      keyspace.prefetch(database, touchSlots, touchHashes, touchElements, keys);
+      keyspace.prefetch(database, touchSlots, touchHashes, prefetchElements, keys);
       keyspace.prefetchElements(
           HashTable::prefetch,
           database,
           touchSlots,
-          touchElements,
+          prefetchElements,
           elementKeys,
           elementHashes,
           elementPlaces,

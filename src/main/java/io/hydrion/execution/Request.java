@@ -218,24 +218,24 @@ public final class Request implements Arguments {
   }
 
   public Settings settings() {
-    return worker.environment().settings();
+    return worker.context().settings();
   }
 
   public Clock clock() {
-    return worker.environment().clock();
+    return worker.context().clock();
   }
 
   public RandomGenerator random() {
-    return worker.environment().random();
+    return worker.context().random();
   }
 
   public Keyspace keyspace() {
-    return worker.environment().keyspace();
+    return worker.context().keyspace();
   }
 
   /** Access statistics of keys. */
   public AccessTracker usage() {
-    return worker.environment().usage();
+    return worker.context().usage();
   }
 
   public Worker worker() {
@@ -270,8 +270,7 @@ public final class Request implements Arguments {
    * from another server.
    */
   boolean ignoresExpiry() {
-    return isReplaying()
-        || (session.isImportSource() && worker.environment().conditions().isImporting());
+    return isReplaying() || (session.isImportSource() && worker.context().flags().isImporting());
   }
 
   /**
@@ -353,7 +352,7 @@ public final class Request implements Arguments {
    * @return how many clients get it
    */
   public int publish(PubSub.Kind kind, byte[] channel, byte[] message) {
-    PubSub pubSub = worker.environment().pubSub();
+    PubSub pubSub = worker.context().pubSub();
     if (!worker.isNested()) {
       return pubSub.publish(worker, kind, channel, message);
     }
@@ -391,7 +390,7 @@ public final class Request implements Arguments {
    */
   public void requireHeadroom() {
     long needed = SlabAllocator.SMALL_MAX + 1L + byteCount();
-    if (!worker.environment().keyspace().slabs().hasRoomFor(needed)) {
+    if (!worker.context().keyspace().slabs().hasRoomFor(needed)) {
       throw new StoreFullException(needed);
     }
   }

@@ -24,7 +24,7 @@ public record ServerContext(
     Keyspace keyspace,
     MemoryBudget budget,
     CommandTable commands,
-    ServerFlags conditions,
+    ServerFlags flags,
     Users users,
     Sessions sessions,
     AccessTracker usage,
@@ -34,4 +34,4 @@ public record ServerContext(
     PubSub pubSub,
     ClientMemory clientMemory,
     Journal journal,
-    Telemetry observation) {}
+    Telemetry telemetry) {}

@@ -36,16 +36,16 @@ public final class Transactions {
       "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC"
           + " call. This command is no longer allowed for the following reason: ";
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Watches watches;
   private final ClientMemory clientMemory;
 
-  public Transactions(ServerContext environment, CommandExecutor execution) {
-    this.environment = environment;
-    this.execution = execution;
-    clientMemory = environment.clientMemory();
-    watches = environment.watches();
+  public Transactions(ServerContext context, CommandExecutor executor) {
+    this.context = context;
+    this.executor = executor;
+    clientMemory = context.clientMemory();
+    watches = context.watches();
   }
 
   /** Starts queueing a client's commands. */
@@ -73,7 +73,7 @@ public final class Transactions {
           Math.max(0, session.buffers().queryCapacity - request.byteCount());
     }
     clientMemory.update(session);
-    if (t.memory() > environment.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
+    if (t.memory() > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that queued too much in a transaction", session.address());
       session.closeAfterReply();
     }
@@ -85,15 +85,15 @@ public final class Transactions {
    * all watched keys, or no lock.
    */
   public void discard(Session session) {
-    discard(environment, session);
+    discard(context, session);
   }
 
-  static void discard(ServerContext environment, Session session) {
+  static void discard(ServerContext context, Session session) {
     if (session.isInTransaction()) {
       session.setTransaction(null);
-      environment.clientMemory().update(session);
+      context.clientMemory().update(session);
     }
-    environment.watches().unwatchAll(session);
+    context.watches().unwatchAll(session);
   }
 
   /** Makes the client watch its command's keys, starting at an argument; their locks are held. */
@@ -114,8 +114,8 @@ public final class Transactions {
 
   /** The shards whose locks EXEC needs. */
   static long shards(Worker worker, Session session, Transaction t) {
-    ServerContext environment = worker.environment();
-    long set = environment.watches().shards(session);
+    ServerContext context = worker.context();
+    long set = context.watches().shards(session);
     if (t.hasFailed() || session.watched().isDirty()) {
       return set;
     }
@@ -123,7 +123,7 @@ public final class Transactions {
     try {
       for (QueuedCommand command : t.commands()) {
         if (command.command().mayWalk()) {
-          return environment.keyspace().allShards();
+          return context.keyspace().allShards();
         }
         request.point(command, session);
         set |= request.shardSet();
@@ -175,7 +175,7 @@ public final class Transactions {
         request.point(command, session);
         Denial denial = Authorization.check(session, request, AclLog.Context.MULTI);
         if (denial == null) {
-          execution.runNested(worker, request, out);
+          executor.runNested(worker, request, out);
         } else {
           out.error(NO_LONGER_ALLOWED + reason(denial));
         }

@@ -21,7 +21,7 @@ public final class Worker implements MessageSender {
   /** How often to call {@link #forgetValues}. A busy worker does it by itself. */
   public static final long FORGET_MILLIS = 1000;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final CommandBatch batch = new CommandBatch();
   private final Prefetch prefetch;
   private final RespWriter out;
@@ -69,42 +69,40 @@ public final class Worker implements MessageSender {
   private LongCommands.@Nullable Turn longTurn;
 
   /** A worker for a thread that runs commands of clients. */
-  public Worker(ServerContext environment) {
-    this(environment, false);
+  public Worker(ServerContext context) {
+    this(context, false);
   }
 
-  private Worker(ServerContext environment, boolean replaying) {
-    this.environment = environment;
+  private Worker(ServerContext context, boolean replaying) {
+    this.context = context;
     this.replaying = replaying;
     out = newWriter();
-    stats = environment.observation().counters().newStats();
-    timer = new CommandTimer(environment.clock(), environment.conditions(), stats);
-    locks = new HeldLocks(environment.keyspace(), environment.settings());
-    effects =
-        new Effects(
-            environment.journal(), environment.settings(), environment.commands(), replaying);
-    prefetch = new Prefetch(environment.commands(), environment.keyspace());
+    stats = context.telemetry().counters().newStats();
+    timer = new CommandTimer(context.clock(), context.flags(), stats);
+    locks = new HeldLocks(context.keyspace(), context.settings());
+    effects = new Effects(context.journal(), context.settings(), context.commands(), replaying);
+    prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
-    nowMillis = environment.clock().millis();
+    nowMillis = context.clock().millis();
   }
 
   /**
    * A worker that replays logged commands: keys do not expire meanwhile, and nothing is logged or
    * published.
    */
-  public static Worker replaying(ServerContext environment) {
-    return new Worker(environment, true);
+  public static Worker replaying(ServerContext context) {
+    return new Worker(context, true);
   }
 
   private RespWriter newWriter() {
     RespWriter writer = new RespWriter();
-    writer.setErrorListener(environment.observation().errors()::count);
+    writer.setErrorListener(context.telemetry().errors()::count);
     return writer;
   }
 
   /** Retires the worker, whose thread has ended; its counts are kept. */
   public void retire() {
-    environment.observation().counters().retire(stats);
+    context.telemetry().counters().retire(stats);
   }
 
   /** Whether logged commands are being replayed. */
@@ -112,8 +110,8 @@ public final class Worker implements MessageSender {
     return replaying;
   }
 
-  public ServerContext environment() {
-    return environment;
+  public ServerContext context() {
+    return context;
   }
 
   public LongCommands.@Nullable Turn longTurn() {
@@ -174,10 +172,10 @@ public final class Worker implements MessageSender {
    * script has been running for so long that the server is busy: it may be waiting for a deadline.
    */
   public long nowMicros() {
-    if (depth == 0 || (environment.conditions().restrictions() & ServerFlags.BUSY) != 0) {
-      return environment.clock().micros();
+    if (depth == 0 || (context.flags().restrictions() & ServerFlags.BUSY) != 0) {
+      return context.clock().micros();
     } else if (nestedMicros == 0) {
-      nestedMicros = environment.clock().micros();
+      nestedMicros = context.clock().micros();
     }
     return nestedMicros;
   }
@@ -185,7 +183,7 @@ public final class Worker implements MessageSender {
   /** Reads the clock; the time stands still during nested commands. */
   public void readClock() {
     if (depth == 0) {
-      nowMillis = environment.clock().millis();
+      nowMillis = context.clock().millis();
     }
   }
 
@@ -261,7 +259,7 @@ public final class Worker implements MessageSender {
 
   public EvictionPool evictionPool() {
     if (evictionPool == null) {
-      evictionPool = new EvictionPool(environment.keyspace(), environment.random().nextLong());
+      evictionPool = new EvictionPool(context.keyspace(), context.random().nextLong());
     }
     return evictionPool;
   }
@@ -269,8 +267,8 @@ public final class Worker implements MessageSender {
   /**
    * Ends a client's turn once its commands have run for this long; by default a turn never ends.
    */
-  public void setTurnNsMax(long ns) {
-    timer.setTurnNsMax(ns);
+  public void setTimeSliceNanos(long ns) {
+    timer.setTimeSliceNanos(ns);
   }
 
   /** Ends the current client's turn: the commands after the running one are left for later. */
@@ -279,13 +277,13 @@ public final class Worker implements MessageSender {
   }
 
   /** When the last turn ended, by the clock's nanoseconds. */
-  public long turnEndedNanos() {
+  public long timeSliceEndedNanos() {
     return timer.lastNanos();
   }
 
   /** Whether the remaining commands have to wait for another turn. */
-  public boolean isTurnOver() {
-    return timer.isTurnOver();
+  public boolean isTimeSliceOver() {
+    return timer.isTimeSliceOver();
   }
 
   /** The client whose commands are running. */
@@ -381,7 +379,7 @@ public final class Worker implements MessageSender {
    * Returns which of the replies in {@link #out} have to wait for replicas, null when none has, and
    * forgets it.
    */
-  public @Nullable PendingReplies takeUnconfirmed() {
+  public @Nullable PendingReplies takePendingReplies() {
     PendingReplies taken = unconfirmed;
     if (taken != null) {
       unconfirmed = null;
@@ -419,7 +417,7 @@ public final class Worker implements MessageSender {
   @Override
   public void deliver(Session to, byte[] bytes, BooleanSupplier wanted) {
     if (to != current) {
-      to.outlet().send(bytes, wanted);
+      to.output().send(bytes, wanted);
     } else if (isNested() || holdsMessages) {
       ownMessages.add(bytes);
     } else {

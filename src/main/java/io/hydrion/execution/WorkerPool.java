@@ -11,17 +11,17 @@ public final class WorkerPool {
   /** More than these are only needed at once when many threads wait for the same keys. */
   private static final int KEPT_MAX = Math.max(8, 2 * Runtime.getRuntime().availableProcessors());
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final BlockingQueue<Worker> idle = new ArrayBlockingQueue<>(KEPT_MAX);
 
-  WorkerPool(ServerContext environment) {
-    this.environment = environment;
+  WorkerPool(ServerContext context) {
+    this.context = context;
   }
 
   /** A worker for the calling thread, until it gives it back. */
   public Worker take() {
     Worker kept = idle.poll();
-    return kept == null ? new Worker(environment) : kept;
+    return kept == null ? new Worker(context) : kept;
   }
 
   public void giveBack(Worker worker) {

@@ -163,11 +163,11 @@ public final class Failover {
 
   /** Waits for commands that began before the pause: their changes are not in the stream yet. */
   private void awaitRunningCommands() {
-    Keyspace keyspace = replication.environment().keyspace();
-    boolean unused = keyspace.locks().beginReaching(Long.MAX_VALUE);
+    Keyspace keyspace = replication.context().keyspace();
+    boolean unused = keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE);
     keyspace.locks().lock(keyspace.allShards());
     keyspace.locks().unlock(keyspace.allShards());
-    keyspace.locks().endReaching();
+    keyspace.locks().endUndeclaredAccess();
   }
 
   /** Called when the replica has taken over, or has refused to. */

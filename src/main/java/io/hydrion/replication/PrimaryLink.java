@@ -68,7 +68,7 @@ public final class PrimaryLink implements Runnable {
   private volatile State state = State.CONNECT;
   private volatile boolean isClosed;
   private volatile Network.@Nullable Link link;
-  private volatile long heardMillis = -1;
+  private volatile long lastContactMillis = -1;
   private volatile long downMillis = -1;
   private volatile long copyBytes;
   private volatile boolean handsOver;
@@ -103,8 +103,8 @@ public final class PrimaryLink implements Runnable {
     this.replication = replication;
     this.host = host;
     this.port = port;
-    settings = replication.environment().settings();
-    clock = replication.environment().clock();
+    settings = replication.context().settings();
+    clock = replication.context().clock();
     thread.setDaemon(true);
   }
 
@@ -130,8 +130,8 @@ public final class PrimaryLink implements Runnable {
   }
 
   /** When the primary last sent something, in ms since the epoch; -1: not on this connection. */
-  public long heardMillis() {
-    return heardMillis;
+  public long lastContactMillis() {
+    return lastContactMillis;
   }
 
   /** When the connection was lost, in ms since the epoch; -1: there was none. */
@@ -203,7 +203,7 @@ public final class PrimaryLink implements Runnable {
         downMillis = clock.millis();
       }
       enter(State.CONNECT);
-      heardMillis = -1;
+      lastContactMillis = -1;
       pause();
     }
   }
@@ -249,7 +249,7 @@ public final class PrimaryLink implements Runnable {
         replication.sessions().remove(primary);
         follower.close();
         if (follower.hasDiverged()) {
-          replication.needCopy();
+          replication.requireFullSync();
         }
       }
     } finally {
@@ -308,7 +308,7 @@ public final class PrimaryLink implements Runnable {
       LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
       try {
         DatasetLoader.Copy copy =
-            replication.loading().loadBeside(transfer.input(), copyBytes, this::receiveNote);
+            replication.loading().loadInBackground(transfer.input(), copyBytes, this::receiveNote);
         stream = transfer.end(copy.rest());
         replication.replaceKeys(follower, copy, answer);
         primary.selectDatabase(copy.database());
@@ -319,7 +319,7 @@ public final class PrimaryLink implements Runnable {
         }
         throw e;
       } finally {
-        replication.environment().keyspace().dropLoaded(); // or what has been replaced
+        replication.context().keyspace().dropLoaded(); // or what has been replaced
         replication.companion().drop();
       }
     } else {
@@ -337,7 +337,7 @@ public final class PrimaryLink implements Runnable {
   private void receive(
       Disk.Input stream, ReplicationApplier follower, ReplicationHandshake to, Network.Link opened)
       throws IOException {
-    heardMillis = clock.millis();
+    lastContactMillis = clock.millis();
     enter(State.CONNECTED);
     opened.setReadTimeout(ACK_MILLIS);
     safeOffset = replication.history().offset();
@@ -360,11 +360,11 @@ public final class PrimaryLink implements Runnable {
       long now = clock.millis();
       if (n > 0) {
         awaitUnpaused(to);
-        heardMillis = clock.millis();
+        lastContactMillis = clock.millis();
         follower.receive(piece, 0, n);
-        notePlace();
+        recordPosition();
         unacknowledgedBytes += n;
-      } else if (now - heardMillis > timeoutMillis()) {
+      } else if (now - lastContactMillis > timeoutMillis()) {
         throw new SocketTimeoutException("MASTER timeout: no data nor PING received...");
       }
     }
@@ -381,12 +381,12 @@ public final class PrimaryLink implements Runnable {
   }
 
   /** Records the current offset, if a whole command has been applied since the last call. */
-  private void notePlace() {
+  private void recordPosition() {
     long offset = replication.history().offset();
     if (offset != notedOffset) {
       notedOffset = offset;
       retryMillis = RETRY_MILLIS_MIN;
-      replication.durability().notePlace();
+      replication.durability().recordPosition();
     }
   }
 
@@ -408,7 +408,7 @@ public final class PrimaryLink implements Runnable {
    * acknowledges to its own clients.
    */
   private long safe(long offset) {
-    AppendLog log = replication.environment().journal().log();
+    AppendLog log = replication.context().journal().log();
     try {
       replication.durability().await(log == null ? 0 : log.appendedPosition());
       safeOffset = offset;
@@ -420,7 +420,7 @@ public final class PrimaryLink implements Runnable {
 
   /** How much of the stream the append log has on disk; -1 without one. */
   private long synced(long offset) {
-    AppendLog log = replication.environment().journal().log();
+    AppendLog log = replication.context().journal().log();
     if (log == null) {
       return -1;
     }

@@ -53,7 +53,7 @@ public final class Replica {
   private volatile long acknowledged;
   private boolean hasAcknowledged; // only used by its connection's thread
   private volatile long synced;
-  private volatile long heardMillis;
+  private volatile long lastContactMillis;
   private volatile long laggingSinceMillis;
   private volatile @Nullable Backlog backlog;
   private volatile @Nullable Position position;
@@ -157,8 +157,8 @@ public final class Replica {
   }
 
   /** When it last acknowledged its offset, in ms since the epoch. */
-  public long heardMillis() {
-    return heardMillis;
+  public long lastContactMillis() {
+    return lastContactMillis;
   }
 
   /** Notes that it has used SYNC, whose clients do not acknowledge anything. */
@@ -170,7 +170,7 @@ public final class Replica {
   boolean isTimedOut(long nowMillis, long timeoutMillis) {
     return isOnline()
         && acknowledges
-        && nowMillis - Math.max(heardMillis, session.lastActiveMillis()) > timeoutMillis;
+        && nowMillis - Math.max(lastContactMillis, session.lastActiveMillis()) > timeoutMillis;
   }
 
   /**
@@ -181,7 +181,7 @@ public final class Replica {
   boolean acknowledge(long offset, long syncedOffset, long nowMillis) {
     acknowledged = Math.max(acknowledged, offset);
     synced = Math.max(synced, syncedOffset);
-    heardMillis = nowMillis;
+    lastContactMillis = nowMillis;
     Backlog from = backlog;
     Position at = position;
     if (from != null && at != null) {
@@ -221,14 +221,14 @@ public final class Replica {
    */
   void begin(long nowMillis, boolean isReady) {
     this.isReady = isReady;
-    heardMillis = nowMillis;
+    lastContactMillis = nowMillis;
     state = State.ONLINE;
   }
 
   /** Closes the connection; it gets nothing that is added to the stream from now on. */
   void disconnect() {
     isDisconnected = true;
-    session.outlet().close(false);
+    session.output().close(false);
   }
 
   /** Releases its position in the stream. */
@@ -240,7 +240,7 @@ public final class Replica {
   /** Stops receiving the stream, but needs what it has not acknowledged until {@link #free}. */
   void leave(long nowMillis) {
     state = State.NEW;
-    heardMillis = nowMillis;
+    lastContactMillis = nowMillis;
     Backlog from = backlog;
     Position at = position;
     if (from != null && at != null) {
@@ -272,7 +272,7 @@ public final class Replica {
   /** Called when there are more bytes. */
   void wake() {
     if (isReady && isOnline() && !isAwake.get() && !isAwake.getAndSet(true)) {
-      session.outlet().execute(this::send);
+      session.output().execute(this::send);
     }
   }
 
@@ -283,20 +283,20 @@ public final class Replica {
     if (!isOnline() || from == null || at == null) {
       return;
     }
-    ClientOutput outlet = session.outlet();
-    for (int sent = 0; sent < PENDING_MAX && outlet.pendingBytes() < PENDING_MAX; ) {
+    ClientOutput output = session.output();
+    for (int sent = 0; sent < PENDING_MAX && output.pendingBytes() < PENDING_MAX; ) {
       int length = from.read(at, piece);
       if (length == 0 || isDisconnected) {
         if (at.isLost()) {
-          outlet.close(false);
+          output.close(false);
         }
         return;
       }
-      outlet.sendCopy(piece, length);
+      output.sendFullSync(piece, length);
       onSent.accept(length);
       sent += length;
     }
-    outlet.whenDrained(this::wake);
+    output.whenDrained(this::wake);
   }
 
   /**

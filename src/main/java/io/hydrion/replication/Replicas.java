@@ -47,9 +47,9 @@ public final class Replicas {
   /** The maximum number of disconnected replicas to wait for. */
   private static final int AWAY_MAX = 100;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Settings settings;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
   private final Journal journal;
   private final SnapshotService snapshots;
   private final ReplicationHistory history;
@@ -87,22 +87,22 @@ public final class Replicas {
   private volatile long neededMillis;
 
   Replicas(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       SnapshotService snapshots,
       ReplicationHistory history) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.snapshots = snapshots;
     this.history = history;
-    settings = environment.settings();
-    journal = environment.journal();
+    settings = context.settings();
+    journal = context.journal();
     neededMillis = now();
     pingedMillis = neededMillis;
     settings.addListener(this::countGood, MIN_REPLICAS_TO_WRITE, MIN_REPLICAS_MAX_LAG);
   }
 
-  void setCompanion(ReplicatedState value) {
+  void setReplicatedState(ReplicatedState value) {
     companion = value;
   }
 
@@ -121,7 +121,7 @@ public final class Replicas {
   }
 
   private long now() {
-    return environment.clock().millis();
+    return context.clock().millis();
   }
 
   /** The replica for a connection that has identified itself as one. */
@@ -166,7 +166,7 @@ public final class Replicas {
     long millisMax = settings.get(REPL_BACKLOG_TTL) * 1000;
     away.forEach(
         (name, replica) -> {
-          boolean isLate = millisMax > 0 && now - replica.heardMillis() > millisMax;
+          boolean isLate = millisMax > 0 && now - replica.lastContactMillis() > millisMax;
           boolean isBack =
               connected.stream().anyMatch(other -> other != replica && name(other).equals(name));
           if ((isLate || isBack || replica.isLost()) && away.remove(name, replica)) {
@@ -244,7 +244,7 @@ public final class Replicas {
     resumed.incrementAndGet();
     replica.session().setPeer(Session.Peer.REPLICA);
     String name = replica.knowsNewIds() ? " " + history.ids().id() : "";
-    replica.session().outlet().send(Bytes.of("+CONTINUE" + name + "\r\n"));
+    replica.session().output().send(Bytes.of("+CONTINUE" + name + "\r\n"));
     begin(replica, true);
     return true;
   }
@@ -273,7 +273,7 @@ public final class Replicas {
       LOG.info("All keys have been sent to replica {}", session.address());
     } catch (IOException e) {
       LOG.warn("Synchronization with replica {} failed: {}", session.address(), e.toString());
-      session.outlet().close(false);
+      session.output().close(false);
     }
     if (!bySession.containsKey(session) && !away.containsValue(replica)) {
       replica.end(); // it may have disconnected before it had a position to give back
@@ -338,7 +338,7 @@ public final class Replicas {
       }
       if (tellsPlace) {
         String line = "+FULLRESYNC " + at.id() + " " + at.offset() + "\r\n";
-        session().outlet().send(Bytes.of(line));
+        session().output().send(Bytes.of(line));
       }
     }
 
@@ -375,7 +375,7 @@ public final class Replicas {
     update();
     replica.wake(); // for data added before the replica was registered
     if (replica.knowsEvents()) {
-      companion.tellEnd();
+      companion.notifyEnd();
     }
   }
 
@@ -436,7 +436,7 @@ public final class Replicas {
    */
   public void await(Session client, BooleanSupplier isReached) {
     client
-        .outlet()
+        .output()
         .execute( // once it is blocked
             () -> {
               waiting.put(client, isReached);
@@ -453,7 +453,7 @@ public final class Replicas {
             waiting.remove(client, wanted);
           } else if (wanted.getAsBoolean()) {
             waiting.remove(client, wanted);
-            execution.blocking().timeOut(client);
+            executor.blocking().timeOut(client);
           }
         });
   }
@@ -573,15 +573,15 @@ public final class Replicas {
     if (replica.state() == Replica.State.WAITING) {
       replica
           .session()
-          .outlet()
+          .output()
           .send(PAUSE, () -> replica.state() == Replica.State.WAITING); // else it is in the copy
     } else if (replica.isTimedOut(now, settings.get(REPL_TIMEOUT) * 1000)) {
       LOG.warn("Disconnecting timedout replica: {}", replica.session().address());
-      replica.session().outlet().close(false);
+      replica.session().output().close(false);
     } else if (settings.get(REPL_LOG_RETENTION) == 0
         && replica.lags(limit.softBytes(), limit.softSeconds(), now)) {
       LOG.warn("Replica {} is too far behind", replica.session().address());
-      replica.session().outlet().close(false);
+      replica.session().output().close(false);
     }
   }
 
@@ -591,7 +591,7 @@ public final class Replicas {
     long lagSecondsMax = settings.get(MIN_REPLICAS_MAX_LAG);
     int good = 0;
     for (Replica replica : online) {
-      good += (now - replica.heardMillis()) / 1000 <= lagSecondsMax ? 1 : 0;
+      good += (now - replica.lastContactMillis()) / 1000 <= lagSecondsMax ? 1 : 0;
     }
     return good;
   }
@@ -605,6 +605,6 @@ public final class Replicas {
   void countGood() {
     long wanted = settings.get(MIN_REPLICAS_TO_WRITE);
     boolean isWanted = wanted > 0 && settings.get(MIN_REPLICAS_MAX_LAG) > 0 && history.isOwn();
-    environment.conditions().restrict(ServerFlags.LACKS_REPLICAS, isWanted && good() < wanted);
+    context.flags().restrict(ServerFlags.LACKS_REPLICAS, isWanted && good() < wanted);
   }
 }

@@ -20,7 +20,7 @@ public interface ReplicatedState {
         public void write(Notes copy) {}
 
         @Override
-        public void tellEnd() {}
+        public void notifyEnd() {}
 
         @Override
         public void receive(String name, byte[] a, int off, int len) {}
@@ -41,7 +41,7 @@ public interface ReplicatedState {
    * Announces the end position, so that a replica with missing data requests a full copy. Does not
    * block.
    */
-  void tellEnd();
+  void notifyEnd();
 
   /**
    * Accepts a note from an incoming full copy, if {@link #write} produced it.

@@ -36,9 +36,9 @@ public final class Replication implements AutoCloseable {
 
   private static final long CHECK_MILLIS = 1000;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Settings settings;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
   private final Transactions transactions;
   private final DatasetLoader loading;
   private final AppendLogService durability;
@@ -64,8 +64,8 @@ public final class Replication implements AutoCloseable {
    * @param newId generates random replication ids, see {@link ReplicationHistory.Ids}
    */
   public Replication(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Transactions transactions,
       DatasetLoader loading,
       AppendLogService durability,
@@ -76,28 +76,28 @@ public final class Replication implements AutoCloseable {
       Supplier<Network> network,
       Disk disk,
       Supplier<String> newId) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.transactions = transactions;
     this.loading = loading;
     this.durability = durability;
     this.sessions = sessions;
     this.network = network;
     this.disk = disk;
-    settings = environment.settings();
+    settings = context.settings();
     history =
         new ReplicationHistory(
-            environment.journal(),
+            context.journal(),
             settings,
             newId,
             this::wakeReplicas,
             () -> new BacklogSpill(disk, () -> settings.resolve("temp-backlog-" + newId.get())));
-    replicas = new Replicas(environment, execution, snapshots, history);
-    confirmations = new ReplicaAckTracker(settings, environment.clock(), timers, replicas);
+    replicas = new Replicas(context, executor, snapshots, history);
+    confirmations = new ReplicaAckTracker(settings, context.clock(), timers, replicas);
     replicas.onAcknowledged(confirmations::check);
     snapshots.setPlace(this::place);
     durability.onEnd(() -> history.save(backlogFile()));
-    failover = new Failover(this, replicas, pause, environment.clock());
+    failover = new Failover(this, replicas, pause, context.clock());
     timers.every(CHECK_MILLIS, this::check);
     settings.addListener(this::updateConditions, REPLICA_READ_ONLY, REPLICA_SERVE_STALE_DATA);
   }
@@ -105,17 +105,17 @@ public final class Replication implements AutoCloseable {
   // ---- the parts
 
   /** Sets what is replicated besides the keys. */
-  public void setCompanion(ReplicatedState value) {
+  public void setReplicatedState(ReplicatedState value) {
     companion = value;
-    replicas.setCompanion(value);
+    replicas.setReplicatedState(value);
   }
 
   ReplicatedState companion() {
     return companion;
   }
 
-  ServerContext environment() {
-    return environment;
+  ServerContext context() {
+    return context;
   }
 
   DatasetLoader loading() {
@@ -135,7 +135,7 @@ public final class Replication implements AutoCloseable {
   }
 
   ReplicationApplier newFollower(Session session) {
-    return new ReplicationApplier(environment, execution, transactions, session, true);
+    return new ReplicationApplier(context, executor, transactions, session, true);
   }
 
   /** The replication stream that produced this server's dataset. */
@@ -185,10 +185,9 @@ public final class Replication implements AutoCloseable {
   /** Where a snapshot of this moment belongs in the stream. */
   private RdbFileWriter.Replication place() {
     PrimaryLink current = link;
-    long offset =
-        environment.journal().takenOffset(); // first: the stream may select another database
-    int database = current == null ? environment.journal().database() : current.database();
-    environment.journal().selectAgain(); // tools skip the snapshot, and the database that it names
+    long offset = context.journal().takenOffset(); // first: the stream may select another database
+    int database = current == null ? context.journal().database() : current.database();
+    context.journal().selectAgain(); // tools skip the snapshot, and the database that it names
     return history.isKept()
         ? new RdbFileWriter.Replication(database, history.ids().id(), offset)
         : RdbFileWriter.Replication.NONE;
@@ -256,12 +255,12 @@ public final class Replication implements AutoCloseable {
     if (old != null) {
       old.close();
     }
-    int database = old == null ? environment.journal().database() : old.database();
+    int database = old == null ? context.journal().database() : old.database();
     PrimaryLink next = new PrimaryLink(this, host, port, database, handsOver);
     link = next;
     settings.update(REPLICAOF, host + " " + port);
     updateConditions();
-    sessions.all().forEach(session -> execution.blocking().refuse(session, UNBLOCKED));
+    sessions.all().forEach(session -> executor.blocking().refuse(session, UNBLOCKED));
     confirmations.refuseAll();
     next.start();
     LOG.info("REPLICAOF {}:{} enabled", host, port);
@@ -301,13 +300,13 @@ public final class Replication implements AutoCloseable {
   void updateConditions() {
     synchronized (conditionsLock) {
       PrimaryLink current = link;
-      ServerFlags conditions = environment.conditions();
+      ServerFlags flags = context.flags();
       // At startup the link comes last, but no key may expire or change before.
       boolean isReplica = current != null || !settings.get(REPLICAOF).isEmpty();
       onRole.accept(isReplica);
-      conditions.restrict(ServerFlags.REPLICA, isReplica);
-      conditions.restrict(ServerFlags.READ_ONLY, isReplica && settings.get(REPLICA_READ_ONLY));
-      conditions.restrict(
+      flags.restrict(ServerFlags.REPLICA, isReplica);
+      flags.restrict(ServerFlags.READ_ONLY, isReplica && settings.get(REPLICA_READ_ONLY));
+      flags.restrict(
           ServerFlags.STALE,
           isReplica
               && (current == null || !current.isUp())
@@ -317,17 +316,17 @@ public final class Replication implements AutoCloseable {
 
   /** Whether writes are refused because of min-replicas-to-write. */
   public boolean lacksReplicas() {
-    return (environment.conditions().restrictions() & ServerFlags.LACKS_REPLICAS) != 0;
+    return (context.flags().restrictions() & ServerFlags.LACKS_REPLICAS) != 0;
   }
 
   /** Whether reads are refused because of replica-serve-stale-data. */
   public boolean isStale() {
-    return (environment.conditions().restrictions() & ServerFlags.STALE) != 0;
+    return (context.flags().restrictions() & ServerFlags.STALE) != 0;
   }
 
   /** Whether the keys must not change for now, as CLIENT PAUSE demands. */
   boolean isPaused() {
-    return (environment.conditions().restrictions() & ServerFlags.PAUSED) != 0;
+    return (context.flags().restrictions() & ServerFlags.PAUSED) != 0;
   }
 
   /** Schedules an acknowledgement, if the request came from the primary. */
@@ -348,7 +347,7 @@ public final class Replication implements AutoCloseable {
   }
 
   /** Abandons the stream, forcing a full sync from the primary. */
-  public void needCopy() {
+  public void requireFullSync() {
     history.rename();
   }
 
@@ -357,10 +356,10 @@ public final class Replication implements AutoCloseable {
    * key drops its outdated ones for the next attempt; other data is never given up unasked.
    */
   void makeRoomForCopy(ReplicationApplier follower) throws IOException {
-    if (environment.keyspace().isEmpty()) {
+    if (context.keyspace().isEmpty()) {
       return;
     }
-    Settings limits = environment.settings();
+    Settings limits = context.settings();
     if (limits.get(MAXMEMORY) == 0 || !limits.get(MAXMEMORY_POLICY).allKeys()) {
       LOG.warn(
           "There is no room for the primary's data beside this replica's. Add memory, or start the"
@@ -368,7 +367,7 @@ public final class Replication implements AutoCloseable {
       return;
     }
     LOG.warn("There is no room for the primary's keys beside this replica's, which are evicted.");
-    environment.keyspace().dropLoaded();
+    context.keyspace().dropLoaded();
     replicas.disconnect();
     durability.replaceKeys(() -> follower.replaceKeys(history::forget));
   }

@@ -48,7 +48,7 @@ final class ReplicationHandshake {
   ReplicationHandshake(RespClient client, Replication replication) {
     this.client = client;
     this.replication = replication;
-    settings = replication.environment().settings();
+    settings = replication.context().settings();
   }
 
   /**

@@ -30,8 +30,8 @@ final class CommandCaller {
 
   private static final int KEPT_MAX = 64 * 1024;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final LuaState lua;
   private final RespToLua replies;
   private final RespWriter out = new RespWriter();
@@ -47,12 +47,12 @@ final class CommandCaller {
   private @Nullable Request request;
   private @Nullable ScriptRun run;
 
-  CommandCaller(ServerContext environment, CommandExecutor execution, LuaState lua) {
-    this.environment = environment;
-    this.execution = execution;
+  CommandCaller(ServerContext context, CommandExecutor executor, LuaState lua) {
+    this.context = context;
+    this.executor = executor;
     this.lua = lua;
     replies = new RespToLua(lua);
-    out.setErrorListener(environment.observation().errors()::count);
+    out.setErrorListener(context.telemetry().errors()::count);
   }
 
   /** Lets a script call commands, until {@link #end}. */
@@ -117,37 +117,37 @@ final class CommandCaller {
       return wrong;
     }
     Worker w = worker;
-    Request q = request;
+    Request running = request;
     ScriptRun current = run;
-    assert w != null && q != null && current != null;
-    CommandSpec command = resolve(q, args.length);
-    String refusal = refuse(current, q, command, args.length);
+    assert w != null && running != null && current != null;
+    CommandSpec command = resolve(running, args.length);
+    String refusal = refuse(current, running, command, args.length);
     if (refusal != null) {
-      environment.observation().errors().count(refusal);
+      context.telemetry().errors().count(refusal);
       if (command != null) {
         w.stats().rejected[command.id()]++;
       }
       return ScriptErrors.counted(lua, refusal);
     }
-    current.hasWritten |= q.command().has(CommandFlags.WRITE);
+    current.hasWritten |= running.command().has(CommandFlags.WRITE);
     out.clear();
-    execution.runNested(w, q, out);
+    executor.runNested(w, running, out);
     return replies.read(out.bytes(), out.length());
   }
 
   /** Whether the client's user may run a command; null when there is no such command. */
   @Nullable Boolean isAllowed(@Nullable Object[] args) {
-    Request q = request;
+    Request running = request;
     ScriptRun current = run;
-    assert q != null && current != null;
-    CommandSpec command = resolve(q, args.length);
+    assert running != null && current != null;
+    CommandSpec command = resolve(running, args.length);
     User user = current.session.account();
-    return command == null ? null : user == null || user.check(command, q) == null;
+    return command == null ? null : user == null || user.check(command, running) == null;
   }
 
   /** Points the request at the arguments, and finds the command that they call. */
   private @Nullable CommandSpec resolve(Request request, int argc) {
-    CommandSpec row = environment.commands().find(bytes, offsets[0], lengths[0]);
+    CommandSpec row = context.commands().find(bytes, offsets[0], lengths[0]);
     if (row == null) {
       return null;
     }
@@ -162,12 +162,11 @@ final class CommandCaller {
       return "ERR Unknown Redis command called from script";
     } else if (!command.accepts(argc)) {
       return "ERR Wrong number of args calling Redis command from script";
-    } else if (command.has(CommandFlags.NOSCRIPT)
-        && !environment.conditions().letsScriptsCallAll()) {
+    } else if (command.has(CommandFlags.NOSCRIPT) && !context.flags().letsScriptsCallAll()) {
       return "ERR This Redis command is not allowed from script";
     }
-    ServerFlags conditions = environment.conditions();
-    if ((conditions.restrictions() & ServerFlags.STALE) != 0 && !command.has(CommandFlags.STALE)) {
+    ServerFlags flags = context.flags();
+    if ((flags.restrictions() & ServerFlags.STALE) != 0 && !command.has(CommandFlags.STALE)) {
       return "ERR Can not execute the command on a stale replica";
     }
     Denial denial = Authorization.check(current.session, request, AclLog.Context.LUA);
@@ -181,10 +180,10 @@ final class CommandCaller {
     } else if (request.isReplaying() || current.session.isPrimary()) {
       return null; // the script has already run elsewhere
     }
-    if ((conditions.restrictions() & ServerFlags.LACKS_REPLICAS) != 0) {
+    if ((flags.restrictions() & ServerFlags.LACKS_REPLICAS) != 0) {
       return Errors.NO_REPLICAS;
     }
-    String error = conditions.writeError();
+    String error = flags.writeError();
     return error == null && current.lacksMemory && command.has(CommandFlags.DENYOOM)
         ? Errors.OUT_OF_MEMORY
         : error;

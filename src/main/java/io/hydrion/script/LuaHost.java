@@ -26,9 +26,9 @@ final class LuaHost {
   private final CommandCaller caller;
   private long preparedBytes;
 
-  LuaHost(ServerContext environment, CommandExecutor execution, Rand48 random, LuaMemory memory) {
-    lua = Sandbox.open(environment.settings(), environment.clock(), random, memory);
-    caller = new CommandCaller(environment, execution, lua);
+  LuaHost(ServerContext context, CommandExecutor executor, Rand48 random, LuaMemory memory) {
+    lua = Sandbox.open(context.settings(), context.clock(), random, memory);
+    caller = new CommandCaller(context, executor, lua);
     RedisLibrary.install(lua, caller);
   }
 

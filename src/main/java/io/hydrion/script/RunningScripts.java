@@ -37,15 +37,15 @@ final class RunningScripts {
   /** How long shutdown waits for scripts that have performed writes. */
   private static final long CLOSE_MS = 1000;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Scheduler timers;
   private final Set<ScriptRun> running = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean isWatched = new AtomicBoolean();
   private volatile @Nullable ScriptRun slow;
   private volatile boolean isClosed;
 
-  RunningScripts(ServerContext environment, Scheduler timers) {
-    this.environment = environment;
+  RunningScripts(ServerContext context, Scheduler timers) {
+    this.context = context;
     this.timers = timers;
   }
 
@@ -96,7 +96,7 @@ final class RunningScripts {
 
   /** Starts or stops refusing other commands, depending on whether a script has run too long. */
   private synchronized void findSlow() {
-    long thresholdMs = environment.settings().get(BUSY_REPLY_THRESHOLD);
+    long thresholdMs = context.settings().get(BUSY_REPLY_THRESHOLD);
     ScriptRun oldest = oldest();
     boolean isSlow = oldest != null && thresholdMs > 0 && millis(oldest) >= thresholdMs;
     ScriptRun found = isSlow ? oldest : null;
@@ -112,8 +112,8 @@ final class RunningScripts {
           found.name);
     }
     slow = found;
-    ServerFlags conditions = environment.conditions();
-    conditions.setBusy(busyError());
+    ServerFlags flags = context.flags();
+    flags.setBusy(busyError());
   }
 
   /** The error for commands that are refused because of a slow script; null when none is slow. */
@@ -123,7 +123,7 @@ final class RunningScripts {
   }
 
   long millis(ScriptRun run) {
-    return TimeUnit.NANOSECONDS.toMillis(environment.clock().nanos() - run.beganNanos);
+    return TimeUnit.NANOSECONDS.toMillis(context.clock().nanos() - run.beganNanos);
   }
 
   /** The longest-running script, or null if none is running. */

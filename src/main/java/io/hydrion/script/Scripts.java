@@ -36,9 +36,9 @@ public final class Scripts {
   static final String NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";
   private static final int SHA_LENGTH = 40;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final LuaMemory memory;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
   private final Eviction eviction;
   private final ScriptCache cache;
   private final RunningScripts running;
@@ -47,16 +47,16 @@ public final class Scripts {
   private volatile Deque<LuaHost> idle = new ConcurrentLinkedDeque<>();
 
   public Scripts(
-      ServerContext environment, CommandExecutor execution, Eviction eviction, Scheduler timers) {
-    this.environment = environment;
-    memory = new LuaMemory(() -> environment.budget().allowance(Part.LUA));
-    this.execution = execution;
+      ServerContext context, CommandExecutor executor, Eviction eviction, Scheduler timers) {
+    this.context = context;
+    memory = new LuaMemory(() -> context.budget().allowance(Part.LUA));
+    this.executor = executor;
     this.eviction = eviction;
-    cache = new ScriptCache(environment.commands());
-    running = new RunningScripts(environment, timers);
+    cache = new ScriptCache(context.commands());
+    running = new RunningScripts(context, timers);
     functions = new Functions(this, timers);
-    environment.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
-    environment.budget().register(Part.LUA, () -> memory.claimed() + functions.keptBytes());
+    context.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());
+    context.budget().register(Part.LUA, () -> memory.claimed() + functions.keptBytes());
   }
 
   /** The functions that FCALL runs. */
@@ -70,7 +70,7 @@ public final class Scripts {
 
   /** Creates a Lua state that is bound to the server. */
   LuaHost newHost() {
-    return new LuaHost(environment, execution, random, memory);
+    return new LuaHost(context, executor, random, memory);
   }
 
   // ---- EVAL
@@ -167,7 +167,7 @@ public final class Scripts {
 
   /** Sends a call to MONITOR clients, ahead of the script's commands. */
   void show(Request request) {
-    Monitors monitors = environment.observation().monitors();
+    Monitors monitors = context.telemetry().monitors();
     if (!monitors.isEmpty()) {
       monitors.feed(request.worker(), request, request.session(), request.db().index());
     }
@@ -206,20 +206,20 @@ public final class Scripts {
       Request request, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
     if (flags != null
         && flags.contains(ScriptFlag.NO_CLUSTER)
-        && environment.settings().get(CLUSTER_ENABLED)) {
+        && context.settings().get(CLUSTER_ENABLED)) {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
       return false;
     }
     if (flags == null
         && !request.isReplaying()
-        && (environment.conditions().restrictions() & ServerFlags.STALE) != 0) {
+        && (context.flags().restrictions() & ServerFlags.STALE) != 0) {
       out.error(Errors.STALE);
       return false;
     }
     if (flags == null || flags.contains(ScriptFlag.NO_WRITES) || request.isReplaying()) {
       return true;
     }
-    String error = environment.conditions().writeError();
+    String error = context.flags().writeError();
     if (error == null && isReadOnly) {
       error = "ERR Can not execute a script with write flag using *_ro command.";
     } else if (error == null && !flags.contains(ScriptFlag.ALLOW_OOM) && !eviction.admitsWrites()) {

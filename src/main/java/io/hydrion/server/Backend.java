@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param unavailable the error reply that says why clients cannot be served now; null if they can
  */
 public record Backend(
-    ServerContext environment,
+    ServerContext context,
     AdmissionControl admission,
     Dispatcher dispatcher,
     ClientLifecycle clients,
@@ -30,11 +30,11 @@ public record Backend(
     Supplier<@Nullable String> unavailable,
     long startMillis) {
   public Settings settings() {
-    return environment.settings();
+    return context.settings();
   }
 
   /** A worker for a thread that runs commands. */
   public Worker newWorker() {
-    return new Worker(environment);
+    return new Worker(context);
   }
 }

@@ -109,15 +109,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     durability = backend.durability();
     session =
         new Session(
-            backend.environment().sessions().nextId(),
+            backend.context().sessions().nextId(),
             this,
             address,
             localAddress,
             isLocal,
             false,
-            backend.environment().clock().millis());
+            backend.context().clock().millis());
     session.setAuthenticated(true);
-    backend.environment().sessions().add(session);
+    backend.context().sessions().add(session);
   }
 
   /** Closes the client when the replies to one call are longer than this; unlimited by default. */
@@ -182,15 +182,16 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     out.setSink(
         repliesMax == 0
             ? null
-            : (bytes, length) -> take(call, bytes, length, worker.takeUnconfirmed()));
+            : (bytes, length) -> take(call, bytes, length, worker.takePendingReplies()));
     byte[] request = call.request;
     call.at = backend.dispatcher().process(session, worker, request, call.at, call.length);
     call.position = Math.max(call.position, worker.effects().takePosition());
-    take(call, out.bytes(), out.length(), worker.takeUnconfirmed());
+    take(call, out.bytes(), out.length(), worker.takePendingReplies());
     out.clear();
     isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
-    boolean isTurnOver = worker.isTurnOver() && call.at < call.length && !session.isClosing();
-    return !isHalted && !isTurnOver;
+    boolean isTimeSliceOver =
+        worker.isTimeSliceOver() && call.at < call.length && !session.isClosing();
+    return !isHalted && !isTimeSliceOver;
   }
 
   /** Takes replies to a call. */
@@ -211,7 +212,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       }
       if (length > UNCOUNTED_MAX) {
         repliesBytes = replies.size() + length;
-        backend.environment().clientMemory().update(session);
+        backend.context().clientMemory().update(session);
       }
     }
     replies.write(bytes, 0, length);

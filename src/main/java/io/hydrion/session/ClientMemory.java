@@ -139,7 +139,7 @@ public final class ClientMemory {
         session.buffers().queryCapacity
             + session.queuedBytes()
             + session.namesBytes()
-            + session.outlet().pendingBytes();
+            + session.output().pendingBytes();
     long old = session.heldBytes.get();
     while (old != bytes && old != GONE) {
       if (session.heldBytes.compareAndSet(old, bytes)) {
@@ -213,7 +213,7 @@ public final class ClientMemory {
       }
       forget(session);
       evicted.incrementAndGet();
-      session.outlet().close(false);
+      session.output().close(false);
     }
   }
 }

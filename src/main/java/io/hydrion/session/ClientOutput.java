@@ -26,7 +26,7 @@ public interface ClientOutput {
   void send(byte[] bytes);
 
   /** Sends the first bytes of an array that the caller will reuse. */
-  default void sendCopy(byte[] bytes, int length) {
+  default void sendFullSync(byte[] bytes, int length) {
     send(Arrays.copyOf(bytes, length));
   }
 

@@ -148,7 +148,7 @@ public final class PubSub {
   }
 
   /** Ends all subscriptions to a shard channel that has moved to another server, and says so. */
-  public void endShardChannel(byte[] name) {
+  public void unsubscribeShardChannel(byte[] name) {
     Map<Session, Subscription> sessions = shardChannels.get(new ByteKey(name));
     if (sessions == null) {
       return;
@@ -157,7 +157,7 @@ public final class PubSub {
       RespWriter out = new RespWriter();
       out.setResp3(session.isResp3());
       unsubscribe(session, Kind.SHARD_CHANNEL, name, out);
-      session.outlet().send(out.toBytes());
+      session.output().send(out.toBytes());
     }
   }
 

@@ -58,7 +58,7 @@ public final class Session {
   }
 
   private final long id;
-  private final ClientOutput outlet;
+  private final ClientOutput output;
   private final RespDecoder decoder = new RespDecoder();
   private final ClusterState cluster = new ClusterState();
   private final ReplyControl replies = new ReplyControl(this);
@@ -112,14 +112,14 @@ public final class Session {
    */
   public Session(
       long id,
-      ClientOutput outlet,
+      ClientOutput output,
       String address,
       String localAddress,
       boolean local,
       boolean unixSocket,
       long nowMillis) {
     this.id = id;
-    this.outlet = outlet;
+    this.output = output;
     this.address = address;
     this.localAddress = localAddress;
     this.local = local;
@@ -156,8 +156,8 @@ public final class Session {
     return id;
   }
 
-  public ClientOutput outlet() {
-    return outlet;
+  public ClientOutput output() {
+    return output;
   }
 
   /** The decoder of the client's bytes. */
@@ -223,7 +223,7 @@ public final class Session {
   public void login(User user) {
     account = user;
     setAuthenticated(true);
-    updateRights();
+    updatePermissions();
   }
 
   /** Gives this session of a script the user of the client that runs the script. */
@@ -237,11 +237,11 @@ public final class Session {
   public void logout(User defaultUser) {
     account = defaultUser;
     setAuthenticated(false);
-    updateRights();
+    updatePermissions();
   }
 
   /** Applies the current rights of the client's user. Any thread may call it. */
-  public synchronized void updateRights() {
+  public synchronized void updatePermissions() {
     User current = account;
     restrict(LIMITED, current != null && current.isLimited());
   }

@@ -24,7 +24,7 @@ final class KeyIndex {
    * The hash is in the element, so growing needs no look at a record, and a probe looks at a record
    * only when all 32 bits agree. An element is never 0, since no record has address 0. Removal
    * moves later elements of the same run back (Knuth, volume 3, section 6.4, algorithm R), so there
-   * are no marks of what was removed.
+   * are no tombstones.
    */
   private static final int LOG_MIN = 2;
   private static final int LOG_MAX = 26;

@@ -105,14 +105,14 @@ public final class Keyspace {
   }
 
   /** Reserves a number for a snapshot; -1 when {@value #SNAPSHOTS_MAX} are in use. */
-  public int takeSnapshotNumber() {
+  public int acquireSnapshotNumber() {
     int taken = snapshots.getAndUpdate(bits -> bits | Integer.lowestOneBit(~bits & ALL_SNAPSHOTS));
     int free = Integer.lowestOneBit(~taken & ALL_SNAPSHOTS);
     return free == 0 ? -1 : Integer.numberOfTrailingZeros(free);
   }
 
   /** Releases the number of a snapshot that has ended in all shards. */
-  public void giveBackSnapshotNumber(int snapshot) {
+  public void releaseSnapshotNumber(int snapshot) {
     snapshots.getAndUpdate(bits -> bits & ~(1 << snapshot));
   }
 
@@ -288,7 +288,7 @@ public final class Keyspace {
     }
     for (int i = 0; i < count; i++) {
       Partition partition = shardOfSlot(slots[i]).partition(database);
-      elements[i] = partition == null ? 0 : partition.touchHome((int) elements[i]);
+      elements[i] = partition == null ? 0 : partition.prefetchBucket((int) elements[i]);
     }
     int sum = 0;
     for (int i = 0; i < count; i++) {
@@ -296,10 +296,10 @@ public final class Keyspace {
       long element = elements[i];
       if (partition != null && element != 0) {
         if ((int) (element >>> 32) != hashes[i]) {
-          element = partition.touchIndex(slots[i], hashes[i]);
+          element = partition.prefetchIndex(slots[i], hashes[i]);
           elements[i] = element;
         }
-        sum += partition.touchRecord(element);
+        sum += partition.prefetchRecord(element);
       }
     }
     touched[0] = sum;
@@ -332,7 +332,7 @@ public final class Keyspace {
         }
         Partition partition = shardOfSlot(slots[keys[from]]).partition(database);
         if (partition != null && element != 0) {
-          sum += partition.touchElements(prefetcher, element, elementHashes, from, to, places);
+          sum += partition.prefetchElements(prefetcher, element, elementHashes, from, to, places);
         }
       }
     } catch (IndexOutOfBoundsException changing) { // lookups then wait, as without prefetching

@@ -277,19 +277,19 @@ public final class Partition {
   }
 
   /** The index element at such an address; 0 when there is none. */
-  long touchHome(int address) {
+  long prefetchBucket(int address) {
     byte[] chunk = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
     return chunk == null || at + 8 > chunk.length ? 0 : Bytes.getLong(chunk, at);
   }
 
   /** The index element that the lookup of a key will probably find. */
-  long touchIndex(int slot, int hash) {
+  long prefetchIndex(int slot, int hash) {
     return keys.peek(slot & slotMask, hash);
   }
 
-  /** Continues after {@link #touchIndex}: reads the first two cache lines of a record. */
-  int touchRecord(long element) {
+  /** Continues after {@link #prefetchIndex}: reads the first two cache lines of a record. */
+  int prefetchRecord(long element) {
     byte[] chunk = arena.chunkOrNull(KeyIndex.address(element));
     int at = arena.offsetOrAny(KeyIndex.address(element));
     return chunk == null || at >= chunk.length
@@ -298,12 +298,12 @@ public final class Partition {
   }
 
   /**
-   * Continues after {@link #touchIndex}: reads what lookups of elements will read in the hash table
-   * of the record's value, if it has one.
+   * Continues after {@link #prefetchIndex}: reads what lookups of elements will read in the hash
+   * table of the record's value, if it has one.
    *
    * @throws IndexOutOfBoundsException when a concurrent change interferes
    */
-  int touchElements(
+  int prefetchElements(
       Keyspace.ElementPrefetcher prefetcher,
       long element,
       long[] hashes,
@@ -585,14 +585,14 @@ public final class Partition {
    */
   public void beforeChange(Entry entry) {
     if (shard.isListening() && entry.exists()) {
-      shard.show(this, entry);
+      shard.captureForSnapshot(this, entry);
     }
   }
 
   /** Passes the record of an entry's key to a snapshot, if it exists and has not been taken. */
-  public void showTo(int snapshot, Entry entry) {
+  public void captureKey(int snapshot, Entry entry) {
     if (find(entry)) {
-      shard.show(snapshot, this, entry);
+      shard.captureForSnapshot(snapshot, this, entry);
     }
   }
 
@@ -739,13 +739,13 @@ public final class Partition {
    * Passes records of a slot that a snapshot has not taken yet to it: those of the bucket at the
    * cursor, and of further ones as long as more are wanted. Returns the next cursor; 0 at the end.
    */
-  public long showSome(
+  public long captureSome(
       int snapshot, int slot, long cursor, Entry entry, BooleanSupplier wantsMore) {
     assert shard.isHeld();
     LongConsumer showing =
         element -> {
           load(entry, slot, element);
-          shard.show(snapshot, this, entry);
+          shard.captureForSnapshot(snapshot, this, entry);
         };
     long next = cursor;
     do {

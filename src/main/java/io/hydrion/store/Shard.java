@@ -156,15 +156,15 @@ public final class Shard extends ShardLock {
   }
 
   /** Passes a record that is about to change to the snapshots that have not taken it. */
-  void show(Partition partition, Entry entry) {
+  void captureForSnapshot(Partition partition, Entry entry) {
     int missing = entry.epochsBehind(partition.epochs()) & listening;
     for (int rest = missing; rest != 0; rest &= rest - 1) {
-      show(Integer.numberOfTrailingZeros(rest / Entry.FIRST_EPOCH), partition, entry);
+      captureForSnapshot(Integer.numberOfTrailingZeros(rest / Entry.FIRST_EPOCH), partition, entry);
     }
   }
 
   /** Passes a record to a snapshot, unless that has taken it. */
-  void show(int snapshot, Partition partition, Entry entry) {
+  void captureForSnapshot(int snapshot, Partition partition, Entry entry) {
     int epoch = Entry.FIRST_EPOCH << snapshot;
     SnapshotListener listener = listeners[snapshot];
     if (listener != null

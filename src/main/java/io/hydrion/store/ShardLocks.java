@@ -66,11 +66,11 @@ public final class ShardLocks {
   /**
    * Locks a set of shards unless that takes too long.
    *
-   * @param patienceNs how long to wait; much less for a shard for which others have waited in vain
+   * @param timeoutNs how long to wait; much less for a shard for which others have waited in vain
    * @return false when it took too long; none is locked then
    */
-  public boolean lock(long set, long patienceNs) {
-    long patience = (stuck.get() & set) != 0 ? Math.min(patienceNs, BRIEF_NS) : patienceNs;
+  public boolean lock(long set, long timeoutNs) {
+    long patience = (stuck.get() & set) != 0 ? Math.min(timeoutNs, BRIEF_NS) : timeoutNs;
     long since = patience == Long.MAX_VALUE ? 0 : System.nanoTime();
     while (true) {
       long rest = set;
@@ -98,21 +98,21 @@ public final class ShardLocks {
     stuck.getAndUpdate(bits -> bits | shard);
   }
 
-  private static boolean isOver(long patienceNs, long sinceNs) {
-    return patienceNs != Long.MAX_VALUE && System.nanoTime() - sinceNs >= patienceNs;
+  private static boolean isOver(long timeoutNs, long sinceNs) {
+    return timeoutNs != Long.MAX_VALUE && System.nanoTime() - sinceNs >= timeoutNs;
   }
 
   /** Locks the first shard of a set; false when the time is up, or the caller has to give way. */
-  private boolean lockNext(long held, long set, long patienceNs, long sinceNs) {
+  private boolean lockNext(long held, long set, long timeoutNs, long sinceNs) {
     Shard shard = shards[Long.numberOfTrailingZeros(set)];
     if (shard.tryLock()) {
       return true;
     }
-    if (held == 0 && patienceNs == Long.MAX_VALUE) {
+    if (held == 0 && timeoutNs == Long.MAX_VALUE) {
       shard.lock();
       return true;
     }
-    while (!isOver(patienceNs, sinceNs) && (wanted & held) == 0) {
+    while (!isOver(timeoutNs, sinceNs) && (wanted & held) == 0) {
       if (shard.tryLock(LOOK_NS)) {
         return true;
       }
@@ -126,13 +126,13 @@ public final class ShardLocks {
    * Acquires the right to {@link #reach} for more shards, waiting while another thread has it. The
    * caller holds no lock.
    */
-  public boolean beginReaching(long patienceNs) {
+  public boolean beginUndeclaredAccess(long timeoutNs) {
     assert noneIsHeld();
-    if (patienceNs == Long.MAX_VALUE) {
+    if (timeoutNs == Long.MAX_VALUE) {
       reach.lock();
       return true;
     }
-    long until = System.nanoTime() + patienceNs;
+    long until = System.nanoTime() + timeoutNs;
     boolean isInterrupted = false;
     try {
       while (true) {
@@ -150,18 +150,18 @@ public final class ShardLocks {
   }
 
   /** Whether the caller has the right to reach for more shards. */
-  public boolean isReaching() {
+  public boolean hasUndeclaredAccess() {
     return reach.isHeldByCurrentThread();
   }
 
   /** Releases the right, after the locks. */
-  public void endReaching() {
+  public void endUndeclaredAccess() {
     reach.unlock();
   }
 
   /** Locks more shards while the caller, which has the right to reach, holds others. */
   public void reach(long more) {
-    assert isReaching();
+    assert hasUndeclaredAccess();
     for (long rest = more; rest != 0; rest &= rest - 1) {
       Shard shard = shards[Long.numberOfTrailingZeros(rest)];
       if (!shard.tryLock()) {

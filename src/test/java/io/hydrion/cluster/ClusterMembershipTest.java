@@ -15,10 +15,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes with real sockets and files leave a cluster, and come back. */
+@Tag("long")
 class ClusterMembershipTest {
   @TempDir private Path directory;
   private final List<Hydrion> servers = new ArrayList<>();

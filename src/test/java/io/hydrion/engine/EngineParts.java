@@ -10,7 +10,7 @@ public final class EngineParts {
   private EngineParts() {}
 
   public static CommandExecutor executor(Engine engine) {
-    return engine.execution;
+    return engine.executor;
   }
 
   public static Eviction eviction(Engine engine) {

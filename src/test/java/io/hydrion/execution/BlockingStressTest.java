@@ -78,8 +78,8 @@ class BlockingStressTest {
     Collections.sort(expected);
     Collections.sort(found);
     assertThat(found).isEqualTo(expected);
-    assertThat(engine.environment().waiters().size()).isZero();
-    assertThat(engine.environment().waiters().timed().size()).isZero();
+    assertThat(engine.context().waiters().size()).isZero();
+    assertThat(engine.context().waiters().timed().size()).isZero();
   }
 
   private void note(@Nullable Object reply) {
@@ -148,7 +148,7 @@ class BlockingStressTest {
   private Void disturb(RandomGenerator random) {
     TestClient client = new TestClient(engine);
     while (pushing.get() > 0) {
-      for (Session session : engine.environment().sessions().all()) {
+      for (Session session : engine.context().sessions().all()) {
         client.call("CLIENT", "UNBLOCK", Long.toString(session.id()), "TIMEOUT");
       }
       if (random.nextInt(10) == 0) {

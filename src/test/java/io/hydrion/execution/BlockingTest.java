@@ -79,7 +79,7 @@ class BlockingTest {
     TestClient first = waiting("TBPOP", "q", "0");
     TestClient second = waiting("TBPOP", "q", "0");
     TestClient third = waiting("TBPOP", "q", "0");
-    assertThat(engine.environment().waiters().size()).isEqualTo(3);
+    assertThat(engine.context().waiters().size()).isEqualTo(3);
     assertThat(pusher.call("TPUSH", "q", "x", "y")).isEqualTo(2L);
     assertThat(first.awaitReply()).isEqualTo(List.of("q", "x"));
     assertThat(second.awaitReply()).isEqualTo(List.of("q", "y"));
@@ -87,7 +87,7 @@ class BlockingTest {
     pusher.call("TPUSH", "q", "z");
     assertThat(third.awaitReply()).isEqualTo(List.of("q", "z"));
     assertThat(pusher.call("EXISTS", "q")).isEqualTo(0L);
-    assertThat(engine.environment().waiters().size()).isZero();
+    assertThat(engine.context().waiters().size()).isZero();
   }
 
   @Test
@@ -118,7 +118,7 @@ class BlockingTest {
     TestClient brief = waiting("TBPOP", "q", "500");
     TestClient longer = waiting("TBPOP", "q", "r", "60000");
     TestClient forGood = waiting("TBPOP", "q", "0");
-    assertThat(engine.environment().waiters().timed().size()).isEqualTo(3);
+    assertThat(engine.context().waiters().timed().size()).isEqualTo(3);
     clock.advanceMillis(499);
     assertThat(briefest.awaitReply()).isNull();
     assertThat(brief.isWaiting()).isTrue();
@@ -127,7 +127,7 @@ class BlockingTest {
     assertThat(longer.isWaiting()).isTrue();
     clock.advanceMillis(60_000);
     assertThat(longer.awaitReply()).isNull();
-    assertThat(engine.environment().waiters().timed().size()).isZero();
+    assertThat(engine.context().waiters().timed().size()).isZero();
     pusher.call("TPUSH", "q", "x");
     assertThat(forGood.awaitReply()).isEqualTo(List.of("q", "x"));
   }
@@ -165,12 +165,12 @@ class BlockingTest {
     TestClient gone = waiting("TBPOP", "q", "r", "1000");
     TestClient next = waiting("TBPOP", "q", "0");
     assertThat(gone.disconnect()).isEmpty();
-    assertThat(engine.environment().waiters().timed().size()).isZero();
+    assertThat(engine.context().waiters().timed().size()).isZero();
     pusher.call("TPUSH", "q", "x");
     assertThat(next.awaitReply()).isEqualTo(List.of("q", "x"));
     pusher.call("TPUSH", "r", "y");
     assertThat(pusher.call("GET", "r")).isEqualTo("y");
-    assertThat(engine.environment().waiters().size()).isZero();
+    assertThat(engine.context().waiters().size()).isZero();
   }
 
   @Test

@@ -110,7 +110,7 @@ class CommandExecutorTest {
       String key,
       String amount,
       RespWriter replies) {
-    CommandSpec command = Objects.requireNonNull(parts.environment().commands().find(name));
+    CommandSpec command = Objects.requireNonNull(parts.context().commands().find(name));
     int[] offsets = {0, name.length(), name.length() + key.length()};
     int[] lengths = {name.length(), key.length(), amount.length()};
     byte[] bytes = Bytes.of(name + key + amount);
@@ -182,7 +182,7 @@ class CommandExecutorTest {
   @Test
   void commandsWithinOthers_areOneRecord() {
     List<String> records = new ArrayList<>();
-    Journal journal = engine.environment().journal();
+    Journal journal = engine.context().journal();
     journal.add((a, off, len, offset) -> records.add(words(Bytes.copy(a, off, len))));
     client.call("TTRANSFER", "a", "b", "5");
     client.call("SELECT", "1");
@@ -204,7 +204,7 @@ class CommandExecutorTest {
   /** All readers get the same bytes, and the offset counts them. */
   @Test
   void journal_hasOneOrderForAllReaders_withoutAnAppendLog() throws Exception {
-    Journal journal = engine.environment().journal();
+    Journal journal = engine.context().journal();
     StringBuilder first = new StringBuilder();
     StringBuilder second = new StringBuilder();
     List<Long> offsets = new ArrayList<>();
@@ -279,17 +279,17 @@ class CommandExecutorTest {
     client.call("SET", "mine", "1");
     client.call("SET", "yours", "1");
     EngineParts.executor(engine)
-        .setGuard(
+        .setInterceptor(
             request ->
                 request.argc() > 1 && request.is(1, "mine") ? "MOVED 1 127.0.0.1:7000" : null);
     assertThat(client.call("EXEC")).isEqualTo(List.of("-MOVED 1 127.0.0.1:7000", "OK"));
     assertThat(client.call("GET", "mine")).isEqualTo("-MOVED 1 127.0.0.1:7000");
     assertThat(client.call("TTRANSFER", "yours", "mine", "1")).isEqualTo("OK");
     assertThat(client.call("GET", "yours")).isEqualTo("0");
-    EngineParts.executor(engine).setGuard(null);
+    EngineParts.executor(engine).setInterceptor(null);
     assertThat(client.call("EXISTS", "mine")).isEqualTo(0L);
     EngineParts.executor(engine)
-        .setGuard(
+        .setInterceptor(
             request -> request.command().name().equals("blpop") ? "NOPERM not any more" : null);
     client.call("RPUSH", "mine", "x");
     assertThat(blocked.awaitReply()).isEqualTo("-NOPERM not any more");
@@ -301,7 +301,7 @@ class CommandExecutorTest {
   void transaction_publishesWhatItHasDone_withoutLocks_andInOrder() {
     assertThat(settings.set("notify-keyspace-events", "KA")).isNull();
     List<String> messages = new ArrayList<>();
-    Keyspace keyspace = engine.environment().keyspace();
+    Keyspace keyspace = engine.context().keyspace();
     ClientOutput subscriber =
         new ClientOutput() {
           @Override
@@ -328,7 +328,7 @@ class CommandExecutorTest {
         };
     Session session = new Session(99, subscriber, "a:1", "b:2", true, false, 0);
     engine
-        .environment()
+        .context()
         .pubSub()
         .subscribe(session, PubSub.Kind.PATTERN, Bytes.of("*"), new RespWriter());
     client.call("MULTI");

@@ -402,7 +402,7 @@ class EngineLincheckTest {
             .run((request, out) -> {})
             .command();
     private final Pause pause =
-        new Pause(CLOCK, ENGINE.backend().timers(), ENGINE.environment().conditions());
+        new Pause(CLOCK, ENGINE.backend().timers(), ENGINE.context().flags());
     private final Client[] clients = {new Client(), new Client()};
 
     public PauseModel() {

@@ -282,7 +282,7 @@ class ScriptTraitsTest {
 
   private ScriptTraits traits(String script) {
     return ScriptTraits.of(
-        Chunk.parse(Bytes.of(script), "@user_script"), engine.environment().commands());
+        Chunk.parse(Bytes.of(script), "@user_script"), engine.context().commands());
   }
 
   @ParameterizedTest

@@ -54,8 +54,8 @@ class AdmissionControlTest {
 
   @Test
   void clientsBeyondTheLimit_areRefusedAndCounted() {
-    NoOutput outlet = new NoOutput();
-    Session first = new Session(1, outlet, "127.0.0.1:1", "127.0.0.1:2", true, false, 0);
+    NoOutput output = new NoOutput();
+    Session first = new Session(1, output, "127.0.0.1:1", "127.0.0.1:2", true, false, 0);
     assertThat(admission.admit(true, () -> sessions.add(first))).isNull();
     assertThat(admit(true)).isEqualTo("ERR max number of clients reached");
     assertThat(sessions.rejected()).isEqualTo(1);

@@ -22,7 +22,7 @@ class ClientMemoryTest {
   private final Engine engine =
       new Engine(
           settings, parts -> List.of(), Map.of(), new ManualClock(), new SplittableRandom(1));
-  private final ClientMemory memory = engine.environment().clientMemory();
+  private final ClientMemory memory = engine.context().clientMemory();
 
   @AfterEach
   void stop() {
@@ -32,13 +32,13 @@ class ClientMemoryTest {
   /** A client whose replies are as large as it is told. */
   private final class Client implements ClientOutput {
     final Session session =
-        new Session(engine.environment().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
+        new Session(engine.context().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
     volatile long pending;
     boolean closed;
 
     Client(long pending) {
       this.pending = pending;
-      engine.environment().sessions().add(session);
+      engine.context().sessions().add(session);
       memory.update(session);
     }
 
@@ -179,7 +179,7 @@ class ClientMemoryTest {
     long gone =
         clients.stream()
             .limit(5)
-            .filter(c -> engine.environment().sessions().find(c.session.id()) == null)
+            .filter(c -> engine.context().sessions().find(c.session.id()) == null)
             .count();
     assertThat(gone).as("seed %d", seed).isEqualTo(5);
     assertThat(memory.total()).as("seed %d", seed).isEqualTo(expected);

@@ -64,7 +64,7 @@ class DefragmentationTest {
   private final Engine controlEngine = newEngine();
   private final TestClient client = new TestClient(engine);
   private final TestClient control = new TestClient(controlEngine);
-  private final Defragmenter defragmenter = engine.environment().keyspace().defragmenter();
+  private final Defragmenter defragmenter = engine.context().keyspace().defragmenter();
 
   DefragmentationTest() {
     System.out.println("DefragmentationTest seed " + seed);
@@ -86,8 +86,8 @@ class DefragmentationTest {
     try (engine;
         controlEngine) {
       client.call("FLUSHALL");
-      assertThat(engine.environment().keyspace().memory()).isZero();
-      assertThat(engine.environment().keyspace().slabs().spanBytes()).isZero();
+      assertThat(engine.context().keyspace().memory()).isZero();
+      assertThat(engine.context().keyspace().slabs().spanBytes()).isZero();
     }
   }
 
@@ -115,14 +115,14 @@ class DefragmentationTest {
   }
 
   private void assertCompacts() {
-    long before = engine.environment().keyspace().memory();
+    long before = engine.context().keyspace().memory();
     defragmenter.request(Effort.RETRY);
     int steps = 0;
     while (defragmenter.step(100) != Progress.IDLE) {
       assertThat(++steps).isLessThan(1_000_000);
     }
-    assertThat(engine.environment().keyspace().memory()).isEqualTo(before).isPositive();
-    assertThat(engine.environment().keyspace().slabs().spanBytes())
+    assertThat(engine.context().keyspace().memory()).isEqualTo(before).isPositive();
+    assertThat(engine.context().keyspace().slabs().spanBytes())
         .isLessThan(before + before / 6 + (128 << 10));
     assertThat(client.call("DEBUG", "DIGEST")).isEqualTo(control.call("DEBUG", "DIGEST"));
   }

@@ -123,7 +123,7 @@ public class KeyspaceLincheckTest {
     @Operation
     public void moveFurther(int from, int to) {
       ShardLocks locks = keyspace.locks();
-      boolean reaches = locks.beginReaching(Long.MAX_VALUE);
+      boolean reaches = locks.beginUndeclaredAccess(Long.MAX_VALUE);
       assert reaches;
       long set = shardSet(from);
       locks.lock(set);
@@ -135,7 +135,7 @@ public class KeyspaceLincheckTest {
         write(to, read(to) + 1);
       } finally {
         locks.unlock(set);
-        locks.endReaching();
+        locks.endUndeclaredAccess();
       }
     }
   }

@@ -32,7 +32,7 @@ public record SnapshotFiles(Engine engine, Path directory) {
 
   public Snapshot begin() {
     return Objects.requireNonNull(
-        Snapshot.begin(engine.environment().keyspace(), true, USAGE, () -> {}));
+        Snapshot.begin(engine.context().keyspace(), true, USAGE, () -> {}));
   }
 
   public Path write(Snapshot snapshot, String name) {
@@ -51,7 +51,7 @@ public record SnapshotFiles(Engine engine, Path directory) {
   }
 
   public String digest(Path of) {
-    try (Hydrion server = Hydrion.start(KeptServers.config(of), engine.environment().clock())) {
+    try (Hydrion server = Hydrion.start(KeptServers.config(of), engine.context().clock())) {
       return run(server.client(), "DEBUG", "DIGEST");
     }
   }

@@ -46,10 +46,9 @@ public final class TestClient implements ClientOutput {
   public TestClient(Engine engine) {
     this.engine = engine;
     worker = engine.backend().newWorker();
-    session =
-        new Session(engine.environment().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
+    session = new Session(engine.context().sessions().nextId(), this, "a:1", "b:2", true, false, 0);
     session.setAuthenticated(true);
-    engine.environment().sessions().add(session);
+    engine.context().sessions().add(session);
   }
 
   public String id() {

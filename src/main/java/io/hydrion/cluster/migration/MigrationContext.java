@@ -16,8 +16,8 @@ import io.hydrion.util.Scheduler;
 public record MigrationContext(
     Cluster cluster,
     MetadataQuorum authority,
-    ServerContext environment,
-    CommandExecutor execution,
+    ServerContext context,
+    CommandExecutor executor,
     Transactions transactions,
     Eviction eviction,
     ActiveExpiry expiry,

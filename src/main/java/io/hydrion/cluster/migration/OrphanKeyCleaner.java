@@ -19,7 +19,7 @@ final class OrphanKeyCleaner {
   /** The slots that have such keys, or are still moving. */
   static BitSet find(MigrationContext server) {
     UnownedSlots copies = server.cluster().view().topology().copies(server.cluster().id());
-    Keyspace keyspace = server.environment().keyspace();
+    Keyspace keyspace = server.context().keyspace();
     BitSet found = new BitSet();
     IntStream.concat(copies.incoming().stream(), copies.stale().stream())
         .forEach(
@@ -48,7 +48,7 @@ final class OrphanKeyCleaner {
   /** Deletes the keys of those slots that the topology calls stale. */
   static void remove(MigrationContext server, BitSet slots) {
     Cluster cluster = server.cluster();
-    SlotRemoval removal = new SlotRemoval(server.environment(), server.execution());
+    SlotRemoval removal = new SlotRemoval(server.context(), server.executor());
     try {
       removal.removeAll(
           slots, slot -> cluster.view().topology().copies(cluster.id()).stale().get(slot));

@@ -111,7 +111,7 @@ public final class SlotExport {
     try {
       ask(MigrationMessage.begin(number, server.cluster().id(), slots), ANSWER_MILLIS);
       if (isFirst) {
-        rehearse();
+        warmUp();
       }
       copy();
       worked = true;
@@ -137,12 +137,12 @@ public final class SlotExport {
     try {
       OrphanKeyCleaner.remove(server, slots);
     } finally {
-      server.environment().keyspace().hide(slots, false);
+      server.context().keyspace().hide(slots, false);
     }
   }
 
   /** Hands over no slots, so that clients do not wait while all nodes load the code for it. */
-  private void rehearse() throws IOException {
+  private void warmUp() throws IOException {
     String id = server.cluster().id();
     String error =
         server.cluster().change(new TopologyChange.HandOver(new BitSet(), id, to, false));
@@ -164,7 +164,7 @@ public final class SlotExport {
     BacklogReader changes = tail;
     assert changes != null;
     state = State.CATCHING_UP;
-    SlotFilter filter = new SlotFilter(server.environment(), slots, sender);
+    SlotFilter filter = new SlotFilter(server.context(), slots, sender);
     try {
       catchUp(changes, filter);
       settle();
@@ -178,10 +178,10 @@ public final class SlotExport {
 
   /** Sends changes until hardly any are left. */
   private void catchUp(BacklogReader changes, SlotFilter filter) throws IOException {
-    long began = server.environment().clock().nanos();
+    long began = server.context().clock().nanos();
     do {
       send(changes, filter, changes.behind());
-      if (server.environment().clock().nanos() - began > CATCH_UP_NANOS_MAX) {
+      if (server.context().clock().nanos() - began > CATCH_UP_NANOS_MAX) {
         throw new IOException("the slots change faster than the other node can follow");
       }
     } while (changes.behind() > CLOSE_BYTES);
@@ -241,8 +241,8 @@ public final class SlotExport {
 
   private void handOver(BacklogReader changes, SlotFilter filter) throws IOException {
     TopologyChange change = new TopologyChange.HandOver(slots, server.cluster().id(), to, isPinned);
-    long began = server.environment().clock().nanos();
-    server.cluster().beginHandOver(slots);
+    long began = server.context().clock().nanos();
+    server.cluster().beginSwitchover(slots);
     try {
       send(changes, filter, changes.behind());
       settle(); // the last changes were acknowledged to clients too
@@ -250,12 +250,12 @@ public final class SlotExport {
       if (refusal != null) {
         throw new IOException(refusal);
       }
-      server.environment().keyspace().hide(slots, true);
+      server.context().keyspace().hide(slots, true);
       take();
     } finally {
-      server.cluster().endHandOver();
+      server.cluster().endSwitchover();
     }
-    long took = server.environment().clock().nanos() - began;
+    long took = server.context().clock().nanos() - began;
     LOG.info(
         "{} slots belong to node {} now; their clients have waited {} ms",
         slots.cardinality(),

@@ -35,15 +35,14 @@ final class SlotFilter implements RecordedCommands.Target {
   /** Where the next command begins. */
   private int next;
 
-  SlotFilter(ServerContext environment, BitSet slots, Disk.Output out) {
+  SlotFilter(ServerContext context, BitSet slots, Disk.Output out) {
     this.slots = slots;
     this.out = out;
-    worker = Worker.replaying(environment);
-    session =
-        new Session(0, new NoOutput(), "?:0", "?:0", true, false, environment.clock().millis());
+    worker = Worker.replaying(context);
+    session = new Session(0, new NoOutput(), "?:0", "?:0", true, false, context.clock().millis());
     session.decoder().setAuthenticated(true);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
-    commands = new RecordedCommands(environment, worker, session);
+    commands = new RecordedCommands(context, worker, session);
   }
 
   /**

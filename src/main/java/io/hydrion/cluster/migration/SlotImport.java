@@ -38,7 +38,7 @@ final class SlotImport {
   private final Worker worker;
   private final ReplicationApplier follower;
   private final ThreadPoolExecutor thread;
-  private volatile long heardMillis;
+  private volatile long lastContactMillis;
   private boolean isOver;
   private volatile boolean hasEnded;
 
@@ -47,15 +47,15 @@ final class SlotImport {
     this.server = server;
     this.from = from;
     this.slots = slots;
-    heardMillis = now();
-    worker = new Worker(server.environment());
+    lastContactMillis = now();
+    worker = new Worker(server.context());
     Session session =
         new Session(
-            0, new NoOutput(), "?:0", "?:0", true, false, server.environment().clock().millis());
+            0, new NoOutput(), "?:0", "?:0", true, false, server.context().clock().millis());
     session.decoder().setAuthenticated(true);
     follower =
         new ReplicationApplier(
-            server.environment(), server.execution(), server.transactions(), session, false);
+            server.context(), server.executor(), server.transactions(), session, false);
     thread =
         new ThreadPoolExecutor(
             1,
@@ -68,12 +68,12 @@ final class SlotImport {
               made.setDaemon(true);
               return made;
             });
-    server.environment().keyspace().hide(slots, true);
+    server.context().keyspace().hide(slots, true);
     server.expiry().suspend(); // the other node decides when keys expire
   }
 
   private long now() {
-    return server.environment().clock().monotonicMillis();
+    return server.context().clock().monotonicMillis();
   }
 
   String from() {
@@ -90,7 +90,7 @@ final class SlotImport {
 
   /** Handles a message from the other node, after all earlier ones. */
   CompletableFuture<byte[]> answer(MigrationMessage message) {
-    heardMillis = now();
+    lastContactMillis = now();
     CompletableFuture<byte[]> answer = new CompletableFuture<>();
     try {
       thread.execute(
@@ -131,7 +131,7 @@ final class SlotImport {
   }
 
   private void receive(byte[] commands) throws IOException {
-    String error = server.environment().conditions().writeError();
+    String error = server.context().flags().writeError();
     if (error != null) {
       throw new IOException(error);
     } else if (!server.eviction().makeRoom(worker)) {
@@ -145,7 +145,7 @@ final class SlotImport {
 
   /** Waits until the append log and the replicas have what has arrived. */
   private void settle() throws IOException {
-    AppendLog log = server.environment().journal().log();
+    AppendLog log = server.context().journal().log();
     if (log != null) {
       server.durability().await(log.appendedPosition());
     }
@@ -162,7 +162,7 @@ final class SlotImport {
    * has them, it may just be handing them over.
    */
   void check() {
-    boolean isSilent = now() - heardMillis > SILENCE_MILLIS_MAX;
+    boolean isSilent = now() - lastContactMillis > SILENCE_MILLIS_MAX;
     if (isSilent || !server.cluster().owns(from, slots)) {
       try {
         thread.execute(() -> end(server.cluster().owns(server.cluster().id(), slots)));
@@ -182,7 +182,7 @@ final class SlotImport {
         OrphanKeyCleaner.abandon(server, slots);
       }
     } finally {
-      server.environment().keyspace().hide(slots, false);
+      server.context().keyspace().hide(slots, false);
       server.expiry().resume();
       follower.close();
       worker.retire();
@@ -197,7 +197,7 @@ final class SlotImport {
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);
     }
-    SlotRemoval removal = new SlotRemoval(server.environment(), server.execution());
+    SlotRemoval removal = new SlotRemoval(server.context(), server.executor());
     removal.removeAll(slots, slot -> true);
     removal.close();
   }

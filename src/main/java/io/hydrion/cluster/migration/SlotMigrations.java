@@ -90,7 +90,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   public SlotMigrations(MigrationContext server) {
     this.server = server;
     cluster = server.cluster();
-    settings = server.environment().settings();
+    settings = server.context().settings();
   }
 
   /** Begins to take slots, and to give them away. */
@@ -100,7 +100,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   private long now() {
-    return server.environment().clock().monotonicMillis();
+    return server.context().clock().monotonicMillis();
   }
 
   /** The slots that are leaving; null: none. */
@@ -368,7 +368,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** Moves slots; false when they are still here. */
   private boolean run(BitSet slots, String to, boolean isPinned) {
-    long number = server.environment().random().nextLong();
+    long number = server.context().random().nextLong();
     SlotExport next = new SlotExport(server, number, slots, to, isPinned);
     departure = next;
     try {

@@ -20,14 +20,14 @@ import java.util.function.IntPredicate;
 public final class SlotRemoval {
   private static final int KEYS_PER_STEP = 64;
 
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
   private final Keyspace keyspace;
   private final Worker worker;
 
-  public SlotRemoval(ServerContext environment, CommandExecutor execution) {
-    this.execution = execution;
-    keyspace = environment.keyspace();
-    worker = new Worker(environment);
+  public SlotRemoval(ServerContext context, CommandExecutor executor) {
+    this.executor = executor;
+    keyspace = context.keyspace();
+    worker = new Worker(context);
   }
 
   /** Removes all keys of some slots, as long as a condition holds for the slot. */
@@ -52,7 +52,7 @@ public final class SlotRemoval {
     Shard shard = keyspace.shardOfSlot(slot);
     List<byte[]> keys = new ArrayList<>();
     worker.readClock();
-    execution.begin(worker, shard.index());
+    executor.begin(worker, shard.index());
     try {
       Partition partition = shard.partition(0);
       if (partition == null || partition.slotSize(slot) == 0) {
@@ -71,9 +71,9 @@ public final class SlotRemoval {
         }
       }
     } finally {
-      execution.end(worker);
+      executor.end(worker);
     }
-    execution.settle(worker);
+    executor.settle(worker);
     return cursor;
   }
 

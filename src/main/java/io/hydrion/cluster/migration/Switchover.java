@@ -51,7 +51,7 @@ final class Switchover {
     if (find(replicas, next.info()) == null) {
       throw new IOException("it is not connected");
     }
-    cluster.beginHandOver(topology.slots(cluster.id()));
+    cluster.beginSwitchover(topology.slots(cluster.id()));
     try {
       server.streams().awaitAppends();
       await(replicas, next.info());
@@ -61,7 +61,7 @@ final class Switchover {
       }
       tell(id);
     } finally {
-      cluster.endHandOver();
+      cluster.endSwitchover();
     }
   }
 
@@ -80,12 +80,12 @@ final class Switchover {
   /** Waits until a replica has all changes. */
   private void await(Replicas replicas, NodeInfo at) throws IOException {
     long offset = server.replication().history().offset();
-    long until = server.environment().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
+    long until = server.context().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
     replicas.askAll();
     for (Replica replica = find(replicas, at);
         replica == null || replica.acknowledged() < offset;
         replica = find(replicas, at)) {
-      if (server.environment().clock().monotonicMillis() >= until) {
+      if (server.context().clock().monotonicMillis() >= until) {
         throw new IOException("it does not catch up");
       }
       LockSupport.parkNanos(WAIT_NANOS);

@@ -152,10 +152,9 @@ public final class Leader {
                     () -> {
                       if (failure != null) {
                         LOG.debug("{} was not accepted: {}", change, failure.toString());
-                      } else if (change instanceof TopologyChange.Place place) {
-                        LOG.info("The slots belong to {}", place.slots().keySet());
+
                       } else if (!(change instanceof TopologyChange.InSync)) {
-                        LOG.info("{}", change);
+                        LOG.info(change.describe());
                       }
                       change(changes, next + 1);
                     }));

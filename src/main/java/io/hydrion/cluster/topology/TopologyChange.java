@@ -7,6 +7,39 @@ import org.jspecify.annotations.Nullable;
 
 /** A change of the {@link Topology}, proposed by any node and applied by all in the same order. */
 public sealed interface TopologyChange {
+  /** The change as a sentence, for the log. */
+  default String describe() {
+    return switch (this) {
+      case Join c -> "Node " + c.id + " has joined, or has new details";
+      case Forget c -> "Node " + c.id + " has been removed";
+      case Withdraw c -> "Node " + c.id + " has withdrawn " + count(c.slots);
+      case Prune c -> "Node " + c.id + " has been replaced by another at its address";
+      case Reassign c -> role(c.id, c.primary);
+      case Replicate c -> role(c.id, c.primary);
+      case Assign c ->
+          (c.to == null ? "No node" : "Node " + c.to) + " now serves " + count(c.slots);
+      case Move c -> "Slot " + c.slot + (c.to == null ? " is stable" : " is migrating to " + c.to);
+      case HandOver c -> "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
+      case Promote c -> "Replica " + c.id + " has been promoted" + (c.isForced ? " by force" : "");
+      case Cede c -> "Primary " + c.primary + " has switched over to its replica " + c.replica;
+      case Configure c -> "The cluster file has been replaced";
+      case Receive c -> "Node " + c.id + " is importing " + count(c.slots);
+      case Abandon c -> "Node " + c.id + " has stopped importing " + count(c.slots);
+      case Share c -> "The shared settings have changed";
+      case Place c -> "The slots belong to " + String.join(", ", c.slots.keySet());
+      case Failed c -> "Node " + c.id + (c.hasFailed ? " has failed" : " is back");
+      case InSync c -> "Primary " + c.primary + " has " + c.replicas.size() + " replicas in sync";
+    };
+  }
+
+  private static String count(BitSet slots) {
+    return slots.cardinality() == 1 ? "1 slot" : slots.cardinality() + " slots";
+  }
+
+  private static String role(String id, @Nullable String primary) {
+    return "Node " + id + (primary == null ? " is a primary" : " replicates " + primary);
+  }
+
   /** Adds a node, or updates its details: addresses, names, zone, weight. */
   record Join(String id, NodeInfo info) implements TopologyChange {}
 

@@ -58,7 +58,7 @@ public final class ArrayAggregation {
   private static final BigDecimal LONG_MAX = BigDecimal.valueOf(Long.MAX_VALUE);
   private static final int LOW_BITS = 3;
 
-  private final Request q;
+  private final Request request;
   private final byte[] text = new byte[DoubleText.LENGTH_MAX + 2];
   private Operation operation = Operation.SUM;
   private long count;
@@ -69,11 +69,11 @@ public final class ArrayAggregation {
   private @Nullable LongDouble number;
 
   private ArrayAggregation(Request request) {
-    this.q = request;
+    this.request = request;
   }
 
   private void run(RespWriter out) {
-    if (!ArrayIndex.check(q, out, 2) || !ArrayIndex.check(q, out, 3)) {
+    if (!ArrayIndex.check(request, out, 2) || !ArrayIndex.check(request, out, 3)) {
       return;
     }
     String error = parse();
@@ -81,14 +81,15 @@ public final class ArrayAggregation {
       out.error(error);
       return;
     }
-    Entry entry = q.key(1);
-    q.db().read(entry);
-    ArrayValue array = q.db().array(entry);
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
     if (array == null) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
-    ArrayRange range = new ArrayRange(array, ArrayIndex.get(q, 2), ArrayIndex.get(q, 3));
+    ArrayRange range =
+        new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     for (boolean more = range.first(); more; more = range.next()) {
       add(array.bytes(), array.offset(), array.length());
     }
@@ -105,21 +106,22 @@ public final class ArrayAggregation {
 
   private @Nullable String parse() {
     try {
-      operation = Operation.valueOf(q.text(4, 10).toUpperCase(Locale.ROOT));
+      operation = Operation.valueOf(request.text(4, 10).toUpperCase(Locale.ROOT));
     } catch (IllegalArgumentException none) {
       return "ERR unknown operation";
     }
     if (operation == Operation.MATCH) {
-      return q.argc() == 6 ? null : "ERR MATCH requires a value argument";
+      return request.argc() == 6 ? null : "ERR MATCH requires a value argument";
     }
-    return q.argc() == 5 ? null : Errors.wrongArity("arop");
+    return request.argc() == 5 ? null : Errors.wrongArity("arop");
   }
 
   private void add(byte[] a, int off, int len) {
     if (operation == Operation.USED) {
       count++;
     } else if (operation == Operation.MATCH) {
-      boolean isEqual = len == q.length(5) && Bytes.equal(a, off, q.bytes(), q.offset(5), len);
+      boolean isEqual =
+          len == request.length(5) && Bytes.equal(a, off, request.bytes(), request.offset(5), len);
       count += isEqual ? 1 : 0;
     } else if (len <= Bytes.LONG_TEXT_MAX && Bytes.isLong(a, off, len)) {
       add(Bytes.parseLong(a, off, len));

@@ -52,7 +52,7 @@ public final class ArraySearch {
     boolean accepts(byte[] a, int off, int len);
   }
 
-  private final Request q;
+  private final Request request;
   private final List<Condition> conditions = new ArrayList<>();
   private boolean needsAll;
   private boolean ignoresCase;
@@ -61,7 +61,7 @@ public final class ArraySearch {
   private int states;
 
   private ArraySearch(Request request) {
-    this.q = request;
+    this.request = request;
   }
 
   private void run(RespWriter out) {
@@ -73,9 +73,9 @@ public final class ArraySearch {
       out.error(error);
       return;
     }
-    Entry entry = q.key(1);
-    q.db().read(entry);
-    ArrayValue array = q.db().array(entry);
+    Entry entry = request.key(1);
+    request.db().read(entry);
+    ArrayValue array = request.db().array(entry);
     if (array == null) {
       out.error(Errors.WRONG_TYPE);
       return;
@@ -109,45 +109,48 @@ public final class ArraySearch {
   // ---- arguments
 
   private boolean isSign(int i, char sign) {
-    return q.length(i) == 1 && q.bytes()[q.offset(i)] == sign;
+    return request.length(i) == 1 && request.bytes()[request.offset(i)] == sign;
   }
 
   private boolean checkBound(RespWriter out, int i) {
-    return isSign(i, '-') || isSign(i, '+') || ArrayIndex.check(q, out, i);
+    return isSign(i, '-') || isSign(i, '+') || ArrayIndex.check(request, out, i);
   }
 
   private long bound(int i, long last) {
-    return isSign(i, '-') ? 0 : isSign(i, '+') ? last : ArrayIndex.get(q, i);
+    return isSign(i, '-') ? 0 : isSign(i, '+') ? last : ArrayIndex.get(request, i);
   }
 
   /** Conditions and options may come in any order, so conditions are compiled at the end. */
   private @Nullable String parse() {
     List<Integer> kinds = new ArrayList<>();
-    for (int i = 4; i < q.argc(); i++) {
-      boolean hasOperand = i + 1 < q.argc();
-      if (q.is(i, "exact") || q.is(i, "match") || q.is(i, "glob") || q.is(i, "re")) {
+    for (int i = 4; i < request.argc(); i++) {
+      boolean hasOperand = i + 1 < request.argc();
+      if (request.is(i, "exact")
+          || request.is(i, "match")
+          || request.is(i, "glob")
+          || request.is(i, "re")) {
         if (!hasOperand) {
           return Errors.SYNTAX;
         }
         if (kinds.size() == CONDITIONS_MAX) {
           return "ERR too many predicates, maximum is " + CONDITIONS_MAX;
         }
-        if (q.is(i, "re") && q.length(i + 1) > EXPRESSION_MAX) {
+        if (request.is(i, "re") && request.length(i + 1) > EXPRESSION_MAX) {
           return "ERR regular expression is too long, maximum is " + EXPRESSION_MAX + " bytes";
         }
         kinds.add(i++);
-      } else if (q.is(i, "limit") && hasOperand) {
-        String error = ArrayCommands.limitError(q, ++i);
+      } else if (request.is(i, "limit") && hasOperand) {
+        String error = ArrayCommands.limitError(request, ++i);
         if (error != null) {
           return error;
         }
-        most = q.longAt(i);
-      } else if (q.is(i, "withvalues")) {
+        most = request.longAt(i);
+      } else if (request.is(i, "withvalues")) {
         hasValues = true;
-      } else if (q.is(i, "nocase")) {
+      } else if (request.is(i, "nocase")) {
         ignoresCase = true;
-      } else if (q.is(i, "and") || q.is(i, "or")) {
-        needsAll = q.is(i, "and");
+      } else if (request.is(i, "and") || request.is(i, "or")) {
+        needsAll = request.is(i, "and");
       } else {
         return Errors.SYNTAX;
       }
@@ -164,13 +167,13 @@ public final class ArraySearch {
   }
 
   private Condition condition(int kind) {
-    byte[] wanted = q.copy(kind + 1);
+    byte[] wanted = request.copy(kind + 1);
     int n = wanted.length;
-    if (q.is(kind, "exact")) {
+    if (request.is(kind, "exact")) {
       return (a, off, len) -> len == n && common(a, off, wanted) == n;
-    } else if (q.is(kind, "match")) {
+    } else if (request.is(kind, "match")) {
       return (a, off, len) -> isIn(a, off, len, wanted);
-    } else if (q.is(kind, "glob")) {
+    } else if (request.is(kind, "glob")) {
       return (a, off, len) -> Glob.matches(wanted, 0, n, a, off, len, ignoresCase);
     } else if (n == 0) {
       throw new RegexException("regular expression is empty");

@@ -75,16 +75,16 @@ public final class AclCommands {
           Returns the user of this connection.
       """;
 
-  private final ServerContext environment;
+  private final ServerContext serverContext;
   private final Supplier<@Nullable SharedState> sharedState;
 
-  public AclCommands(ServerContext environment, Supplier<@Nullable SharedState> sharedState) {
-    this.environment = environment;
+  public AclCommands(ServerContext serverContext, Supplier<@Nullable SharedState> sharedState) {
+    this.serverContext = serverContext;
     this.sharedState = sharedState;
   }
 
   private Users users() {
-    return environment.users();
+    return serverContext.users();
   }
 
   /** The rows of the family. */
@@ -181,7 +181,7 @@ public final class AclCommands {
       String category = request.text(2).toLowerCase(Locale.ROOT);
       if (CommandSpec.CATEGORIES.contains(category)) {
         texts(
-            request.worker().environment().commands().all().stream()
+            request.worker().context().commands().all().stream()
                 .filter(command -> command.categories().contains(category))
                 .map(CommandSpec::fullName)
                 .toList(),
@@ -205,7 +205,7 @@ public final class AclCommands {
       out.error("ERR User '" + request.textOfC(2) + "' not found");
       return;
     }
-    CommandSpec command = environment.commands().find(request.text(3));
+    CommandSpec command = serverContext.commands().find(request.text(3));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
       command = command.subcommands().get(request.text(4).toLowerCase(Locale.ROOT));
     }

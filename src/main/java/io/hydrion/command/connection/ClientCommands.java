@@ -26,17 +26,17 @@ import java.util.stream.IntStream;
 
 /** CLIENT: manages connections. */
 public final class ClientCommands {
-  private final ServerContext environment;
+  private final ServerContext context;
   private final ClientLifecycle clients;
   private final Pause pause;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
 
   public ClientCommands(
-      ServerContext environment, ClientLifecycle clients, Pause pause, CommandExecutor execution) {
-    this.environment = environment;
+      ServerContext context, ClientLifecycle clients, Pause pause, CommandExecutor executor) {
+    this.context = context;
     this.clients = clients;
     this.pause = pause;
-    this.execution = execution;
+    this.executor = executor;
   }
 
   static final String BAD_NAME =
@@ -223,7 +223,7 @@ public final class ClientCommands {
       out.error(Errors.CLUSTER_DISABLED);
       return;
     } else {
-      environment.conditions().holdForClients();
+      context.flags().holdForClients();
       request.session().cluster().setAcks(ClusterState.Acks.IN_SYNC);
     }
     out.ok();
@@ -440,7 +440,7 @@ public final class ClientCommands {
     }
     int killed = 0;
     boolean self = false;
-    for (Session session : environment.sessions().sorted()) {
+    for (Session session : context.sessions().sorted()) {
       if (filter.matches(session)) {
         if (session == request.session()) {
           self = true;
@@ -464,7 +464,7 @@ public final class ClientCommands {
   }
 
   private ClientFilter newFilter(Request request, boolean skipsSelf) {
-    return new ClientFilter(request, environment.keyspace().databases(), skipsSelf);
+    return new ClientFilter(request, context.keyspace().databases(), skipsSelf);
   }
 
   private void list(Request request, RespWriter out) {
@@ -479,7 +479,7 @@ public final class ClientCommands {
         out.error(isById ? "ERR Invalid client ID" : error); // as in Redis
         return;
       }
-      sessions = environment.sessions().sorted().stream().filter(filter::matches).toList();
+      sessions = context.sessions().sorted().stream().filter(filter::matches).toList();
     }
     StringBuilder text = new StringBuilder();
     for (Session session : sessions) {
@@ -492,7 +492,7 @@ public final class ClientCommands {
   private List<Session> named(Request request) {
     List<Session> found = new ArrayList<>();
     for (int i = 3; i < request.argc(); i++) {
-      Session session = environment.sessions().find(request.longAt(i));
+      Session session = context.sessions().find(request.longAt(i));
       if (session != null) {
         found.add(session);
       }
@@ -537,9 +537,9 @@ public final class ClientCommands {
     } else if (!request.isLong(2)) {
       out.error(Errors.NOT_INTEGER);
     } else {
-      Session session = environment.sessions().find(request.longAt(2));
+      Session session = context.sessions().find(request.longAt(2));
       ClusterState.Forwarding forwarding = session == null ? null : session.cluster().forwarding();
-      if (session != null && execution.blocking().unblock(request.worker(), session, withError)) {
+      if (session != null && executor.blocking().unblock(request.worker(), session, withError)) {
         out.integer(1);
       } else if (forwarding != null && request.mayOffload()) {
         replyLater(request.session(), forwarding.unblock(withError));

@@ -38,7 +38,7 @@ final class ClientFilter {
   /** All flags of Valkey, including those that no client has here. */
   private static final String FLAGS = "OSMPxbtRBdcuAUreTIiEN";
 
-  private final Request q;
+  private final Request request;
   private final int databases;
 
   /** What clients are tested for, by the name of the filter: a later one replaces an earlier. */
@@ -54,7 +54,7 @@ final class ClientFilter {
    * @param skipsSelf whether the client that asks is left out, unless SKIPME says otherwise
    */
   ClientFilter(Request request, int databases, boolean skipsSelf) {
-    this.q = request;
+    this.request = request;
     this.databases = databases;
     tests.put("skipme", session -> !skipsSelf || session != request.session());
   }
@@ -70,12 +70,12 @@ final class ClientFilter {
 
   /** Parses the filters from an argument on; returns the error if they are invalid. */
   @Nullable String parse(int from) {
-    for (int i = from; i < q.argc(); i = next) {
+    for (int i = from; i < request.argc(); i = next) {
       next = i + 2;
-      String name = q.text(i).toLowerCase(Locale.ROOT);
+      String name = request.text(i).toLowerCase(Locale.ROOT);
       boolean isNot = name.startsWith(NOT);
       Predicate<Session> test;
-      if (next > q.argc()) {
+      if (next > request.argc()) {
         test = wrong(Errors.SYNTAX);
       } else if (isNot) {
         test = test(name.substring(NOT.length()), i + 1, true);
@@ -97,18 +97,18 @@ final class ClientFilter {
 
   /** The test that an option with its value stands for; null when there is an error. */
   private @Nullable Predicate<Session> test(String option, int i, boolean isNot) {
-    String value = q.text(i);
+    String value = request.text(i);
     return switch (option) {
       case "id" -> ids(i);
       case "type" -> {
-        Kind kind = kind(q, i);
-        yield kind == null ? wrong(unknownKind(q, i)) : session -> Kind.of(session) == kind;
+        Kind kind = kind(request, i);
+        yield kind == null ? wrong(unknownKind(request, i)) : session -> Kind.of(session) == kind;
       }
       case "addr" -> session -> value.equals(session.address());
       case "laddr" -> session -> value.equals(session.localAddress());
       case "ip" -> session -> value.equals(ip(session));
       case "user" ->
-          q.worker().environment().users().find(value) != null
+          request.worker().context().users().find(value) != null
               ? session -> value.equals(session.user())
               : wrong("ERR No such user '" + value + "'");
       case "name" -> text(value, session -> session.labels().name());
@@ -124,14 +124,14 @@ final class ClientFilter {
   }
 
   private @Nullable Predicate<Session> testWithoutNot(String option, int i) {
-    long now = q.now() / 1000;
+    long now = request.now() / 1000;
     return switch (option) {
       case "maxage" -> seconds(i, option, session -> now - session.createdMillis() / 1000);
       case "idle" -> seconds(i, option, session -> now - session.lastActiveMillis() / 1000);
       case "skipme" -> {
-        boolean skips = q.is(i, "yes");
-        yield skips || q.is(i, "no")
-            ? session -> !skips || session != q.session()
+        boolean skips = request.is(i, "yes");
+        yield skips || request.is(i, "no")
+            ? session -> !skips || session != request.session()
             : wrong(Errors.SYNTAX);
       }
       default -> test(option, i, false);
@@ -141,11 +141,11 @@ final class ClientFilter {
   /** One ID or more. */
   private @Nullable Predicate<Session> ids(int i) {
     Set<Long> ids = new HashSet<>();
-    for (next = i; next == i || (next < q.argc() && q.isLong(next)); next++) {
-      if (!q.isLong(next) || q.longAt(next) < 1) {
+    for (next = i; next == i || (next < request.argc() && request.isLong(next)); next++) {
+      if (!request.isLong(next) || request.longAt(next) < 1) {
         return wrong("ERR client-id should be greater than 0");
       }
-      ids.add(q.longAt(next));
+      ids.add(request.longAt(next));
     }
     return session -> ids.contains(session.id());
   }
@@ -165,10 +165,10 @@ final class ClientFilter {
   }
 
   private @Nullable Predicate<Session> database(int i, String option) {
-    if (!q.isLong(i) || q.longAt(i) != (int) q.longAt(i)) {
+    if (!request.isLong(i) || request.longAt(i) != (int) request.longAt(i)) {
       return wrong("ERR " + option + " is not an integer or out of range");
     }
-    long wanted = q.longAt(i);
+    long wanted = request.longAt(i);
     return wanted < 0 || wanted >= databases
         ? wrong("ERR " + option + " number should be between 0 and " + (databases - 1))
         : session -> session.database() == wanted;
@@ -177,7 +177,7 @@ final class ClientFilter {
   /** Requires all the given letters. */
   private @Nullable Predicate<Session> letters(
       int i, String known, String what, boolean isNot, Function<Session, String> of) {
-    String wanted = q.textOfC(i);
+    String wanted = request.textOfC(i);
     if (!wanted.chars().allMatch(c -> known.indexOf(c) >= 0)) {
       String where = isNot ? "NOT-" + what.toUpperCase(Locale.ROOT) : "provided";
       return wrong("ERR Unknown " + what + " found in the " + where + " filter: " + wanted);
@@ -189,10 +189,10 @@ final class ClientFilter {
   }
 
   private @Nullable Predicate<Session> seconds(int i, String option, ToLongFunction<Session> of) {
-    if (!q.isLong(i)) {
+    if (!request.isLong(i)) {
       return wrong("ERR " + option + " is not an integer or out of range");
     }
-    long least = q.longAt(i);
+    long least = request.longAt(i);
     return least > 0
         ? session -> of.applyAsLong(session) >= least
         : wrong("ERR " + option + " should be greater than 0");

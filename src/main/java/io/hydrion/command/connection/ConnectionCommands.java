@@ -24,19 +24,19 @@ import java.util.List;
 
 /** Commands about the connection: authentication, protocol, database. */
 public final class ConnectionCommands {
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Replication replication;
   private final Transactions transactions;
   private final EventService events;
   private final AdmissionControl admission;
 
   public ConnectionCommands(
-      ServerContext environment,
+      ServerContext context,
       Replication replication,
       Transactions transactions,
       EventService events,
       AdmissionControl admission) {
-    this.environment = environment;
+    this.context = context;
     this.replication = replication;
     this.transactions = transactions;
     this.events = events;
@@ -147,7 +147,7 @@ public final class ConnectionCommands {
   }
 
   private static Users users(Request request) {
-    return request.worker().environment().users();
+    return request.worker().context().users();
   }
 
   /** Makes a user the client's if the argument is its password. */
@@ -231,7 +231,7 @@ public final class ConnectionCommands {
     out.bulk("id");
     out.integer(session.id());
     out.bulk("mode");
-    out.bulk(environment.settings().get(CLUSTER_ENABLED) ? "cluster" : "standalone");
+    out.bulk(context.settings().get(CLUSTER_ENABLED) ? "cluster" : "standalone");
     out.bulk("role");
     out.bulk(replication.link() == null ? "master" : "replica");
     out.bulk("modules");
@@ -263,9 +263,9 @@ public final class ConnectionCommands {
 
   private void reset(Request request, RespWriter out) {
     Session session = request.session();
-    environment.observation().monitors().remove(session);
+    context.telemetry().monitors().remove(session);
     transactions.discard(session);
-    environment.pubSub().forget(session);
+    context.pubSub().forget(session);
     events.subscriptions().forget(session);
     session.selectDatabase(0);
     request.db().select(0);

@@ -47,7 +47,7 @@ final class GeoSearch {
   private static final int VERTICES_MIN = 3;
   private static final String NOT_DECODED = "ERR could not decode requested zset member";
 
-  private final Request q;
+  private final Request request;
   private final RespWriter out;
   private final Form form;
   private final GeoShape shape = new GeoShape();
@@ -69,7 +69,7 @@ final class GeoSearch {
   private boolean storesDistances;
 
   private GeoSearch(Request request, RespWriter out, Form form) {
-    this.q = request;
+    this.request = request;
     this.out = out;
     this.form = form;
   }
@@ -116,8 +116,8 @@ final class GeoSearch {
   }
 
   private boolean parseOptions(int from) {
-    for (int i = from; i < q.argc(); i++) {
-      int taken = parseFlag(i) ? 0 : parseOption(i, q.argc() - i - 1);
+    for (int i = from; i < request.argc(); i++) {
+      int taken = parseFlag(i) ? 0 : parseOption(i, request.argc() - i - 1);
       if (taken < 0) {
         return false;
       }
@@ -127,19 +127,19 @@ final class GeoSearch {
   }
 
   private boolean parseFlag(int i) {
-    if (q.is(i, "withdist")) {
+    if (request.is(i, "withdist")) {
       withDistance = true;
-    } else if (q.is(i, "withhash")) {
+    } else if (request.is(i, "withhash")) {
       withHash = true;
-    } else if (q.is(i, "withcoord")) {
+    } else if (request.is(i, "withcoord")) {
       withPlace = true;
-    } else if (q.is(i, "any")) {
+    } else if (request.is(i, "any")) {
       any = true;
-    } else if (q.is(i, "asc")) {
+    } else if (request.is(i, "asc")) {
       sorting = Sorting.NEAREST_FIRST;
-    } else if (q.is(i, "desc")) {
+    } else if (request.is(i, "desc")) {
       sorting = Sorting.FARTHEST_FIRST;
-    } else if (form == Form.SEARCH_STORE && q.is(i, "storedist")) {
+    } else if (form == Form.SEARCH_STORE && request.is(i, "storedist")) {
       storesDistances = true;
     } else {
       return false;
@@ -149,34 +149,34 @@ final class GeoSearch {
 
   /** Parses an option with its arguments; returns how many there are, or -1. */
   private int parseOption(int i, int rest) {
-    if (q.is(i, "count") && rest >= 1) {
+    if (request.is(i, "count") && rest >= 1) {
       return parseCount(i + 1) ? 1 : -1;
     }
-    boolean distances = q.is(i, "storedist");
-    if ((distances || q.is(i, "store")) && rest >= 1 && maySayWhereToStore()) {
+    boolean distances = request.is(i, "storedist");
+    if ((distances || request.is(i, "store")) && rest >= 1 && maySayWhereToStore()) {
       storeAt = i + 1;
       storesDistances = distances;
       return 1;
     }
     if (isSearch() && !byPolygon) {
-      if (q.is(i, "frommember") && rest >= 1 && (!hasCenter || fromMember)) {
+      if (request.is(i, "frommember") && rest >= 1 && (!hasCenter || fromMember)) {
         hasCenter = true;
         fromMember = true;
         return places == null || member(i + 1) ? 1 : -1;
       }
-      if (q.is(i, "fromlonlat") && rest >= 2 && !fromMember) {
+      if (request.is(i, "fromlonlat") && rest >= 2 && !fromMember) {
         hasCenter = true;
         return center(i + 1) ? 2 : -1;
       }
-      if (q.is(i, "byradius") && rest >= 2 && !byBox) {
+      if (request.is(i, "byradius") && rest >= 2 && !byBox) {
         byCircle = true;
         return circle(i + 1) ? 2 : -1;
       }
-      if (q.is(i, "bybox") && rest >= 3 && !byCircle) {
+      if (request.is(i, "bybox") && rest >= 3 && !byCircle) {
         byBox = true;
         return box(i + 1) ? 3 : -1;
       }
-      if (q.is(i, "bypolygon") && rest >= 2 && !hasCenter && !byCircle && !byBox) {
+      if (request.is(i, "bypolygon") && rest >= 2 && !hasCenter && !byCircle && !byBox) {
         hasCenter = true;
         byPolygon = true;
         return polygon(i + 1, rest);
@@ -191,16 +191,16 @@ final class GeoSearch {
   }
 
   private boolean parseCount(int i) {
-    if (!q.isLong(i)) {
+    if (!request.isLong(i)) {
       return refuse(Errors.NOT_INTEGER);
     }
-    count = q.longAt(i);
+    count = request.longAt(i);
     return count > 0 || refuse("ERR COUNT must be > 0");
   }
 
   private boolean center(int i) {
-    double longitude = number(q, i);
-    double latitude = Double.isNaN(longitude) ? longitude : number(q, i + 1);
+    double longitude = number(request, i);
+    double latitude = Double.isNaN(longitude) ? longitude : number(request, i + 1);
     if (!isPlace(out, longitude, latitude)) {
       return false;
     }
@@ -209,7 +209,7 @@ final class GeoSearch {
   }
 
   private boolean member(int i) {
-    if (places == null || !places.find(q.bytes(), q.offset(i), q.length(i))) {
+    if (places == null || !places.find(request.bytes(), request.offset(i), request.length(i))) {
       return refuse(NOT_DECODED);
     }
     long place = GeoHash.ofScore(places.score());
@@ -218,38 +218,38 @@ final class GeoSearch {
   }
 
   private boolean circle(int i) {
-    double radius = number(q, i);
+    double radius = number(request, i);
     if (Double.isNaN(radius)) {
       return refuse("ERR need numeric radius");
     }
     if (radius < 0) {
       return refuse("ERR radius cannot be negative");
     }
-    unit = unit(q, out, i + 1);
+    unit = unit(request, out, i + 1);
     shape.circle(radius, unit);
     return unit > 0;
   }
 
   private boolean box(int i) {
-    double width = number(q, i);
+    double width = number(request, i);
     if (Double.isNaN(width)) {
       return refuse("ERR need numeric width");
     }
-    double height = number(q, i + 1);
+    double height = number(request, i + 1);
     if (Double.isNaN(height)) {
       return refuse("ERR need numeric height");
     }
     if (height < 0 || width < 0) {
       return refuse("ERR height or width cannot be negative");
     }
-    unit = unit(q, out, i + 2);
+    unit = unit(request, out, i + 2);
     shape.box(width, height, unit);
     return unit > 0;
   }
 
   /** Parses the vertices of a polygon; returns how many arguments it has, or -1. */
   private int polygon(int i, int rest) {
-    long count = q.isLong(i) ? q.longAt(i) : Long.MAX_VALUE;
+    long count = request.isLong(i) ? request.longAt(i) : Long.MAX_VALUE;
     if (count != (int) count) {
       out.error("ERR invalid number of vertices");
       return -1;
@@ -260,8 +260,8 @@ final class GeoSearch {
     }
     double[] vertices = new double[2 * (int) count];
     for (int v = 0; v < vertices.length; v += 2) {
-      vertices[v] = number(q, i + 1 + v);
-      vertices[v + 1] = number(q, i + 2 + v);
+      vertices[v] = number(request, i + 1 + v);
+      vertices[v + 1] = number(request, i + 2 + v);
       if (!isPlace(out, vertices[v], vertices[v + 1])) {
         return -1;
       }
@@ -326,10 +326,11 @@ final class GeoSearch {
     }
     if (isSearch() && !hasCenter) {
       return refuse(
-          "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + q.text(0));
+          "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + request.text(0));
     }
     if (isSearch() && !(byCircle || byBox || byPolygon)) {
-      return refuse("ERR exactly one of BYRADIUS and BYBOX can be specified for " + q.text(0));
+      return refuse(
+          "ERR exactly one of BYRADIUS and BYBOX can be specified for " + request.text(0));
     }
     if (any && count == 0) {
       return refuse("ERR the ANY argument requires COUNT argument");
@@ -427,21 +428,21 @@ final class GeoSearch {
       storeNothing();
       return;
     }
-    ValueDraft draft = q.db().draft();
+    ValueDraft draft = request.db().draft();
     SortedSetValue set = draft.sortedSet();
     set.build(
         hits.count(), hits.longest(), hits.memberBytes(), hits.source(storesDistances ? unit : 0));
-    Entry target = q.key(storeAt);
-    q.db().write(target);
+    Entry target = request.key(storeAt);
+    request.db().write(target);
     String event = isSearch() ? "geosearchstore" : "georadiusstore";
-    q.db().storeDraft(target, draft, Partition.NEVER, event, hits.count());
+    request.db().storeDraft(target, draft, Partition.NEVER, event, hits.count());
     out.integer(hits.count());
   }
 
   private void storeNothing() {
-    Entry target = q.key(storeAt);
-    if (q.db().peek(target)) {
-      q.db().delete(target, "del");
+    Entry target = request.key(storeAt);
+    if (request.db().peek(target)) {
+      request.db().delete(target, "del");
     }
     out.integer(0);
   }

@@ -254,18 +254,18 @@ public final class HashExpiryCommands {
 
   /** The fields that a command has changed, for logging only these. */
   private static final class ChangedFields {
-    private final Request q;
+    private final Request request;
     private final @Nullable IntArrayList arguments;
     int count;
 
     ChangedFields(Request request) {
-      this.q = request;
+      this.request = request;
       arguments = request.isLogged() ? new IntArrayList() : null;
     }
 
     void add(int argument) {
       count++;
-      q.db().changesField(argument);
+      request.db().changesField(argument);
       if (arguments != null) {
         arguments.add(argument);
       }
@@ -275,14 +275,14 @@ public final class HashExpiryCommands {
      * Begins an effect on the key; the given number of arguments, including the key, must follow.
      */
     Effects effect(String name, int more) {
-      return q.effect(1 + more + 2 + count).word(name).argument(q, 1);
+      return request.effect(1 + more + 2 + count).word(name).argument(request, 1);
     }
 
     /** Completes an effect with the fields. */
     void name(Effects effect) {
       effect.word("FIELDS").number(count);
       for (int k = 0; arguments != null && k < count; k++) {
-        effect.argument(q, arguments.getInt(k));
+        effect.argument(request, arguments.getInt(k));
       }
     }
   }

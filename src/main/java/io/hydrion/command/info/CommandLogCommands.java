@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
 public final class CommandLogCommands {
   private static final int SLOWLOG_DEFAULT = 10;
 
-  private final Telemetry observation;
+  private final Telemetry telemetry;
 
-  public CommandLogCommands(Telemetry observation) {
-    this.observation = observation;
+  public CommandLogCommands(Telemetry telemetry) {
+    this.telemetry = telemetry;
   }
 
   /** The rows of the family. */
@@ -86,7 +86,7 @@ public final class CommandLogCommands {
   }
 
   private CommandLog log(Kind kind) {
-    return observation.log(kind);
+    return telemetry.log(kind);
   }
 
   /** The log that an argument names; null if none, after an error. */

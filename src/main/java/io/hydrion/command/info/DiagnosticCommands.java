@@ -53,7 +53,7 @@ public final class DiagnosticCommands {
         .summary("Reports on the recorded latency spikes in plain words.")
         .run(
             (request, out) ->
-                out.verbatim("txt", Bytes.utf8(LatencyReport.doctor(sources.environment()))));
+                out.verbatim("txt", Bytes.utf8(LatencyReport.doctor(sources.context()))));
     c.sub("GRAPH", 3, "2.8.13", flags, "event")
         .tips(tips)
         .complexity("O(1)")
@@ -129,7 +129,7 @@ public final class DiagnosticCommands {
 
   private void latencyGraph(Request request, RespWriter out) {
     LatencyMonitor.Series series =
-        sources.environment().observation().latency().all().get(request.text(2));
+        sources.context().telemetry().latency().all().get(request.text(2));
     if (series == null) {
       out.error("ERR No samples available for event '" + request.text(2) + "'");
       return;
@@ -159,13 +159,13 @@ public final class DiagnosticCommands {
   }
 
   private void latencyHistogram(Request request, RespWriter out) {
-    StatsSnapshot totals = sources.environment().observation().counters().totals();
+    StatsSnapshot totals = sources.context().telemetry().counters().totals();
     Map<String, LatencyHistogram> found = new LinkedHashMap<>();
     if (request.argc() == 2) {
-      sources.environment().commands().all().forEach(command -> addCounts(totals, command, found));
+      sources.context().commands().all().forEach(command -> addCounts(totals, command, found));
     }
     for (int i = 2; i < request.argc(); i++) {
-      CommandSpec command = sources.environment().commands().find(request.text(i));
+      CommandSpec command = sources.context().commands().find(request.text(i));
       if (command != null) {
         addCounts(totals, command, found);
         command.subcommands().values().forEach(sub -> addCounts(totals, sub, found));
@@ -200,7 +200,7 @@ public final class DiagnosticCommands {
 
   private void latencyHistory(Request request, RespWriter out) {
     LatencyMonitor.Series series =
-        sources.environment().observation().latency().all().get(request.text(2));
+        sources.context().telemetry().latency().all().get(request.text(2));
     if (series == null) {
       out.array(0);
       return;
@@ -214,7 +214,7 @@ public final class DiagnosticCommands {
   }
 
   private void latencyLatest(Request request, RespWriter out) {
-    Map<String, LatencyMonitor.Series> all = sources.environment().observation().latency().all();
+    Map<String, LatencyMonitor.Series> all = sources.context().telemetry().latency().all();
     out.array(all.size());
     all.forEach(
         (event, series) -> {
@@ -228,7 +228,7 @@ public final class DiagnosticCommands {
   }
 
   private void latencyReset(Request request, RespWriter out) {
-    LatencyMonitor latency = sources.environment().observation().latency();
+    LatencyMonitor latency = sources.context().telemetry().latency();
     long forgotten = request.argc() == 2 ? latency.resetAll() : 0;
     for (int i = 2; i < request.argc(); i++) {
       forgotten += latency.reset(request.text(i)) ? 1 : 0;
@@ -287,7 +287,7 @@ public final class DiagnosticCommands {
     if (request.session().isInTransaction()) {
       out.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
     } else if (!request.session().isMonitor()) {
-      sources.environment().observation().monitors().add(request.session());
+      sources.context().telemetry().monitors().add(request.session());
       out.ok();
     }
   }

@@ -21,10 +21,10 @@ public final class HotKeysCommands {
   private static final int COUNT_MAX = 64;
   private static final int SECONDS_MAX = 1_000_000;
 
-  private final Telemetry observation;
+  private final Telemetry telemetry;
 
-  public HotKeysCommands(Telemetry observation) {
-    this.observation = observation;
+  public HotKeysCommands(Telemetry telemetry) {
+    this.telemetry = telemetry;
   }
 
   /** The rows of the family. */
@@ -134,7 +134,7 @@ public final class HotKeysCommands {
   }
 
   private HotKeys hotKeys() {
-    return observation.hotKeys();
+    return telemetry.hotKeys();
   }
 
   /** Checks an argument that must be a number from 1 on, and replies with an error if it is not. */

@@ -98,16 +98,16 @@ public final class InfoSections {
 
   private final MetricSink out;
   private final InfoSources sources;
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Settings settings;
   private final StatsSnapshot totals;
 
   InfoSections(InfoSources sources, MetricSink out) {
     this.sources = sources;
-    environment = sources.environment();
+    context = sources.context();
     this.out = out;
-    settings = environment.settings();
-    totals = environment.observation().counters().totals();
+    settings = context.settings();
+    totals = context.telemetry().counters().totals();
   }
 
   /** The section with the given lower-case name, if any. */
@@ -145,12 +145,12 @@ public final class InfoSections {
       case THREADS -> threads();
       case STATS -> stats();
       case REPLICATION ->
-          new ReplicationReport(environment, sources.replication(), sources.persistence().loading())
+          new ReplicationReport(context, sources.replication(), sources.persistence().loading())
               .info(out);
       case CPU -> cpu();
       case MODULES -> {}
       case COMMANDSTATS -> commandStats();
-      case ERRORSTATS -> environment.observation().errors().byCode().forEach(this::errorStats);
+      case ERRORSTATS -> context.telemetry().errors().byCode().forEach(this::errorStats);
       case LATENCYSTATS -> latencyStats();
       case CLUSTER -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
       case KEYSPACE -> keyspace();
@@ -169,8 +169,8 @@ public final class InfoSections {
   }
 
   private void server() {
-    long uptime = sources.metrics().uptimeMillis(environment.clock().nanos()) / 1000;
-    long micros = environment.clock().micros();
+    long uptime = sources.metrics().uptimeMillis(context.clock().nanos()) / 1000;
+    long micros = context.clock().micros();
     out.field("redis_version", Version.REDIS);
     out.field("redis_git_sha1", "00000000");
     out.field("redis_git_dirty", 0);
@@ -207,7 +207,7 @@ public final class InfoSections {
       out.field("shutdown_in_milliseconds", shutdownMillis);
     }
     listeners();
-    out.field("shards", environment.keyspace().shardCount());
+    out.field("shards", context.keyspace().shardCount());
   }
 
   private void instanceInfo(String build, String mode) {
@@ -265,7 +265,7 @@ public final class InfoSections {
     int blocked = sources.pause().postponedCount();
     int clients = 0;
     int watching = 0;
-    for (Session session : environment.sessions().all()) {
+    for (Session session : context.sessions().all()) {
       input = Math.max(input, session.buffers().queryCapacity);
       output = Math.max(output, session.buffers().outputBytesMax);
       clients += session.peer() == Session.Peer.REPLICA ? 0 : 1;
@@ -279,10 +279,10 @@ public final class InfoSections {
     out.put(Metric.CLIENT_RECENT_MAX_OUTPUT_BUFFER, output);
     out.put(Metric.BLOCKED_CLIENTS, blocked);
     out.put(Metric.TRACKING_CLIENTS, 0);
-    out.put(Metric.PUBSUB_CLIENTS, environment.pubSub().clients());
+    out.put(Metric.PUBSUB_CLIENTS, context.pubSub().clients());
     out.put(Metric.WATCHING_CLIENTS, watching);
-    out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, environment.waiters().timed().size());
-    out.put(Metric.TOTAL_WATCHED_KEYS, environment.watches().distinctKeys());
+    out.put(Metric.CLIENTS_IN_TIMEOUT_TABLE, context.waiters().timed().size());
+    out.put(Metric.TOTAL_WATCHED_KEYS, context.watches().distinctKeys());
     out.put(Metric.TOTAL_BLOCKING_KEYS, awaitedKeys(false));
     out.put(Metric.TOTAL_BLOCKING_KEYS_ON_NOKEY, awaitedKeys(true));
   }
@@ -294,7 +294,7 @@ public final class InfoSections {
    */
   private int awaitedKeys(boolean goneToo) {
     Set<DatabaseKey> keys = new HashSet<>();
-    for (Session session : environment.sessions().all()) {
+    for (Session session : context.sessions().all()) {
       BlockedClient waiter = session.waiter();
       if (waiter != null && (!goneToo || waiter.command.command().name().equals("xreadgroup"))) {
         keys.addAll(waiter.keys);
@@ -331,7 +331,7 @@ public final class InfoSections {
     out.put(Metric.MEM_FRAGMENTATION_RATIO, decimals("%.2f", m.totalRatio()));
     out.put(Metric.MEM_FRAGMENTATION_BYTES, m.rss() - m.used());
     long changes = sources.replication().history().memory();
-    MemoryBudget budget = environment.budget();
+    MemoryBudget budget = context.budget();
     out.put(Metric.MEM_NOT_COUNTED_FOR_EVICT, Math.max(0, budget.used() - budget.charged()));
     out.put(Metric.MEM_REPLICATION_BACKLOG, changes);
     out.put(Metric.MEM_TOTAL_REPLICATION_BUFFERS, changes);
@@ -344,9 +344,7 @@ public final class InfoSections {
     out.field("mem_overhead_db_hashtable_rehashing", 0);
     out.put(Metric.ACTIVE_DEFRAG_RUNNING, sources.reclaimer().isDefragmenting() ? 1 : 0);
     out.put(Metric.LAZYFREE_PENDING_OBJECTS, 0);
-    out.put(
-        Metric.LAZYFREED_OBJECTS,
-        totals.lazyFreed() + environment.observation().errors().dropped());
+    out.put(Metric.LAZYFREED_OBJECTS, totals.lazyFreed() + context.telemetry().errors().dropped());
     out.field("maxmemory_effective", budget.limit());
     Runtime heap = Runtime.getRuntime();
     out.field("heap_used", heap.totalMemory() - heap.freeMemory());
@@ -386,7 +384,7 @@ public final class InfoSections {
 
   private void persistence() {
     RdbSaver saving = sources.persistence().saving();
-    RdbSaver.Stats saves = saving.figures();
+    RdbSaver.Stats saves = saving.stats();
     DatasetLoader loading = sources.persistence().loading();
     SnapshotService snapshots = sources.persistence().snapshots();
     out.put(Metric.LOADING, loading.isRunning() ? 1 : 0);
@@ -430,7 +428,7 @@ public final class InfoSections {
   private void log() {
     AppendLogService durability = sources.persistence().durability();
     AofRewriter rewriting = sources.persistence().durability().rewriting();
-    AofRewriter.Stats rewrites = rewriting.figures();
+    AofRewriter.Stats rewrites = rewriting.stats();
     out.put(Metric.AOF_ENABLED, durability.isWanted() ? 1 : 0);
     out.put(Metric.AOF_REWRITE_IN_PROGRESS, rewriting.isRunning() ? 1 : 0);
     out.put(Metric.AOF_REWRITE_SCHEDULED, rewriting.isScheduled() ? 1 : 0);
@@ -457,12 +455,12 @@ public final class InfoSections {
   }
 
   private long secondsSince(long seconds) {
-    return seconds < 0 ? -1 : environment.clock().millis() / 1000 - seconds;
+    return seconds < 0 ? -1 : context.clock().millis() / 1000 - seconds;
   }
 
   private void stats() {
     InstantaneousMetrics now = sources.metrics();
-    out.put(Metric.TOTAL_CONNECTIONS_RECEIVED, environment.sessions().received());
+    out.put(Metric.TOTAL_CONNECTIONS_RECEIVED, context.sessions().received());
     out.put(Metric.TOTAL_COMMANDS_PROCESSED, totals.commands());
     out.field("instantaneous_ops_per_sec", Math.round(now.perSecond(Counter.COMMANDS)));
     out.put(Metric.TOTAL_NET_INPUT_BYTES, totals.netInputBytes());
@@ -475,7 +473,7 @@ public final class InfoSections {
         "instantaneous_output_kbps", decimals("%.2f", now.perSecond(Counter.OUTPUT_BYTES) / 1024));
     out.field("instantaneous_input_repl_kbps", "0.00");
     out.field("instantaneous_output_repl_kbps", "0.00");
-    out.put(Metric.REJECTED_CONNECTIONS, environment.sessions().rejected());
+    out.put(Metric.REJECTED_CONNECTIONS, context.sessions().rejected());
     Replicas replicas = sources.replication().replicas();
     out.put(Metric.SYNC_FULL, replicas.copied());
     out.put(Metric.SYNC_PARTIAL_OK, replicas.resumed());
@@ -486,15 +484,15 @@ public final class InfoSections {
     out.put(Metric.EXPIRED_TIME_CAP_REACHED_COUNT, sources.expiry().timeCapReached());
     out.put(Metric.EXPIRE_CYCLE_CPU_MILLISECONDS, sources.expiry().nanos() / 1_000_000);
     out.put(Metric.EVICTED_KEYS, sources.eviction().evictedKeys());
-    out.put(Metric.EVICTED_CLIENTS, environment.clientMemory().evictedClients());
+    out.put(Metric.EVICTED_CLIENTS, context.clientMemory().evictedClients());
     out.put(Metric.EVICTED_SCRIPTS, sources.scripts().evicted());
     out.put(Metric.TOTAL_EVICTION_EXCEEDED_TIME, now.exceededMs());
     out.put(Metric.CURRENT_EVICTION_EXCEEDED_TIME, now.exceededNowMs());
     out.put(Metric.KEYSPACE_HITS, totals.keyspaceHits());
     out.put(Metric.KEYSPACE_MISSES, totals.keyspaceMisses());
-    out.put(Metric.PUBSUB_CHANNELS, environment.pubSub().size(PubSub.Kind.CHANNEL));
-    out.put(Metric.PUBSUB_PATTERNS, environment.pubSub().size(PubSub.Kind.PATTERN));
-    out.put(Metric.PUBSUBSHARD_CHANNELS, environment.pubSub().size(PubSub.Kind.SHARD_CHANNEL));
+    out.put(Metric.PUBSUB_CHANNELS, context.pubSub().size(PubSub.Kind.CHANNEL));
+    out.put(Metric.PUBSUB_PATTERNS, context.pubSub().size(PubSub.Kind.PATTERN));
+    out.put(Metric.PUBSUBSHARD_CHANNELS, context.pubSub().size(PubSub.Kind.SHARD_CHANNEL));
     out.field("latest_fork_usec", 0);
     out.field("total_forks", sources.persistence().snapshots().begunInBackground());
     out.put(Metric.MIGRATE_CACHED_SOCKETS, 0);
@@ -504,16 +502,14 @@ public final class InfoSections {
     out.put(Metric.TRACKING_TOTAL_ITEMS, 0);
     out.put(Metric.TRACKING_TOTAL_PREFIXES, 0);
     out.put(Metric.UNEXPECTED_ERROR_REPLIES, 0);
-    out.put(Metric.TOTAL_ERROR_REPLIES, environment.observation().errors().total());
+    out.put(Metric.TOTAL_ERROR_REPLIES, context.telemetry().errors().total());
     out.put(Metric.DUMP_PAYLOAD_SANITIZATIONS, 0);
     out.put(Metric.TOTAL_READS_PROCESSED, totals.reads());
     out.put(Metric.TOTAL_WRITES_PROCESSED, totals.writes());
     out.put(Metric.IO_THREADED_READS_PROCESSED, totals.reads());
     out.put(Metric.IO_THREADED_WRITES_PROCESSED, totals.writes());
-    out.put(
-        Metric.CLIENT_QUERY_BUFFER_LIMIT_DISCONNECTIONS, environment.sessions().closedForInput());
-    out.put(
-        Metric.CLIENT_OUTPUT_BUFFER_LIMIT_DISCONNECTIONS, environment.sessions().closedForOutput());
+    out.put(Metric.CLIENT_QUERY_BUFFER_LIMIT_DISCONNECTIONS, context.sessions().closedForInput());
+    out.put(Metric.CLIENT_OUTPUT_BUFFER_LIMIT_DISCONNECTIONS, context.sessions().closedForOutput());
     out.put(Metric.REPLY_BUFFER_SHRINKS, 0);
     out.put(Metric.REPLY_BUFFER_EXPANDS, 0);
     double cycles = now.perSecond(Counter.CYCLES);
@@ -524,7 +520,7 @@ public final class InfoSections {
     out.field("instantaneous_eventloop_cycles_per_sec", Math.round(cycles));
     out.field(
         "instantaneous_eventloop_duration_usec", Math.round(nanos / Math.max(1, cycles) / 1000));
-    AclLog refused = environment.users().log();
+    AclLog refused = context.users().log();
     out.field("acl_access_denied_auth", refused.count(Denial.Reason.AUTH));
     out.field("acl_access_denied_cmd", refused.count(Denial.Reason.COMMAND));
     out.field("acl_access_denied_key", refused.count(Denial.Reason.KEY));
@@ -542,10 +538,10 @@ public final class InfoSections {
 
   private void threads() {
     Map<Integer, Integer> clients = new HashMap<>();
-    for (Session session : environment.sessions().all()) {
-      clients.merge(session.outlet().ioThread(), 1, Integer::sum);
+    for (Session session : context.sessions().all()) {
+      clients.merge(session.output().ioThread(), 1, Integer::sum);
     }
-    for (StatsCollector.IoThread t : environment.observation().counters().ioThreads()) {
+    for (StatsCollector.IoThread t : context.telemetry().counters().ioThreads()) {
       String reads = ",reads=" + t.reads() + ",writes=" + t.writes();
       out.field(
           "io_thread_" + t.number(), "clients=" + clients.getOrDefault(t.number(), 0) + reads);
@@ -569,7 +565,7 @@ public final class InfoSections {
   }
 
   private void commandStats() {
-    for (CommandSpec command : environment.commands().all()) {
+    for (CommandSpec command : context.commands().all()) {
       long calls = totals.calls(command);
       long rejected = totals.rejected(command);
       if (calls > 0 || rejected > 0) {
@@ -599,7 +595,7 @@ public final class InfoSections {
     if (!settings.get(LATENCY_TRACKING)) {
       return;
     }
-    for (CommandSpec command : environment.commands().all()) {
+    for (CommandSpec command : context.commands().all()) {
       LatencyHistogram counts = totals.latencies(command);
       if (counts != null) {
         out.field(
@@ -628,7 +624,7 @@ public final class InfoSections {
   }
 
   private void keyspace() {
-    Keyspace keyspace = environment.keyspace();
+    Keyspace keyspace = context.keyspace();
     for (int db = 0; db < keyspace.databases(); db++) {
       long keys = keyspace.size(db);
       if (keys > 0) {
@@ -645,7 +641,7 @@ public final class InfoSections {
 
   /** How many values there are of each size, by type. */
   private void keySizes() {
-    for (int db = 0; db < environment.keyspace().databases(); db++) {
+    for (int db = 0; db < context.keyspace().databases(); db++) {
       String prefix = "db" + db + "_distrib_";
       keySizes(prefix + "strings_sizes", db, ValueType.STRING);
       keySizes(prefix + "lists_items", db, ValueType.LIST);
@@ -656,7 +652,7 @@ public final class InfoSections {
   }
 
   private void keySizes(String name, int db, ValueType type) {
-    long[] sizes = environment.keyspace().sizes(db, type);
+    long[] sizes = context.keyspace().sizes(db, type);
     StringJoiner all = new StringJoiner(",");
     for (int i = 0; i < sizes.length; i++) {
       if (sizes[i] > 0) {
@@ -685,7 +681,7 @@ public final class InfoSections {
           if (!partition.random(entry, ThreadLocalRandom.current(), true)) {
             break;
           }
-          sum += Math.max(0, entry.expireAt() - environment.clock().millis());
+          sum += Math.max(0, entry.expireAt() - context.clock().millis());
           samples++;
         }
       } finally {

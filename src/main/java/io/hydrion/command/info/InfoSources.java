@@ -16,7 +16,7 @@ import io.hydrion.script.Scripts;
  * @param runId 40 hexadecimal digits, new at every start
  */
 public record InfoSources(
-    ServerContext environment,
+    ServerContext context,
     String runId,
     InstantaneousMetrics metrics,
     Pause pause,
@@ -28,11 +28,11 @@ public record InfoSources(
     Replication replication) {
   /** Resets the statistics (CONFIG RESETSTAT). */
   public void reset() {
-    environment.observation().counters().reset();
-    environment.observation().errors().reset();
-    environment.users().log().resetCounts();
-    environment.sessions().resetCounts();
-    environment.clientMemory().resetCount();
+    context.telemetry().counters().reset();
+    context.telemetry().errors().reset();
+    context.users().log().resetCounts();
+    context.sessions().resetCounts();
+    context.clientMemory().resetCount();
     eviction.resetCount();
     reclaimer.resetCounts();
     expiry.resetCounts();

@@ -14,15 +14,15 @@ final class LatencyReport {
 
   private LatencyReport() {}
 
-  static String doctor(ServerContext environment) {
-    if (environment.settings().get(LATENCY_MONITOR_THRESHOLD) <= 0) {
+  static String doctor(ServerContext context) {
+    if (context.settings().get(LATENCY_MONITOR_THRESHOLD) <= 0) {
       return "The latency monitor is off. Switch it on with CONFIG SET latency-monitor-threshold"
           + " <milliseconds>, let the server work for a while and ask again.\n";
     }
-    Map<String, LatencyMonitor.Series> all = environment.observation().latency().all();
+    Map<String, LatencyMonitor.Series> all = context.telemetry().latency().all();
     if (all.isEmpty()) {
       return "No delay has been recorded: nothing took as long as the threshold of "
-          + environment.settings().get(LATENCY_MONITOR_THRESHOLD)
+          + context.settings().get(LATENCY_MONITOR_THRESHOLD)
           + " ms.\n";
     }
     StringBuilder text = new StringBuilder("Recorded delays:\n\n");

@@ -30,8 +30,8 @@ public final class MemoryReport {
 
   static void stats(InfoSources sources, RespWriter out) {
     MemoryStats m = MemoryStats.of(sources);
-    Keyspace keyspace = sources.environment().keyspace();
-    MemoryBudget budget = sources.environment().budget();
+    Keyspace keyspace = sources.context().keyspace();
+    MemoryBudget budget = sources.context().budget();
     List<Integer> databases = new ArrayList<>();
     for (int db = 0; db < keyspace.databases(); db++) {
       if (keyspace.size(db) > 0) {
@@ -126,15 +126,15 @@ public final class MemoryReport {
               + " in use. Free memory goes back within seconds, or with MEMORY PURGE; in an"
               + " embedded server the host's JVM decides.");
     }
-    if (m.clients() / Math.max(1, sources.environment().sessions().size()) > BIG_BUFFER_BYTES) {
+    if (m.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {
       findings.add(
           "Clients' buffers take "
               + MemoryStats.human(m.clients())
               + ", more than 200 KB each: some client does not read its replies, or sends very"
               + " large commands. CLIENT LIST shows which.");
     }
-    long limit = sources.environment().budget().limit();
-    long maxmemory = sources.environment().settings().get(MAXMEMORY);
+    long limit = sources.context().budget().limit();
+    long maxmemory = sources.context().settings().get(MAXMEMORY);
     if (Long.compareUnsigned(maxmemory, limit) > 0) {
       findings.add(
           "maxmemory is more than this machine or heap has room for. The limit in force is "
@@ -148,7 +148,7 @@ public final class MemoryReport {
               + " or add memory.");
     }
     for (Part part : Part.values()) {
-      long bytes = sources.environment().budget().bytes(part);
+      long bytes = sources.context().budget().bytes(part);
       if (part != Part.KEYS && bytes > Math.max(SMALL_BYTES, limit / 4)) {
         findings.add(
             label(part)
@@ -169,7 +169,7 @@ public final class MemoryReport {
   static String allocator(InfoSources sources) {
     MemoryStats m = MemoryStats.of(sources);
     StringBuilder text = new StringBuilder();
-    Keyspace keyspace = sources.environment().keyspace();
+    Keyspace keyspace = sources.context().keyspace();
     text.append("arenas: in use ").append(keyspace.memory() - m.tables());
     text.append(", tables ").append(m.tables());
     text.append(", chunks ").append(keyspace.slabs().spanBytes());

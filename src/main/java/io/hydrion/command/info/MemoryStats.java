@@ -33,12 +33,12 @@ record MemoryStats(
   private static final long EMPTY_PROCESS = 128L << 20;
 
   static MemoryStats of(InfoSources sources) {
-    Keyspace keyspace = sources.environment().keyspace();
+    Keyspace keyspace = sources.context().keyspace();
     long keys = 0;
     for (int db = 0; db < keyspace.databases(); db++) {
       keys += keyspace.size(db);
     }
-    MemoryBudget budget = sources.environment().budget();
+    MemoryBudget budget = sources.context().budget();
     budget.refresh();
     long used = budget.used();
     long others = Math.max(0, used - budget.bytes(Part.KEYS));
@@ -46,7 +46,7 @@ record MemoryStats(
     return new MemoryStats(
         used,
         Math.max(used, sources.metrics().peakMemory()),
-        sources.environment().clientMemory().total(),
+        sources.context().clientMemory().total(),
         keyspace.indexBytes(),
         others,
         others + objects + keyspace.slabs().activeBytes(),

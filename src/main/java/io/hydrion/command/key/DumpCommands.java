@@ -165,7 +165,7 @@ public final class DumpCommands {
         request.bytes(),
         request.offset(3),
         request.length(3),
-        request.worker().environment().conditions().skipsChecksums())) {
+        request.worker().context().flags().skipsChecksums())) {
       out.error("ERR DUMP payload version or checksum are wrong");
       return;
     }

@@ -122,7 +122,7 @@ public final class SortCommand {
 
   private static final String NO_PERMISSION = " denied due to insufficient ACL permissions.";
 
-  private final Request q;
+  private final Request request;
   private final RespWriter out;
   private final List<Pattern> wanted = new ArrayList<>();
   private @Nullable Pattern by;
@@ -147,7 +147,7 @@ public final class SortCommand {
   private int valueLength;
 
   private SortCommand(Request request, RespWriter out) {
-    this.q = request;
+    this.request = request;
     this.out = out;
   }
 
@@ -160,15 +160,15 @@ public final class SortCommand {
   }
 
   private void run(boolean mayStore) {
-    for (int i = 2; i < q.argc(); i++) {
-      int taken = parseOption(i, q.argc() - i - 1, mayStore);
+    for (int i = 2; i < request.argc(); i++) {
+      int taken = parseOption(i, request.argc() - i - 1, mayStore);
       if (taken < 0) {
         return;
       }
       i += taken;
     }
-    Entry entry = q.key(1);
-    if (q.db().read(entry) && !copy(entry)) {
+    Entry entry = request.key(1);
+    if (request.db().read(entry) && !copy(entry)) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -185,51 +185,51 @@ public final class SortCommand {
 
   /** Parses an option; returns its number of arguments, or -1 when it is invalid. */
   private int parseOption(int i, int rest, boolean mayStore) {
-    if (q.is(i, "asc")) {
+    if (request.is(i, "asc")) {
       descending = false;
       return 0;
     }
-    if (q.is(i, "desc")) {
+    if (request.is(i, "desc")) {
       descending = true;
       return 0;
     }
-    if (q.is(i, "alpha")) {
+    if (request.is(i, "alpha")) {
       byText = true;
       return 0;
     }
-    if (q.is(i, "limit") && rest >= 2) {
-      if (!q.isLong(i + 1) || !q.isLong(i + 2)) {
+    if (request.is(i, "limit") && rest >= 2) {
+      if (!request.isLong(i + 1) || !request.isLong(i + 2)) {
         out.error(Errors.NOT_INTEGER);
         return -1;
       }
-      first = q.longAt(i + 1);
-      most = q.longAt(i + 2);
+      first = request.longAt(i + 1);
+      most = request.longAt(i + 2);
       return 2;
     }
-    if (mayStore && q.is(i, "store") && rest >= 1) {
+    if (mayStore && request.is(i, "store") && rest >= 1) {
       storeAt = i + 1;
       return 1;
     }
-    if (q.is(i, "by") && rest >= 1) {
-      by = Pattern.of(q.copy(i + 1));
+    if (request.is(i, "by") && rest >= 1) {
+      by = Pattern.of(request.copy(i + 1));
       if (!by.isConstant() && isElsewhere(by)) {
         out.error("ERR BY option of SORT" + DENIED);
         return -1;
       }
-      if (!by.isConstant() && !Authorization.mayReadAnyKey(q)) {
+      if (!by.isConstant() && !Authorization.mayReadAnyKey(request)) {
         out.error("ERR BY option of SORT" + NO_PERMISSION);
         return -1;
       }
       sorts &= !by.isConstant(); // once turned off, sorting stays off
       return 1;
     }
-    if (q.is(i, "get") && rest >= 1) {
-      Pattern pattern = Pattern.of(q.copy(i + 1));
+    if (request.is(i, "get") && rest >= 1) {
+      Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
         out.error("ERR GET option of SORT" + DENIED);
         return -1;
       }
-      if (!Authorization.mayReadAnyKey(q)) {
+      if (!Authorization.mayReadAnyKey(request)) {
         out.error("ERR GET option of SORT" + NO_PERMISSION);
         return -1;
       }
@@ -245,7 +245,7 @@ public final class SortCommand {
 
   /** Whether a node of a cluster may lack the keys of a pattern. */
   private boolean isElsewhere(Pattern pattern) {
-    return q.settings().get(CLUSTER_ENABLED) && pattern.slot() != q.slot(1);
+    return request.settings().get(CLUSTER_ENABLED) && pattern.slot() != request.slot(1);
   }
 
   // ---- the elements
@@ -254,15 +254,15 @@ public final class SortCommand {
   private boolean copy(Entry entry) {
     return switch (entry.type()) {
       case LIST -> {
-        ListValue list = q.db().list(entry);
+        ListValue list = request.db().list(entry);
         yield list != null && copyList(list);
       }
       case SET -> {
-        SetValue set = q.db().set(entry);
+        SetValue set = request.db().set(entry);
         yield set != null && copySet(set);
       }
       case SORTED_SET -> {
-        SortedSetValue set = q.db().sortedSet(entry);
+        SortedSetValue set = request.db().sortedSet(entry);
         yield set != null && copySortedSet(set);
       }
       case STRING, OBJECT, HASH, STREAM, ARRAY -> false;
@@ -291,7 +291,7 @@ public final class SortCommand {
    * commands have the same outcome.
    */
   private boolean copySet(SetValue set) {
-    if (!sorts && (storeAt > 0 || !q.mayBlock())) {
+    if (!sorts && (storeAt > 0 || !request.mayBlock())) {
       sorts = true;
       byText = true;
       by = null;
@@ -405,8 +405,8 @@ public final class SortCommand {
       return false;
     }
     byte[] key = pattern.key(elements.bytes(), elements.offset(i), elements.length(i));
-    entry.key(key, 0, key.length, q.keyspace().seed());
-    if (!q.db().read(entry)) {
+    entry.key(key, 0, key.length, request.keyspace().seed());
+    if (!request.db().read(entry)) {
       return false;
     }
     if (pattern.hasField()) {
@@ -419,12 +419,12 @@ public final class SortCommand {
   }
 
   private boolean findField(byte[] pattern, int at) {
-    HashValue hash = q.db().hash(entry);
+    HashValue hash = request.db().hash(entry);
     if (hash == null) {
       return false;
     }
     if (!hash.findLive(pattern, at, pattern.length - at)) {
-      q.db().expiredFields(entry, hash);
+      request.db().expiredFields(entry, hash);
       return false;
     }
     value = hash.bytes();
@@ -456,15 +456,15 @@ public final class SortCommand {
   }
 
   private void store() {
-    Entry target = q.key(storeAt);
+    Entry target = request.key(storeAt);
     if (order.length == 0) {
-      if (q.db().peek(target)) {
-        q.db().delete(target, "del");
+      if (request.db().peek(target)) {
+        request.db().delete(target, "del");
       }
       out.integer(0);
       return;
     }
-    ValueDraft draft = q.db().draft();
+    ValueDraft draft = request.db().draft();
     ListValue list = draft.list();
     for (int i : order) {
       if (wanted.isEmpty()) {
@@ -476,8 +476,10 @@ public final class SortCommand {
             found ? value : Bytes.EMPTY, found ? valueOffset : 0, found ? valueLength : 0, false);
       }
     }
-    q.db().write(target);
-    q.db().storeDraft(target, draft, Partition.NEVER, q.command().event(), resultSize());
+    request.db().write(target);
+    request
+        .db()
+        .storeDraft(target, draft, Partition.NEVER, request.command().event(), resultSize());
     out.integer(resultSize());
   }
 }

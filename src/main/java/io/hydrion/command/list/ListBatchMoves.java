@@ -62,7 +62,7 @@ public final class ListBatchMoves {
   /** The heap overhead of an element, which exists twice: as an array and in the reply. */
   private static final int BYTES_AN_ELEMENT = 64;
 
-  private final Request q;
+  private final Request request;
   private final RespWriter out;
   private final int options;
   private final boolean fromFront;
@@ -77,7 +77,7 @@ public final class ListBatchMoves {
    * @param options the position of the first optional argument; a timeout may precede it
    */
   private ListBatchMoves(Request request, RespWriter out, int options) {
-    this.q = request;
+    this.request = request;
     this.out = out;
     this.options = options;
     fromFront = request.is(3, "left");
@@ -92,59 +92,65 @@ public final class ListBatchMoves {
     }
     long timeoutMillis = 0;
     if (options == 6) {
-      timeoutMillis = BlockingOptions.seconds(q, out, 5);
+      timeoutMillis = BlockingOptions.seconds(request, out, 5);
       if (timeoutMillis == BlockingOptions.REFUSED) {
         return;
       }
     }
-    Entry source = q.key(1);
-    ListValue list = q.db().write(source) ? q.db().list(source) : null;
-    if (source.exists() && list == null && !q.isRetry()) {
+    Entry source = request.key(1);
+    ListValue list = request.db().write(source) ? request.db().list(source) : null;
+    if (source.exists() && list == null && !request.isRetry()) {
       out.error(Errors.WRONG_TYPE);
     } else if (list != null && list.size() >= least) {
       move(source, list);
-    } else if (options == 6 && q.mayBlock()) {
-      q.block(1, 1, timeoutMillis, RespWriter::nilArray);
+    } else if (options == 6 && request.mayBlock()) {
+      request.block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
       out.nilArray();
     }
   }
 
   private @Nullable String parse() {
-    boolean areEnds = (fromFront || q.is(3, "right")) && (toFront || q.is(4, "right"));
-    if (!areEnds || q.argc() != options && q.argc() != options + 3) {
+    boolean areEnds = (fromFront || request.is(3, "right")) && (toFront || request.is(4, "right"));
+    if (!areEnds || request.argc() != options && request.argc() != options + 3) {
       return Errors.SYNTAX;
     }
-    if (q.argc() == options) {
+    if (request.argc() == options) {
       return null;
     }
-    boolean isExact = q.is(options, "exactly");
-    boolean oneByOne = q.is(options + 2, "obo");
-    if (!isExact && !q.is(options, "count") || !oneByOne && !q.is(options + 2, "bulk")) {
+    boolean isExact = request.is(options, "exactly");
+    boolean oneByOne = request.is(options + 2, "obo");
+    if (!isExact && !request.is(options, "count")
+        || !oneByOne && !request.is(options + 2, "bulk")) {
       return Errors.SYNTAX;
     }
-    if (!q.isLong(options + 1) || q.longAt(options + 1) < 1) {
+    if (!request.isLong(options + 1) || request.longAt(options + 1) < 1) {
       return "ERR count should be greater than 0";
     }
-    count = q.longAt(options + 1);
+    count = request.longAt(options + 1);
     least = isExact ? count : 1;
     isReversed = oneByOne && fromFront == toFront;
     return null;
   }
 
   private void move(Entry source, ListValue from) {
-    Database db = q.db();
+    Database db = request.db();
     int n = (int) Math.min(count, Math.min(from.size(), Integer.MAX_VALUE / 4));
     boolean isSame =
-        q.length(1) == q.length(2)
-            && Bytes.equal(q.bytes(), q.offset(1), q.bytes(), q.offset(2), q.length(1));
+        request.length(1) == request.length(2)
+            && Bytes.equal(
+                request.bytes(),
+                request.offset(1),
+                request.bytes(),
+                request.offset(2),
+                request.length(1));
     if (isSame) {
       List<byte[]> moved = elements(from, n);
       moveWithin(source, from, moved);
       reply(moved);
       return;
     }
-    Entry target = q.otherKey(2);
+    Entry target = request.otherKey(2);
     boolean isThere = db.write(target);
     if (isThere && db.otherList(target) == null) {
       out.error(Errors.WRONG_TYPE);
@@ -166,15 +172,15 @@ public final class ListBatchMoves {
     left.trim(n, fromFront);
     db.changedElements(source, left, fromFront ? "lpop" : "rpop");
     namePush(moved);
-    q.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(q, 1).number(n);
+    request.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(request, 1).number(n);
     reply(moved);
   }
 
   /** Looks up the source again, after its partition may have changed. */
   private ListValue again(Entry source) {
-    boolean found = q.db().peek(source);
+    boolean found = request.db().peek(source);
     assert found;
-    return requireNonNull(q.db().list(source));
+    return requireNonNull(request.db().list(source));
   }
 
   /** Copies the elements to move, in their final order. */
@@ -207,8 +213,8 @@ public final class ListBatchMoves {
   }
 
   private void namePush(List<byte[]> elements) {
-    Effects effect = q.effect(2 + elements.size()).word(toFront ? "LPUSH" : "RPUSH");
-    effect.argument(q, 2);
+    Effects effect = request.effect(2 + elements.size()).word(toFront ? "LPUSH" : "RPUSH");
+    effect.argument(request, 2);
     (toFront ? elements.reversed() : elements).forEach(effect::bytes);
   }
 
@@ -220,7 +226,7 @@ public final class ListBatchMoves {
       push(list, moved);
       list.trim(n, fromFront);
       namePush(moved);
-      q.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(q, 1).number(n);
+      request.effect(3).word(fromFront ? "LPOP" : "RPOP").argument(request, 1).number(n);
     } else if (isReversed) {
       push(list, moved);
       list.seek(toFront ? n : first);
@@ -229,13 +235,13 @@ public final class ListBatchMoves {
       }
       list.compact();
       for (int i = 0; i < n; i++) {
-        q.effect(4).word("LSET").argument(q, 1).number(first + i).bytes(moved.get(i));
+        request.effect(4).word("LSET").argument(request, 1).number(first + i).bytes(moved.get(i));
       }
     } else {
-      q.logOnlyNamed();
+      request.logOnlyNamed();
     }
-    q.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
-    q.db().changedElements(entry, list, fromFront ? "lpop" : "rpop");
+    request.db().signalChange(entry, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
+    request.db().changedElements(entry, list, fromFront ? "lpop" : "rpop");
   }
 
   private void reply(List<byte[]> moved) {

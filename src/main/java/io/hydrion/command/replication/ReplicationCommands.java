@@ -33,19 +33,19 @@ import org.jspecify.annotations.Nullable;
 public final class ReplicationCommands {
   private static final Logger LOG = LogManager.getLogger(ReplicationCommands.class);
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Replication replication;
   private final DatasetLoader loading;
   private final EventService events;
   private final Supplier<@Nullable Cluster> currentCluster;
 
   public ReplicationCommands(
-      ServerContext environment,
+      ServerContext context,
       Replication replication,
       DatasetLoader loading,
       EventService events,
       Supplier<@Nullable Cluster> currentCluster) {
-    this.environment = environment;
+    this.context = context;
     this.replication = replication;
     this.loading = loading;
     this.events = events;
@@ -69,9 +69,7 @@ public final class ReplicationCommands {
             .acl("admin", "dangerous")
             .complexity("O(1)")
             .summary("Returns the server's replication role.")
-            .run(
-                (request, out) ->
-                    new ReplicationReport(environment, replication, loading).role(out)),
+            .run((request, out) -> new ReplicationReport(context, replication, loading).role(out)),
         row(
                 "FAILOVER",
                 -1,
@@ -166,7 +164,7 @@ public final class ReplicationCommands {
       request
           .session()
           .cluster()
-          .setPeerEpoch(new ClusterState.Epoch(request.longAt(2), environment.clock().nanos()));
+          .setPeerEpoch(new ClusterState.Epoch(request.longAt(2), context.clock().nanos()));
       out.ok();
       return;
     }
@@ -198,7 +196,7 @@ public final class ReplicationCommands {
       return;
     }
     try {
-      session.login(environment.users().guest(request.text(2), request.text(3)));
+      session.login(context.users().guest(request.text(2), request.text(3)));
       session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
@@ -207,7 +205,7 @@ public final class ReplicationCommands {
       return;
     }
     if (session.cluster().acks() == ClusterState.Acks.IN_SYNC) {
-      environment.conditions().holdForClients();
+      context.flags().holdForClients();
     }
     session.setPeer(Session.Peer.NODE);
     session.cluster().setKnowsCluster(true);
@@ -365,7 +363,7 @@ public final class ReplicationCommands {
         () -> replicas.copyTo(replica, tellsPlace),
         (then, reply) -> {
           if (replica.wantsFileOnly()) {
-            session.outlet().close(true); // gently: the client is still reading
+            session.output().close(true); // gently: the client is still reading
           }
         });
   }

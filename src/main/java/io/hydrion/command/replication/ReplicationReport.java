@@ -23,17 +23,16 @@ import java.util.Locale;
 
 /** The state of replication as INFO and ROLE show it. */
 public final class ReplicationReport {
-  private final ServerContext environment;
+  private final ServerContext context;
   private final DatasetLoader loading;
   private final Settings settings;
   private final Replication replication;
 
-  public ReplicationReport(
-      ServerContext environment, Replication replication, DatasetLoader loading) {
-    this.environment = environment;
+  public ReplicationReport(ServerContext context, Replication replication, DatasetLoader loading) {
+    this.context = context;
     this.replication = replication;
     this.loading = loading;
-    settings = environment.settings();
+    settings = context.settings();
   }
 
   /** Passes the lines of INFO's section on, as names and values. */
@@ -65,7 +64,7 @@ public final class ReplicationReport {
     }
     int number = 0;
     for (Replica replica : replicas) {
-      long lag = replica.isOnline() ? secondsSince(replica.heardMillis()) : 0;
+      long lag = replica.isOnline() ? secondsSince(replica.lastContactMillis()) : 0;
       String[] labels = {
         "slave_ip",
         replica.address(),
@@ -96,7 +95,7 @@ public final class ReplicationReport {
     boolean isSyncing = link.state() == State.SYNC;
     String[] labels = {"master_host", link.host(), "master_port", "" + link.port()};
     out.sample(Metric.MASTER_LINK_UP, link.isUp() ? 1 : 0, labels);
-    out.sample(Metric.MASTER_LAST_IO_SECONDS_AGO, secondsSince(link.heardMillis()), labels);
+    out.sample(Metric.MASTER_LAST_IO_SECONDS_AGO, secondsSince(link.lastContactMillis()), labels);
     out.sample(Metric.MASTER_SYNC_IN_PROGRESS, isSyncing ? 1 : 0, labels);
     out.sample(
         Metric.SLAVE_INFO,
@@ -110,7 +109,7 @@ public final class ReplicationReport {
     out.field("master_host", link.host());
     out.field("master_port", link.port());
     out.field("master_link_status", link.isUp() ? "up" : "down");
-    out.field("master_last_io_seconds_ago", secondsSince(link.heardMillis()));
+    out.field("master_last_io_seconds_ago", secondsSince(link.lastContactMillis()));
     out.field("master_sync_in_progress", isSyncing ? 1 : 0);
     out.field("slave_read_repl_offset", offset);
     out.put(Metric.SLAVE_REPL_OFFSET, offset);
@@ -135,7 +134,7 @@ public final class ReplicationReport {
   }
 
   private long secondsSince(long millis) {
-    return millis < 0 ? -1 : (environment.clock().millis() - millis) / 1000;
+    return millis < 0 ? -1 : (context.clock().millis() - millis) / 1000;
   }
 
   /** Replies to ROLE. */

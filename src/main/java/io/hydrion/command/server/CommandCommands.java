@@ -82,7 +82,7 @@ public final class CommandCommands {
   }
 
   private static CommandTable table(Request request) {
-    return request.worker().environment().commands();
+    return request.worker().context().commands();
   }
 
   private static void all(Request request, RespWriter out) {

@@ -41,17 +41,17 @@ import org.apache.logging.log4j.Logger;
 
 /** Tools for tests. DEBUG has one row: its subcommands are not shown by COMMAND. */
 public final class DebugCommands {
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Persistence persistence;
   private final Replication replication;
   private final ActiveExpiry expiry;
 
   public DebugCommands(
-      ServerContext environment,
+      ServerContext context,
       Persistence persistence,
       Replication replication,
       ActiveExpiry expiry) {
-    this.environment = environment;
+    this.context = context;
     this.persistence = persistence;
     this.replication = replication;
     this.expiry = expiry;
@@ -162,7 +162,7 @@ public final class DebugCommands {
   }
 
   private void rewriteConfig(Request request, RespWriter out) {
-    String error = environment.settings().rewriteAll();
+    String error = context.settings().rewriteAll();
     if (error == null) {
       out.ok();
     } else {
@@ -176,12 +176,12 @@ public final class DebugCommands {
   }
 
   private void skipChecksums(Request request, RespWriter out) {
-    environment.conditions().setSkipsChecksums(!request.is(2, "0"));
+    context.flags().setSkipsChecksums(!request.is(2, "0"));
     out.ok();
   }
 
   private void letScriptsCallAll(Request request, RespWriter out) {
-    environment.conditions().setLetsScriptsCallAll(!request.is(2, "0"));
+    context.flags().setLetsScriptsCallAll(!request.is(2, "0"));
     out.ok();
   }
 
@@ -335,7 +335,7 @@ public final class DebugCommands {
             request,
             2,
             entry -> {
-              long shard = environment.keyspace().shardIndexOfSlot(entry.slot());
+              long shard = context.keyspace().shardIndexOfSlot(entry.slot());
               long place = shard << 35 | (entry.place() & 0xffffffffL) << 3;
               text.append("Value at:0x").append(Long.toHexString(place));
               text.append(" refcount:1 encoding:")
@@ -344,9 +344,7 @@ public final class DebugCommands {
               text.append(" lru:").append(entry.access());
               text.append(" lru_seconds_idle:");
               text.append(
-                  environment.usage().isLfu()
-                      ? 0
-                      : environment.usage().idleSeconds(entry, request.now()));
+                  context.usage().isLfu() ? 0 : context.usage().idleSeconds(entry, request.now()));
             });
     if (found) {
       out.simple(text.toString());
@@ -443,18 +441,18 @@ public final class DebugCommands {
   private void replyBuffer(Request request, RespWriter out) {
     if (request.is(2, "peak-reset-time")) {
       if (request.is(3, "never")) {
-        environment.sessions().setReplyPeakResetMs(-1);
+        context.sessions().setReplyPeakResetMs(-1);
       } else if (request.is(3, "reset")) {
-        environment.sessions().setReplyPeakResetMs(Sessions.REPLY_PEAK_RESET_MS);
+        context.sessions().setReplyPeakResetMs(Sessions.REPLY_PEAK_RESET_MS);
       } else if (request.isLong(3)) {
-        environment.sessions().setReplyPeakResetMs(request.longAt(3));
+        context.sessions().setReplyPeakResetMs(request.longAt(3));
       } else {
         out.error(Errors.NOT_INTEGER);
         return;
       }
       out.ok();
     } else if (request.is(2, "resizing")) {
-      environment.sessions().setReplyBufferResizing(!request.is(3, "0"));
+      context.sessions().setReplyBufferResizing(!request.is(3, "0"));
       out.ok();
     } else {
       unknown(request, out);

@@ -45,7 +45,7 @@ public final class PersistenceCommands {
             .tips("nondeterministic_output")
             .complexity("O(1)")
             .summary("Returns the Unix time of the last successful save.")
-            .run((request, out) -> out.integer(persistence.saving().figures().lastSaveSeconds())),
+            .run((request, out) -> out.integer(persistence.saving().stats().lastSaveSeconds())),
         row("SAVE", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI, "")
             .complexity("O(N), N = keys of all databases")
             .summary("Saves a snapshot of all databases and replies when it is on disk.")

@@ -134,7 +134,7 @@ public final class Shutdown {
   }
 
   private boolean isSaved(Set<ShutdownOption> options, boolean isForced) {
-    if (!needsSnapshot(options) || saving.saveForEnd()) {
+    if (!needsSnapshot(options) || saving.saveOnShutdown()) {
       return true;
     }
     LOG.warn("Error trying to save the DB{}", isForced ? ". Exit anyway." : ", can't exit.");

@@ -77,7 +77,7 @@ public final class ShutdownCommands {
 
   private void end(Request request, RespWriter out, boolean can) {
     if (can) {
-      request.session().outlet().close(true);
+      request.session().output().close(true);
       shutdown.stop();
     } else {
       out.error("ERR Errors trying to SHUTDOWN. Check logs.");

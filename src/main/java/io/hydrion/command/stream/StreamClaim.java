@@ -18,7 +18,7 @@ final class StreamClaim {
 
   private static final long NOT_GIVEN = -1;
 
-  private final Request q;
+  private final Request request;
   private final long minIdle;
   private long delivered = NOT_GIVEN;
   private long deliveries = NOT_GIVEN;
@@ -33,7 +33,7 @@ final class StreamClaim {
   private boolean isConsumerUnnamed;
 
   StreamClaim(Request request, Entry entry, StreamValue stream, ConsumerGroup group, long minIdle) {
-    this.q = request;
+    this.request = request;
     this.e = entry;
     this.stream = stream;
     this.group = group;
@@ -42,33 +42,33 @@ final class StreamClaim {
 
   /** Parses the options of XCLAIM from an argument on; false: the error has been replied. */
   boolean parse(RespWriter out, int from) {
-    for (int i = from; i < q.argc(); i++) {
-      boolean hasValue = i + 1 < q.argc();
-      if (q.is(i, "force")) {
+    for (int i = from; i < request.argc(); i++) {
+      boolean hasValue = i + 1 < request.argc();
+      if (request.is(i, "force")) {
         isForced = true;
-      } else if (q.is(i, "justid")) {
+      } else if (request.is(i, "justid")) {
         idsOnly = true;
-      } else if (hasValue && q.is(i, "idle")) {
+      } else if (hasValue && request.is(i, "idle")) {
         if (!isNumber(out, ++i, "IDLE")) {
           return false;
         }
-        delivered = q.now() - q.longAt(i);
-      } else if (hasValue && q.is(i, "time")) {
+        delivered = request.now() - request.longAt(i);
+      } else if (hasValue && request.is(i, "time")) {
         if (!isNumber(out, ++i, "TIME")) {
           return false;
         }
-        delivered = q.longAt(i);
-      } else if (hasValue && q.is(i, "retrycount")) {
+        delivered = request.longAt(i);
+      } else if (hasValue && request.is(i, "retrycount")) {
         if (!isNumber(out, ++i, "RETRYCOUNT")) {
           return false;
         }
-        deliveries = q.longAt(i);
-      } else if (hasValue && q.is(i, "lastid")) {
-        if (!lastId.parse(q, out, ++i)) {
+        deliveries = request.longAt(i);
+      } else if (hasValue && request.is(i, "lastid")) {
+        if (!lastId.parse(request, out, ++i)) {
           return false;
         }
       } else {
-        out.error("ERR Unrecognized XCLAIM option '" + q.textOfC(i) + "'");
+        out.error("ERR Unrecognized XCLAIM option '" + request.textOfC(i) + "'");
         return false;
       }
     }
@@ -76,7 +76,7 @@ final class StreamClaim {
   }
 
   private boolean isNumber(RespWriter out, int i, String option) {
-    if (!q.isLong(i)) {
+    if (!request.isLong(i)) {
       out.error("ERR Invalid " + option + " option argument for XCLAIM");
       return false;
     }
@@ -85,24 +85,24 @@ final class StreamClaim {
 
   /** The delivery time of claimed entries, which is never in the future. */
   private long deliveredAt() {
-    return delivered < 0 || q.isFuture(delivered) ? q.now() : delivered;
+    return delivered < 0 || request.isFuture(delivered) ? request.now() : delivered;
   }
 
   /** The time of the claim; during replay, approximately the original time. */
   private long now() {
-    return q.isReplaying() ? deliveredAt() : q.now();
+    return request.isReplaying() ? deliveredAt() : request.now();
   }
 
   /** Creates the consumer or updates when it was last seen, even if it gets nothing. */
   void begin() {
-    isConsumerUnnamed = group.consumer(q.bytes(), q.offset(3), q.length(3)) == 0;
-    consumer = StreamReadCommands.consumer(q, e, group, 3, now());
+    isConsumerUnnamed = group.consumer(request.bytes(), request.offset(3), request.length(3)) == 0;
+    consumer = StreamReadCommands.consumer(request, e, group, 3, now());
   }
 
   void moveLastId() {
     if (StreamValue.compareIds(lastId.ms, lastId.seq, group.lastMs(), group.lastSeq()) > 0) {
       group.setLastId(lastId.ms, lastId.seq);
-      q.db().changedGroups(e, "");
+      request.db().changedGroups(e, "");
       isLastIdUnnamed = true;
     }
   }
@@ -110,15 +110,15 @@ final class StreamClaim {
   /** Logs what has not been logged yet; to be called at the end. */
   void nameRest() {
     if (isLastIdUnnamed) {
-      StreamEffects.lastId(q, 1, 2, group);
+      StreamEffects.lastId(request, 1, 2, group);
     }
     if (isConsumerUnnamed) {
-      StreamEffects.consumer(q, 1, 2, 3);
+      StreamEffects.consumer(request, 1, 2, 3);
     }
   }
 
   private void name(int argument) {
-    StreamEffects.claim(q, 1, 2, group, argument);
+    StreamEffects.claim(request, 1, 2, group, argument);
     isLastIdUnnamed = false;
   }
 
@@ -135,13 +135,13 @@ final class StreamClaim {
       }
       name(argument);
       group.removePending();
-      q.db().changedGroups(e, "");
+      request.db().changedGroups(e, "");
       return Outcome.GONE;
     }
     if (!isPending && !isForced) {
       return Outcome.LEFT;
     }
-    if (isPending && minIdle > 0 && q.now() - group.delivered() < minIdle) {
+    if (isPending && minIdle > 0 && request.now() - group.delivered() < minIdle) {
       return Outcome.LEFT;
     }
     long times = isPending ? group.deliveries() : 1;
@@ -154,7 +154,7 @@ final class StreamClaim {
     name(argument);
     isConsumerUnnamed = false;
     group.setActive(consumer, now());
-    q.db().changedGroups(e, "");
+    request.db().changedGroups(e, "");
     return Outcome.TAKEN;
   }
 

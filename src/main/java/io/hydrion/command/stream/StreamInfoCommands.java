@@ -185,7 +185,7 @@ public final class StreamInfoCommands {
     describeFully(request, out, stream, count == 0 ? Long.MAX_VALUE : count);
   }
 
-  private static void figures(RespWriter out, StreamValue stream) {
+  private static void stats(RespWriter out, StreamValue stream) {
     number(out, "length", stream.size());
     number(out, "radix-tree-keys", stream.blockCount());
     number(out, "radix-tree-nodes", stream.radixNodes());
@@ -225,7 +225,7 @@ public final class StreamInfoCommands {
 
   private static void describe(Request request, RespWriter out, StreamValue stream) {
     out.map(10 + markFields(stream));
-    figures(out, stream);
+    stats(out, stream);
     marks(request, out, stream);
     number(out, "groups", stream.groupCount());
     out.bulk("first-entry");
@@ -247,7 +247,7 @@ public final class StreamInfoCommands {
   private static void describeFully(
       Request request, RespWriter out, StreamValue stream, long count) {
     out.map(9 + markFields(stream));
-    figures(out, stream);
+    stats(out, stream);
     marks(request, out, stream);
     out.bulk("entries");
     StreamId end = new StreamId();

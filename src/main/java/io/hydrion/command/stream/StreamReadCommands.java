@@ -72,7 +72,7 @@ public final class StreamReadCommands {
   private static final int ENTRIES = 1;
   private static final int HISTORY = 2;
 
-  private final Request q;
+  private final Request request;
   private final RespWriter out;
   private final boolean isGroup;
   private final StreamId id = new StreamId();
@@ -100,7 +100,7 @@ public final class StreamReadCommands {
   private @Nullable StreamValue only;
 
   private StreamReadCommands(Request request, RespWriter out, boolean isGroup) {
-    this.q = request;
+    this.request = request;
     this.out = out;
     this.isGroup = isGroup;
     boolean parsed = parse();
@@ -136,8 +136,8 @@ public final class StreamReadCommands {
     }
     if (served > 0) {
       reply();
-    } else if (timeout >= 0 && q.mayBlock()) {
-      q.block(first, first + streams - 1, timeout, RespWriter::nilArray, this::rewritten);
+    } else if (timeout >= 0 && request.mayBlock()) {
+      request.block(first, first + streams - 1, timeout, RespWriter::nilArray, this::rewritten);
       planClaims();
     } else {
       out.nilArray();
@@ -148,45 +148,46 @@ public final class StreamReadCommands {
 
   /** Parses everything but the IDs; false: the error has been replied. */
   private boolean parse() {
-    for (int i = 1; i < q.argc(); i++) {
-      int more = q.argc() - i - 1;
-      if (more > 0 && q.is(i, "block")) {
-        timeout = BlockingOptions.millis(q, out, ++i);
+    for (int i = 1; i < request.argc(); i++) {
+      int more = request.argc() - i - 1;
+      if (more > 0 && request.is(i, "block")) {
+        timeout = BlockingOptions.millis(request, out, ++i);
         if (timeout == BlockingOptions.REFUSED) {
           return false;
         }
-      } else if (more > 0 && q.is(i, "count")) {
-        if (!q.isLong(++i)) {
+      } else if (more > 0 && request.is(i, "count")) {
+        if (!request.isLong(++i)) {
           return refuse(Errors.NOT_INTEGER);
         }
-        count = Math.max(0, q.longAt(i));
-      } else if (more > 0 && (q.is(i, "maxcount") || q.is(i, "maxsize"))) {
+        count = Math.max(0, request.longAt(i));
+      } else if (more > 0 && (request.is(i, "maxcount") || request.is(i, "maxsize"))) {
         limits = limits == null ? new ReadLimits(out) : limits;
-        String error = limits.parse(q, q.is(i, "maxcount") ? "MAXCOUNT" : "MAXSIZE", ++i);
+        String error =
+            limits.parse(request, request.is(i, "maxcount") ? "MAXCOUNT" : "MAXSIZE", ++i);
         if (error != null) {
           return refuse(error);
         }
-      } else if (more > 0 && q.is(i, "claim")) {
+      } else if (more > 0 && request.is(i, "claim")) {
         if (!isGroup) {
           return refuseOption("CLAIM");
         }
-        if (!q.isLong(++i)) {
+        if (!request.isLong(++i)) {
           return refuse("ERR min-idle-time is not an integer or out of range");
         }
-        minIdle = q.longAt(i);
+        minIdle = request.longAt(i);
         if (minIdle < 0) {
           return refuse("ERR min-idle-time must be a positive integer");
         }
-      } else if (more > 0 && q.is(i, "streams")) {
+      } else if (more > 0 && request.is(i, "streams")) {
         first = i + 1;
         break;
-      } else if (more > 1 && q.is(i, "group")) {
+      } else if (more > 1 && request.is(i, "group")) {
         if (!isGroup) {
           return refuseOption("GROUP");
         }
         group = i + 1;
         i += 2;
-      } else if (q.is(i, "noack")) {
+      } else if (request.is(i, "noack")) {
         if (!isGroup) {
           return refuseOption("NOACK");
         }
@@ -201,7 +202,7 @@ public final class StreamReadCommands {
     if (limits != null && limits.isBelow(count)) {
       return refuse("ERR MAXCOUNT must be greater than or equal to COUNT");
     }
-    if ((q.argc() - first) % 2 != 0) {
+    if ((request.argc() - first) % 2 != 0) {
       String ids = isGroup ? "an ID or '>'" : "an ID, '+', or '$'";
       return refuse(
           "ERR Unbalanced '"
@@ -213,7 +214,7 @@ public final class StreamReadCommands {
     if (isGroup && group == 0) {
       return refuse("ERR Missing GROUP option for XREADGROUP");
     }
-    streams = (q.argc() - first) / 2;
+    streams = (request.argc() - first) / 2;
     return true;
   }
 
@@ -236,19 +237,19 @@ public final class StreamReadCommands {
   }
 
   private boolean isSign(int i, char sign) {
-    return q.length(i) == 1 && q.bytes()[q.offset(i)] == sign;
+    return request.length(i) == 1 && request.bytes()[request.offset(i)] == sign;
   }
 
   /** Checks the key, the group and the ID of a stream; false: the error has been replied. */
   private boolean check(int i) {
-    Entry entry = q.key(keyAt(i));
-    boolean isThere = q.db().read(entry);
-    StreamValue stream = q.db().stream(entry);
+    Entry entry = request.key(keyAt(i));
+    boolean isThere = request.db().read(entry);
+    StreamValue stream = request.db().stream(entry);
     if (stream == null) {
-      return (q.isRetry() && !isGroup) || refuse(Errors.WRONG_TYPE); // it waits for a stream
+      return (request.isRetry() && !isGroup) || refuse(Errors.WRONG_TYPE); // it waits for a stream
     }
     if (isGroup && (!isThere || groupOf(stream) == null)) {
-      StreamReplies.noGroup(q, out, keyAt(i), group, " in XREADGROUP with GROUP option");
+      StreamReplies.noGroup(request, out, keyAt(i), group, " in XREADGROUP with GROUP option");
       return false;
     }
     int at = idAt(i);
@@ -261,7 +262,7 @@ public final class StreamReadCommands {
     if (isSign(at, '>')) {
       return isGroup || refuse(NEW_WITHOUT_GROUP);
     }
-    return id.parse(q, out, at);
+    return id.parse(request, out, at);
   }
 
   private static String meaningless(char sign) {
@@ -274,7 +275,7 @@ public final class StreamReadCommands {
   }
 
   private @Nullable ConsumerGroup groupOf(StreamValue stream) {
-    return stream.group(q.bytes(), q.offset(group), q.length(group));
+    return stream.group(request.bytes(), request.offset(group), request.length(group));
   }
 
   /** The replacement of an argument for retries: $ becomes the current last ID. */
@@ -282,9 +283,9 @@ public final class StreamReadCommands {
     if (i < first + streams || !isSign(i, '$')) {
       return null;
     }
-    Entry entry = q.key(i - streams);
-    q.db().peek(entry);
-    StreamValue stream = q.db().stream(entry);
+    Entry entry = request.key(i - streams);
+    request.db().peek(entry);
+    StreamValue stream = request.db().stream(entry);
     if (stream == null) {
       return null;
     }
@@ -299,9 +300,9 @@ public final class StreamReadCommands {
     if (limits != null && limits.isReached()) {
       return;
     }
-    Entry entry = q.key(keyAt(i));
-    if (q.db().read(entry)) {
-      StreamValue stream = q.db().stream(entry);
+    Entry entry = request.key(keyAt(i));
+    if (request.db().read(entry)) {
+      StreamValue stream = request.db().stream(entry);
       if (stream != null) {
         prepare(i, entry, stream, count == 0 ? Long.MAX_VALUE : count);
       }
@@ -317,7 +318,7 @@ public final class StreamReadCommands {
     boolean hasNew = !isHistory && hasEntries(stream);
     boolean isGiven = hasNew || claims != null;
     if (limits != null && (isGiven || isHistory)) {
-      limits.begin(q.length(keyAt(i)));
+      limits.begin(request.length(keyAt(i)));
     }
     long n = most;
     if (from == null) {
@@ -331,7 +332,7 @@ public final class StreamReadCommands {
           n -= claims == null ? 0 : claim(i, stream, from, consumer, claims);
           hasNew &= n > 0 && (claims == null || hasEntries(stream));
           n = hasNew ? deliver(i, stream, from, consumer, n) : 0;
-          q.db().changedGroups(entry, "");
+          request.db().changedGroups(entry, "");
         }
       } catch (StoreFullException full) {
         if (served == 0) {
@@ -395,12 +396,12 @@ public final class StreamReadCommands {
     }
     LongArrayList found = new LongArrayList();
     for (boolean more = from.firstWaiting();
-        more && found.size() / CLAIM < most && q.now() - from.waitingSince() >= minIdle;
+        more && found.size() / CLAIM < most && request.now() - from.waitingSince() >= minIdle;
         more = from.nextWaiting()) {
       if (stream.cursor().find(from.waitingMs(), from.waitingSeq())) {
         found.add(from.waitingMs());
         found.add(from.waitingSeq());
-        found.add(q.now() - from.waitingSince());
+        found.add(request.now() - from.waitingSince());
         found.add(0);
       }
     }
@@ -422,31 +423,31 @@ public final class StreamReadCommands {
       long times = from.deliveries();
       claims.set(end + 3, times);
       try {
-        from.addPending(ms, seq, consumer, q.now(), ConsumerGroup.oneMore(times));
+        from.addPending(ms, seq, consumer, request.now(), ConsumerGroup.oneMore(times));
       } catch (StoreFullException full) {
         if (end == 0) {
           throw full;
         }
         break;
       }
-      StreamEffects.claim(q, keyAt(i), group, from, 0);
+      StreamEffects.claim(request, keyAt(i), group, from, 0);
     }
     claims.size(end);
     claimed[i] = claims;
-    from.setActive(consumer, q.now());
+    from.setActive(consumer, request.now());
     return end / CLAIM;
   }
 
   /** Makes a blocked client retry when an entry will have been pending for long enough. */
   private void planClaims() {
     for (int i = 0; minIdle >= 0 && i < streams; i++) {
-      Entry entry = q.key(keyAt(i));
-      StreamValue stream = q.db().peek(entry) ? q.db().stream(entry) : null;
+      Entry entry = request.key(keyAt(i));
+      StreamValue stream = request.db().peek(entry) ? request.db().stream(entry) : null;
       ConsumerGroup from = stream == null ? null : groupOf(stream);
       if (stream == null || from == null || !isNew(i)) {
         continue;
       }
-      long since = q.now();
+      long since = request.now();
       for (boolean more = from.pendingCount() > 0 && from.firstWaiting();
           more;
           more = from.nextWaiting()) {
@@ -456,13 +457,13 @@ public final class StreamReadCommands {
         }
       }
       long at = since + minIdle;
-      q.tryAgainAt(keyAt(i), at < 0 ? Long.MAX_VALUE : at);
+      request.tryAgainAt(keyAt(i), at < 0 ? Long.MAX_VALUE : at);
     }
   }
 
   /** Whether a consumer requests new entries; the highest ID means the same as {@code >}. */
   private boolean isNew(int i) {
-    return isSign(idAt(i), '>') || (id.isId(q, idAt(i)) && id.isHighest());
+    return isSign(idAt(i), '>') || (id.isId(request, idAt(i)) && id.isHighest());
   }
 
   /** Parses the ID after which entries are wanted. */
@@ -484,7 +485,7 @@ public final class StreamReadCommands {
         id.decrement();
       }
     } else {
-      id.isId(q, at);
+      id.isId(request, at);
     }
   }
 
@@ -504,10 +505,11 @@ public final class StreamReadCommands {
     int name = group + 1;
     // Replaying a claim creates the consumer, too.
     boolean isToBeNamed =
-        (noAck || !isGiven) && of.consumer(q.bytes(), q.offset(name), q.length(name)) == 0;
-    int consumer = consumer(q, entry, of, name, q.now());
+        (noAck || !isGiven)
+            && of.consumer(request.bytes(), request.offset(name), request.length(name)) == 0;
+    int consumer = consumer(request, entry, of, name, request.now());
     if (isToBeNamed) {
-      StreamEffects.consumer(q, keyAt(i), group, name);
+      StreamEffects.consumer(request, keyAt(i), group, name);
     }
     return consumer;
   }
@@ -536,7 +538,7 @@ public final class StreamReadCommands {
       long seq = cursor.seq();
       if (!noAck) {
         try {
-          from.addPending(ms, seq, consumer, q.now(), 1);
+          from.addPending(ms, seq, consumer, request.now(), 1);
         } catch (StoreFullException full) {
           if (n == 0) {
             throw full;
@@ -547,7 +549,7 @@ public final class StreamReadCommands {
       from.setEntriesRead(stream.entriesReadWith(from, ms, seq));
       from.setLastId(ms, seq);
       if (!noAck) {
-        StreamEffects.claim(q, keyAt(i), group, from, 0);
+        StreamEffects.claim(request, keyAt(i), group, from, 0);
       }
       n++;
     } while (n < most && cursor.next());
@@ -555,9 +557,9 @@ public final class StreamReadCommands {
       return 0;
     }
     StreamEffects.lastId(
-        q, keyAt(i), group, from); // claims do not log how many entries have been read
+        request, keyAt(i), group, from); // claims do not log how many entries have been read
     if (!noAck) {
-      from.setActive(consumer, q.now());
+      from.setActive(consumer, request.now());
     }
     return n;
   }
@@ -576,9 +578,9 @@ public final class StreamReadCommands {
     }
     for (int i = 0; i < streams; i++) {
       if (kinds[i] != NOTHING) {
-        Entry entry = q.key(keyAt(i));
-        q.db().peek(entry);
-        StreamValue stream = q.db().stream(entry);
+        Entry entry = request.key(keyAt(i));
+        request.db().peek(entry);
+        StreamValue stream = request.db().stream(entry);
         if (stream != null) {
           reply(i, stream);
         }
@@ -590,7 +592,7 @@ public final class StreamReadCommands {
     if (!out.isResp3()) {
       out.array(2);
     }
-    out.bulk(q.bytes(), q.offset(keyAt(i)), q.length(keyAt(i)));
+    out.bulk(request.bytes(), request.offset(keyAt(i)), request.length(keyAt(i)));
     id.ms = starts[3 * i];
     id.seq = starts[3 * i + 1];
     long n = starts[3 * i + 2];
@@ -651,7 +653,7 @@ public final class StreamReadCommands {
   /** Writes the consumer's pending entries, and counts a further delivery of each. */
   private void replyHistory(int i, StreamValue stream, ConsumerGroup from, long most) {
     int name = group + 1;
-    int consumer = from.consumer(q.bytes(), q.offset(name), q.length(name));
+    int consumer = from.consumer(request.bytes(), request.offset(name), request.length(name));
     long n = 0;
     for (boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
         more && n < most;
@@ -663,8 +665,8 @@ public final class StreamReadCommands {
     boolean more = from.firstPendingOf(consumer, id.ms, id.seq);
     for (long k = 0; k < n && more; k++) {
       if (cursor.find(from.pendingMs(), from.pendingSeq())) {
-        from.setDelivery(q.now(), ConsumerGroup.oneMore(from.deliveries()));
-        StreamEffects.claim(q, keyAt(i), group, from, 0);
+        from.setDelivery(request.now(), ConsumerGroup.oneMore(from.deliveries()));
+        StreamEffects.claim(request, keyAt(i), group, from, 0);
         StreamReplies.entry(out, cursor);
       } else {
         out.array(2);

@@ -45,7 +45,7 @@ public final class StreamReleaseCommand {
 
   private static final long NOT_GIVEN = -1;
 
-  private final Request q;
+  private final Request request;
   private Mode mode = Mode.FAIL;
   private int first;
   private int end;
@@ -53,20 +53,20 @@ public final class StreamReleaseCommand {
   private boolean isForced;
 
   private StreamReleaseCommand(Request request) {
-    this.q = request;
+    this.request = request;
   }
 
   private void run(RespWriter out) {
-    Entry entry = q.key(1);
-    q.db().write(entry);
-    StreamValue stream = q.db().stream(entry);
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    StreamValue stream = request.db().stream(entry);
     if (stream == null) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
-    ConsumerGroup group = stream.group(q.bytes(), q.offset(2), q.length(2));
+    ConsumerGroup group = stream.group(request.bytes(), request.offset(2), request.length(2));
     if (group == null) {
-      StreamReplies.noGroup(q, out, 1, 2, "");
+      StreamReplies.noGroup(request, out, 1, 2, "");
       return;
     }
     String error = parse();
@@ -74,53 +74,55 @@ public final class StreamReleaseCommand {
       out.error(error);
       return;
     }
-    if (!StreamId.areIds(q, out, first, end)) {
+    if (!StreamId.areIds(request, out, first, end)) {
       return;
     }
     StreamId id = new StreamId();
     int released = 0;
     for (int i = first; i < end; i++) {
-      released += id.isId(q, i) && release(stream, group, id) ? 1 : 0;
+      released += id.isId(request, i) && release(stream, group, id) ? 1 : 0;
     }
     if (released > 0) {
       stream.tidy();
-      q.db().changedGroups(entry, "");
-      q.db().ready(entry);
+      request.db().changedGroups(entry, "");
+      request.db().ready(entry);
     }
     out.integer(released);
   }
 
   private @Nullable String parse() {
     try {
-      mode = Mode.valueOf(q.text(3, 10).toUpperCase(Locale.ROOT));
+      mode = Mode.valueOf(request.text(3, 10).toUpperCase(Locale.ROOT));
     } catch (IllegalArgumentException none) {
       return "ERR mode must be SILENT, FAIL, or FATAL";
     }
-    for (int i = 4; i < q.argc(); i++) {
-      boolean hasOperand = i + 1 < q.argc();
-      if (q.is(i, "ids") && hasOperand) {
-        if (!q.isLong(i + 1) || q.longAt(i + 1) < 1 || q.longAt(i + 1) > Integer.MAX_VALUE) {
+    for (int i = 4; i < request.argc(); i++) {
+      boolean hasOperand = i + 1 < request.argc();
+      if (request.is(i, "ids") && hasOperand) {
+        if (!request.isLong(i + 1)
+            || request.longAt(i + 1) < 1
+            || request.longAt(i + 1) > Integer.MAX_VALUE) {
           return "ERR numids must be a positive integer";
         }
         first = i + 2;
-        if (q.longAt(i + 1) > q.argc() - first) {
+        if (request.longAt(i + 1) > request.argc() - first) {
           return "ERR number of IDs doesn't match numids";
         }
-        end = first + (int) q.longAt(i + 1);
+        end = first + (int) request.longAt(i + 1);
         i = end - 1;
-      } else if (q.is(i, "force")) {
+      } else if (request.is(i, "force")) {
         isForced = true;
-      } else if (q.is(i, "retrycount") && hasOperand) {
+      } else if (request.is(i, "retrycount") && hasOperand) {
         i++;
-        if (!q.isLong(i)) {
+        if (!request.isLong(i)) {
           return Errors.NOT_INTEGER;
         }
-        deliveries = q.longAt(i);
+        deliveries = request.longAt(i);
         if (deliveries < 0) {
           return "ERR Invalid RETRYCOUNT value, must be >= 0";
         }
       } else {
-        return "ERR Unrecognized XNACK option '" + q.textOfC(i) + "'";
+        return "ERR Unrecognized XNACK option '" + request.textOfC(i) + "'";
       }
     }
     return first == 0 ? "ERR syntax error, expected IDS keyword" : null;

@@ -38,7 +38,7 @@ public final class BoundedIncrement {
               .event("incrby")
               .run((request, out) -> new BoundedIncrement(request, out).run()));
 
-  private final Request q;
+  private final Request request;
   private final RespWriter out;
 
   /** The position of each option's operand; 0: not given. */
@@ -54,7 +54,7 @@ public final class BoundedIncrement {
   private boolean onlyWithoutExpiry;
 
   private BoundedIncrement(Request request, RespWriter out) {
-    this.q = request;
+    this.request = request;
     this.out = out;
   }
 
@@ -66,13 +66,13 @@ public final class BoundedIncrement {
     }
     long deadline = Partition.NEVER;
     if (time != 0) {
-      deadline = ExpireOptions.deadline(q, out, time, unit);
+      deadline = ExpireOptions.deadline(request, out, time, unit);
       if (deadline == ExpireOptions.REFUSED) {
         return;
       }
     }
-    Entry entry = q.key(1);
-    if (q.db().write(entry) && !entry.isString()) {
+    Entry entry = request.key(1);
+    if (request.db().write(entry) && !entry.isString()) {
       out.error(Errors.WRONG_TYPE);
       return;
     }
@@ -86,13 +86,13 @@ public final class BoundedIncrement {
 
   /** Parses the options; returns the error if they are invalid. */
   private @Nullable String parse() {
-    for (int i = 2; i < q.argc(); i++) {
-      boolean hasOperand = i + 1 < q.argc();
-      if (q.is(i, "saturate") && !saturates) {
+    for (int i = 2; i < request.argc(); i++) {
+      boolean hasOperand = i + 1 < request.argc();
+      if (request.is(i, "saturate") && !saturates) {
         saturates = true;
-      } else if (q.is(i, "enx") && !onlyWithoutExpiry && !persists) {
+      } else if (request.is(i, "enx") && !onlyWithoutExpiry && !persists) {
         onlyWithoutExpiry = true;
-      } else if (q.is(i, "persist") && time == 0 && !persists && !onlyWithoutExpiry) {
+      } else if (request.is(i, "persist") && time == 0 && !persists && !onlyWithoutExpiry) {
         persists = true;
       } else if (!hasOperand || !parseOperand(i)) {
         return Errors.SYNTAX;
@@ -113,16 +113,16 @@ public final class BoundedIncrement {
 
   private boolean parseOperand(int i) {
     boolean isFirst = byInteger + byFloat == 0;
-    if (q.is(i, "byint") && isFirst) {
+    if (request.is(i, "byint") && isFirst) {
       byInteger = i + 1;
-    } else if (q.is(i, "byfloat") && isFirst) {
+    } else if (request.is(i, "byfloat") && isFirst) {
       byFloat = i + 1;
-    } else if (q.is(i, "lbound") && lower == 0) {
+    } else if (request.is(i, "lbound") && lower == 0) {
       lower = i + 1;
-    } else if (q.is(i, "ubound") && upper == 0) {
+    } else if (request.is(i, "ubound") && upper == 0) {
       upper = i + 1;
-    } else if (ExpireOptions.unit(q, i) != 0 && time == 0 && !persists) {
-      unit = ExpireOptions.unit(q, i);
+    } else if (ExpireOptions.unit(request, i) != 0 && time == 0 && !persists) {
+      unit = ExpireOptions.unit(request, i);
       time = i + 1;
     } else {
       return false;
@@ -132,7 +132,7 @@ public final class BoundedIncrement {
 
   private @Nullable String incrementError() {
     if (byInteger != 0) {
-      return q.isLong(byInteger) ? null : "ERR Increment is not an integer or out of range";
+      return request.isLong(byInteger) ? null : "ERR Increment is not an integer or out of range";
     }
     LongDouble increment = floatAt(byFloat);
     if (increment == null) {
@@ -155,19 +155,19 @@ public final class BoundedIncrement {
   }
 
   private boolean isNumber(int i) {
-    return byFloat == 0 ? q.isLong(i) : floatAt(i) != null;
+    return byFloat == 0 ? request.isLong(i) : floatAt(i) != null;
   }
 
   private @Nullable LongDouble floatAt(int i) {
-    return LongDouble.parse(q.bytes(), q.offset(i), q.length(i));
+    return LongDouble.parse(request.bytes(), request.offset(i), request.length(i));
   }
 
   private long leastInteger() {
-    return lower == 0 ? Long.MIN_VALUE : q.longAt(lower);
+    return lower == 0 ? Long.MIN_VALUE : request.longAt(lower);
   }
 
   private long mostInteger() {
-    return upper == 0 ? Long.MAX_VALUE : q.longAt(upper);
+    return upper == 0 ? Long.MAX_VALUE : request.longAt(upper);
   }
 
   private LongDouble leastFloat() {
@@ -192,7 +192,7 @@ public final class BoundedIncrement {
       }
       old = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
-    long increment = byInteger == 0 ? 1 : q.longAt(byInteger);
+    long increment = byInteger == 0 ? 1 : request.longAt(byInteger);
     long sum = old + increment;
     boolean overflows = ((old ^ sum) & (increment ^ sum)) < 0;
     if (overflows || sum > mostInteger() || sum < leastInteger()) {
@@ -262,26 +262,26 @@ public final class BoundedIncrement {
   private void store(Entry entry, byte[] sum, long deadline) {
     boolean hasExpiry = entry.exists() && entry.hasExpiry();
     boolean setsExpiry = time != 0 && !(onlyWithoutExpiry && hasExpiry);
-    if (setsExpiry && q.isPast(deadline)) {
+    if (setsExpiry && request.isPast(deadline)) {
       if (entry.exists()) {
-        q.db().delete(entry, "del");
-        q.deletionEffect(1, q.settings().get(LAZYFREE_LAZY_EXPIRE));
+        request.db().delete(entry, "del");
+        request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_EXPIRE));
       }
       return;
     }
-    q.db().resizeQuietly(entry, sum.length, byFloat == 0 ? Encoding.INT : Encoding.RAW);
+    request.db().resizeQuietly(entry, sum.length, byFloat == 0 ? Encoding.INT : Encoding.RAW);
     System.arraycopy(sum, 0, entry.bytes(), entry.valueOffset(), sum.length);
     if (setsExpiry || persists && hasExpiry) {
-      q.db().partition(entry).setExpiry(entry, deadline);
+      request.db().partition(entry).setExpiry(entry, deadline);
     }
-    q.db().changed(entry, KeyspaceEvents.STRING, byFloat == 0 ? "incrby" : "incrbyfloat");
+    request.db().changed(entry, KeyspaceEvents.STRING, byFloat == 0 ? "incrby" : "incrbyfloat");
     if (setsExpiry) {
-      q.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
+      request.db().signalChange(entry, KeyspaceEvents.GENERIC, "expire");
     } else if (persists && hasExpiry) {
-      q.db().signalChange(entry, KeyspaceEvents.GENERIC, "persist");
+      request.db().signalChange(entry, KeyspaceEvents.GENERIC, "persist");
     }
-    Effects effect = q.effect(setsExpiry ? 5 : persists ? 3 : 4);
-    effect.word("SET").argument(q, 1).bytes(sum);
+    Effects effect = request.effect(setsExpiry ? 5 : persists ? 3 : 4);
+    effect.word("SET").argument(request, 1).bytes(sum);
     if (setsExpiry) {
       effect.word("PXAT").number(deadline);
     } else if (!persists) {

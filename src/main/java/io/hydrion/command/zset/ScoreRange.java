@@ -28,7 +28,7 @@ final class ScoreRange {
 
   private static final long NO_LIMIT = -1;
 
-  private final Request q;
+  private final Request request;
   private final int key;
   private @Nullable By option;
   private By by = By.RANK;
@@ -55,7 +55,7 @@ final class ScoreRange {
    * @param by null: as an option says, by default by rank
    */
   ScoreRange(Request request, int key, @Nullable By by, Direction direction) {
-    this.q = request;
+    this.request = request;
     this.key = key;
     this.option = by;
     this.direction = direction;
@@ -83,22 +83,22 @@ final class ScoreRange {
    * then.
    */
   boolean readOptions(boolean scoresAllowed, RespWriter out) {
-    for (int i = key + 3; i < q.argc(); i++) {
-      if (scoresAllowed && q.is(i, "withscores")) {
+    for (int i = key + 3; i < request.argc(); i++) {
+      if (scoresAllowed && request.is(i, "withscores")) {
         withScores = true;
-      } else if (q.is(i, "limit") && i + 2 < q.argc()) {
-        if (!q.isLong(i + 1) || !q.isLong(i + 2)) {
+      } else if (request.is(i, "limit") && i + 2 < request.argc()) {
+        if (!request.isLong(i + 1) || !request.isLong(i + 2)) {
           out.error(Errors.NOT_INTEGER);
           return false;
         }
-        offset = q.longAt(i + 1);
-        limit = q.longAt(i + 2);
+        offset = request.longAt(i + 1);
+        limit = request.longAt(i + 2);
         i += 2;
-      } else if (direction == Direction.ANY && q.is(i, "rev")) {
+      } else if (direction == Direction.ANY && request.is(i, "rev")) {
         direction = Direction.REVERSE;
-      } else if (option == null && q.is(i, "bylex")) {
+      } else if (option == null && request.is(i, "bylex")) {
         option = By.MEMBER;
-      } else if (option == null && q.is(i, "byscore")) {
+      } else if (option == null && request.is(i, "byscore")) {
         option = By.SCORE;
       } else {
         out.error(Errors.SYNTAX);
@@ -125,10 +125,10 @@ final class ScoreRange {
     high = isSwapped ? key + 1 : key + 2;
     return switch (by) {
       case RANK -> {
-        boolean isValid = q.isLong(low) && q.isLong(high);
+        boolean isValid = request.isLong(low) && request.isLong(high);
         if (isValid) {
-          start = q.longAt(low);
-          stop = q.longAt(high);
+          start = request.longAt(low);
+          stop = request.longAt(high);
         } else {
           out.error(Errors.NOT_INTEGER);
         }
@@ -158,7 +158,7 @@ final class ScoreRange {
   }
 
   private int firstByte(int i) {
-    return q.length(i) == 0 ? 0 : q.bytes()[q.offset(i)];
+    return request.length(i) == 0 ? 0 : request.bytes()[request.offset(i)];
   }
 
   private boolean isOpen(int i) {
@@ -167,14 +167,15 @@ final class ScoreRange {
 
   private double score(int i, boolean isOpen) {
     int skipped = isOpen ? 1 : 0;
-    return DoubleText.parseBound(q.bytes(), q.offset(i) + skipped, q.length(i) - skipped);
+    return DoubleText.parseBound(
+        request.bytes(), request.offset(i) + skipped, request.length(i) - skipped);
   }
 
   /** Whether an argument is a valid bound for a range of members. */
   private boolean isMember(int i) {
     return switch (firstByte(i)) {
       case '(', '[' -> true;
-      case '+', '-' -> q.length(i) == 1 || q.bytes()[q.offset(i) + 1] == 0;
+      case '+', '-' -> request.length(i) == 1 || request.bytes()[request.offset(i) + 1] == 0;
       default -> false;
     };
   }
@@ -202,7 +203,9 @@ final class ScoreRange {
     return switch (firstByte(i)) {
       case '-' -> 0;
       case '+' -> set.size();
-      default -> set.countBelow(q.bytes(), q.offset(i) + 1, q.length(i) - 1, includesBound);
+      default ->
+          set.countBelow(
+              request.bytes(), request.offset(i) + 1, request.length(i) - 1, includesBound);
     };
   }
 

@@ -147,7 +147,7 @@ public final class SortedSetAlgebra {
   private static final Comparator<ScoredOperand> SMALLEST_FIRST =
       Comparator.comparingLong(ScoredOperand::size);
 
-  private final Request q;
+  private final Request request;
   private final Operation operation;
   private final int numkeys;
   private final boolean isStored;
@@ -159,7 +159,7 @@ public final class SortedSetAlgebra {
 
   private SortedSetAlgebra(
       Request request, Operation operation, int numkeys, boolean isStored, boolean isCounted) {
-    this.q = request;
+    this.request = request;
     this.operation = operation;
     this.numkeys = numkeys;
     this.isStored = isStored;
@@ -210,16 +210,17 @@ public final class SortedSetAlgebra {
 
   /** Parses all arguments and looks up the sets; false when an error has been replied. */
   private boolean read(RespWriter out) {
-    if (!q.isLong(numkeys)) {
+    if (!request.isLong(numkeys)) {
       out.error(Errors.NOT_INTEGER);
       return false;
     }
-    long keys = q.longAt(numkeys);
+    long keys = request.longAt(numkeys);
     if (keys < 1) {
-      out.error("ERR at least 1 input key is needed for '" + q.command().fullName() + "' command");
+      out.error(
+          "ERR at least 1 input key is needed for '" + request.command().fullName() + "' command");
       return false;
     }
-    if (keys > q.argc() - numkeys - 1) {
+    if (keys > request.argc() - numkeys - 1) {
       out.error(Errors.SYNTAX);
       return false;
     }
@@ -229,8 +230,8 @@ public final class SortedSetAlgebra {
   private boolean find(int keys, RespWriter out) {
     MemoryCheck.forBytes((long) keys * BYTES_A_SET);
     for (int i = numkeys + 1; i <= numkeys + keys; i++) {
-      Entry entry = q.key(i, new Entry());
-      boolean isThere = q.db().read(entry);
+      Entry entry = request.key(i, new Entry());
+      boolean isThere = request.db().read(entry);
       if (isThere && entry.type() != ValueType.SORTED_SET && entry.type() != ValueType.SET) {
         out.error(Errors.WRONG_TYPE);
         return false;
@@ -238,8 +239,8 @@ public final class SortedSetAlgebra {
       boolean isPlain = isThere && entry.type() == ValueType.SET;
       operands.add(
           isPlain
-              ? new ScoredOperand(q.db().newSet(entry), null)
-              : new ScoredOperand(null, q.db().newSortedSet(entry)));
+              ? new ScoredOperand(request.db().newSet(entry), null)
+              : new ScoredOperand(null, request.db().newSortedSet(entry)));
     }
     return true;
   }
@@ -247,13 +248,13 @@ public final class SortedSetAlgebra {
   private boolean readOptions(int from, RespWriter out) {
     boolean isWeighted = operation != Operation.DIFFERENCE && !isCounted;
     int i = from;
-    while (i < q.argc()) {
-      if (isWeighted && q.is(i, "weights") && q.argc() - i > operands.size()) {
+    while (i < request.argc()) {
+      if (isWeighted && request.is(i, "weights") && request.argc() - i > operands.size()) {
         if (!readWeights(i + 1, out)) {
           return false;
         }
         i += operands.size() + 1;
-      } else if (isWeighted && q.is(i, "aggregate") && i + 1 < q.argc()) {
+      } else if (isWeighted && request.is(i, "aggregate") && i + 1 < request.argc()) {
         Aggregate named = aggregateAt(i + 1);
         if (named == null) {
           out.error(Errors.SYNTAX);
@@ -261,15 +262,15 @@ public final class SortedSetAlgebra {
         }
         aggregate = named;
         i += 2;
-      } else if (!isStored && !isCounted && q.is(i, "withscores")) {
+      } else if (!isStored && !isCounted && request.is(i, "withscores")) {
         withScores = true;
         i++;
-      } else if (isCounted && q.is(i, "limit") && i + 1 < q.argc()) {
-        if (!q.isLong(i + 1) || q.longAt(i + 1) < 0) {
+      } else if (isCounted && request.is(i, "limit") && i + 1 < request.argc()) {
+        if (!request.isLong(i + 1) || request.longAt(i + 1) < 0) {
           out.error("ERR LIMIT can't be negative");
           return false;
         }
-        limit = q.longAt(i + 1);
+        limit = request.longAt(i + 1);
         i += 2;
       } else {
         out.error(Errors.SYNTAX);
@@ -281,7 +282,8 @@ public final class SortedSetAlgebra {
 
   private boolean readWeights(int from, RespWriter out) {
     for (int k = 0; k < operands.size(); k++) {
-      double weight = DoubleText.parse(q.bytes(), q.offset(from + k), q.length(from + k));
+      double weight =
+          DoubleText.parse(request.bytes(), request.offset(from + k), request.length(from + k));
       if (Double.isNaN(weight)) {
         out.error("ERR weight value is not a float");
         return false;
@@ -293,7 +295,7 @@ public final class SortedSetAlgebra {
 
   private @Nullable Aggregate aggregateAt(int i) {
     for (Aggregate one : Aggregate.values()) {
-      if (q.is(i, one.name().toLowerCase(Locale.ROOT))) {
+      if (request.is(i, one.name().toLowerCase(Locale.ROOT))) {
         return one;
       }
     }
@@ -304,7 +306,7 @@ public final class SortedSetAlgebra {
 
   /** The members of the result, in order. */
   private ScoredList result() {
-    ScoredList result = new ScoredList(q.keyspace().seed());
+    ScoredList result = new ScoredList(request.keyspace().seed());
     switch (operation) {
       case INTERSECTION -> {
         operands.sort(SMALLEST_FIRST);

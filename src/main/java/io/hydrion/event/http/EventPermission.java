@@ -53,7 +53,7 @@ enum EventPermission {
    */
   void check(Exchange exchange, @Nullable String stream) {
     checkUser(exchange, stream);
-    int restrictions = exchange.backend().environment().conditions().restrictions();
+    int restrictions = exchange.backend().context().flags().restrictions();
     if ((restrictions & ServerFlags.STALE) != 0) {
       throw new HttpException(503, Errors.STALE);
     } else if ((restrictions & ServerFlags.LOADING) != 0) {
@@ -77,14 +77,14 @@ enum EventPermission {
       denial = new Denial(Denial.Reason.KEY, 0);
     }
     if (denial != null) {
-      AclLog log = backend.environment().users().log();
+      AclLog log = backend.context().users().log();
       log.add(
           denial.reason(),
           AclLog.Context.TOPLEVEL,
           denial.argument() == 0 ? command.fullName() : key,
           user.name(),
           () -> "addr=" + exchange.request().remoteAddress(),
-          backend.environment().clock().millis());
+          backend.context().clock().millis());
       throw new HttpException(
           403, "NOPERM " + denial.describe(user.name(), command.fullName(), ""));
     }
@@ -93,7 +93,7 @@ enum EventPermission {
   private CommandSpec command(Backend backend) {
     CommandSpec row =
         Objects.requireNonNull(
-            backend.environment().commands().findOriginal(Bytes.of(name), 0, name.length()));
+            backend.context().commands().findOriginal(Bytes.of(name), 0, name.length()));
     return subcommand.isEmpty() ? row : Objects.requireNonNull(row.subcommands().get(subcommand));
   }
 

@@ -117,7 +117,7 @@ public final class EventReplication implements ReplicatedState {
       Bytes.putLong(command, at, told);
       System.arraycopy(a, off, command, at + Long.BYTES, len);
       int unused = putLineEnd(command, at + size);
-      journal.tellChange(command);
+      journal.notifyChange(command);
     }
     told = end;
   }
@@ -129,7 +129,7 @@ public final class EventReplication implements ReplicatedState {
   }
 
   @Override
-  public void tellEnd() {
+  public void notifyEnd() {
     if (replication.link() == null && events.exists()) {
       var unused = events.whenOpen().thenRun(this::tellNothingNew);
     }
@@ -179,7 +179,7 @@ public final class EventReplication implements ReplicatedState {
       if (e.reason() == Reason.DIVERGED) {
         LOG.warn(
             "The events are not those of the primary, which has to send all: {}", e.toString());
-        replication.needCopy();
+        replication.requireFullSync();
       }
       throw new IOException(e.getMessage(), e);
     }

@@ -49,7 +49,7 @@ public final class EventService implements AutoCloseable {
     this.settings = settings;
     this.clock = clock;
     replication = new EventReplication(this, journal, of, pause);
-    of.setCompanion(replication);
+    of.setReplicatedState(replication);
   }
 
   /** How it is replicated. */

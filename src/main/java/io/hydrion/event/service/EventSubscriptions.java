@@ -145,7 +145,7 @@ public final class EventSubscriptions {
       for (Event event : events) {
         EventReplies.message(out, stream, event);
       }
-      session.outlet().send(out.toBytes(), this, this::more);
+      session.output().send(out.toBytes(), this, this::more);
     }
 
     @Override
@@ -162,7 +162,7 @@ public final class EventSubscriptions {
         RespWriter out = new RespWriter();
         out.setResp3(session.isResp3());
         EventReplies.confirmation(out, "event.unsubscribe", stream, session);
-        session.outlet().send(out.toBytes());
+        session.output().send(out.toBytes());
       }
     }
   }

@@ -10,22 +10,22 @@ import java.util.function.Consumer;
 
 /** Removes what the parts of a server hold for a client when it leaves. Thread-safe. */
 public final class ClientLifecycle {
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Transactions transactions;
   private final Pause pause;
   private final Consumer<Session> endEventSubscriptions;
   private final Consumer<Session> forgetReplica;
 
   public ClientLifecycle(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Transactions transactions,
       Pause pause,
       Consumer<Session> endEventSubscriptions,
       Consumer<Session> forgetReplica) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.transactions = transactions;
     this.pause = pause;
     this.endEventSubscriptions = endEventSubscriptions;
@@ -34,8 +34,8 @@ public final class ClientLifecycle {
 
   /** Removes a client whose connection has ended. */
   public void disconnected(Session session) {
-    environment.sessions().remove(session);
-    environment.clientMemory().forget(session);
+    context.sessions().remove(session);
+    context.clientMemory().forget(session);
     endDeliveries(session);
     transactions.discard(session);
     forgetReplica.accept(session);
@@ -46,11 +46,11 @@ public final class ClientLifecycle {
   }
 
   private void endDeliveries(Session session) {
-    environment.pubSub().forget(session);
+    context.pubSub().forget(session);
     endEventSubscriptions.accept(session);
-    environment.observation().monitors().remove(session);
+    context.telemetry().monitors().remove(session);
     pause.forget(session);
-    execution.blocking().forget(session);
+    executor.blocking().forget(session);
   }
 
   /**
@@ -59,8 +59,8 @@ public final class ClientLifecycle {
    * @return false when its output has been told to resume, or is about to be
    */
   public boolean cancelWait(Session session) {
-    execution.background().interrupt(session); // and tells the output to resume
-    return execution.blocking().forget(session) || pause.forget(session);
+    executor.background().interrupt(session); // and tells the output to resume
+    return executor.blocking().forget(session) || pause.forget(session);
   }
 
   /** Closes a client's connection at once, whatever it is doing (CLIENT KILL). */
@@ -70,10 +70,10 @@ public final class ClientLifecycle {
 
   /** As above; if {@code gently}, after the reply to the command that it is running. */
   void kill(Session session, boolean gently) {
-    environment.sessions().remove(session);
+    context.sessions().remove(session);
     endDeliveries(session);
-    execution.background().interrupt(session);
+    executor.background().interrupt(session);
     session.closeAfterReply();
-    session.outlet().close(gently);
+    session.output().close(gently);
   }
 }

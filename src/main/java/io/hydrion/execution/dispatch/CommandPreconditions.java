@@ -39,28 +39,28 @@ final class CommandPreconditions {
   /** Writes that need memory, and scripts, which are refused only when they try one. */
   static final int MAY_GROW = CommandFlags.DENYOOM | CommandFlags.MAY_REPLICATE;
 
-  private final ServerContext environment;
-  private final ServerFlags conditions;
+  private final ServerContext context;
+  private final ServerFlags serverFlags;
   private final Transactions transactions;
   private final Pause pause;
   private final Eviction eviction;
   private final Reclaimer reclaimer;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
 
   CommandPreconditions(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Transactions transactions,
       Pause pause,
       Eviction eviction,
       Reclaimer reclaimer) {
     this.reclaimer = reclaimer;
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.transactions = transactions;
     this.pause = pause;
     this.eviction = eviction;
-    conditions = environment.conditions();
+    serverFlags = context.flags();
   }
 
   /**
@@ -87,12 +87,12 @@ final class CommandPreconditions {
     if (error != null) {
       return reject(session, worker, command, error);
     }
-    error = execution.refusal(worker, request);
+    error = executor.refusal(worker, request);
     Transaction transaction = session.transaction();
     if (error != null) {
       if (transaction != null
           && !command.has(CommandFlags.NOT_QUEUED)
-          && execution.mayPassOn(request, error)) {
+          && executor.mayPassOn(request, error)) {
         return queue(
             session,
             worker,
@@ -109,7 +109,7 @@ final class CommandPreconditions {
     if (error != null) {
       return reject(session, worker, command, error);
     }
-    if ((conditions.restrictions() & ServerFlags.LACKS_REPLICAS) != 0
+    if ((serverFlags.restrictions() & ServerFlags.LACKS_REPLICAS) != 0
         && request.does(CommandFlags.WRITE)) {
       return reject(session, worker, command, Errors.NO_REPLICAS);
     }
@@ -124,16 +124,17 @@ final class CommandPreconditions {
               + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in"
               + " this context");
     }
-    if ((conditions.restrictions() & ServerFlags.STALE) != 0 && !request.does(CommandFlags.STALE)) {
+    if ((serverFlags.restrictions() & ServerFlags.STALE) != 0
+        && !request.does(CommandFlags.STALE)) {
       return reject(session, worker, command, Errors.STALE);
     }
-    if ((conditions.restrictions() & ServerFlags.LOADING) != 0
+    if ((serverFlags.restrictions() & ServerFlags.LOADING) != 0
         && !request.does(CommandFlags.LOADING)) {
       return reject(session, worker, command, Errors.LOADING);
     }
-    if ((conditions.restrictions() & ServerFlags.BUSY) != 0
+    if ((serverFlags.restrictions() & ServerFlags.BUSY) != 0
         && !command.has(CommandFlags.ALLOW_BUSY)) {
-      return reject(session, worker, command, conditions.busyError());
+      return reject(session, worker, command, serverFlags.busyError());
     }
     if ((session.isMonitor() || session.peer() == Session.Peer.REPLICA)
         && (command.flags() & KEYSPACE) != 0) {
@@ -174,7 +175,7 @@ final class CommandPreconditions {
   /** Replies what the guard says, unless another server runs the command. */
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
-    if (execution.forward(request, error)) {
+    if (executor.forward(request, error)) {
       return;
     }
     worker.stats().rejected[command.id()]++;
@@ -190,10 +191,10 @@ final class CommandPreconditions {
   /** Why a write is refused; PING, too, when changes cannot be persisted. */
   private @Nullable String writeError(Request request) {
     if (request.does(CommandFlags.WRITE)) {
-      return conditions.writeError();
+      return serverFlags.writeError();
     }
     return request.command().name().equals("ping")
-        ? conditions.writeError(ServerFlags.CANNOT_SAVE | ServerFlags.CANNOT_LOG)
+        ? serverFlags.writeError(ServerFlags.CANNOT_SAVE | ServerFlags.CANNOT_LOG)
         : null;
   }
 
@@ -217,7 +218,7 @@ final class CommandPreconditions {
 
   private @Nullable String permission(Session session, Request request, CommandSpec command) {
     if (command.has(CommandFlags.PROTECTED)
-        && !environment.settings().get(ENABLE_DEBUG_COMMAND).allows(session.isLocal())) {
+        && !context.settings().get(ENABLE_DEBUG_COMMAND).allows(session.isLocal())) {
       return "ERR "
           + command.name().toUpperCase(Locale.ROOT)
           + " command not allowed. If the enable-debug-command option is set to \"local\", you can"
@@ -226,7 +227,7 @@ final class CommandPreconditions {
     }
     if (!session.isAuthenticated()
         && !command.has(CommandFlags.NO_AUTH)
-        && environment.users().needLogin()) {
+        && context.users().needLogin()) {
       return Errors.NO_AUTH;
     }
     if (session.isInTransaction() && command.has(CommandFlags.NO_MULTI)) {
@@ -258,7 +259,7 @@ final class CommandPreconditions {
     transactions.discard(session);
     String reason = error.startsWith("ERR ") ? error.substring(4) : error;
     worker.out().error("EXECABORT Transaction discarded because of: " + reason);
-    Monitors monitors = environment.observation().monitors();
+    Monitors monitors = context.telemetry().monitors();
     if (!monitors.isEmpty()) {
       monitors.feed(worker, worker.request(), session, worker.request().db().index());
     }

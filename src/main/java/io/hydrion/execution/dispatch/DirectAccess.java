@@ -47,8 +47,8 @@ public final class DirectAccess {
           .run((request, out) -> {})
           .command();
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Eviction eviction;
   private final Reclaimer reclaimer;
   private final Pause pause;
@@ -65,22 +65,22 @@ public final class DirectAccess {
    * @param awaitReplicas waits until replicas have confirmed a change; throws when they do not
    */
   public DirectAccess(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Eviction eviction,
       Reclaimer reclaimer,
       Pause pause,
       LongConsumer awaitLog,
       Consumer<PendingReplies> awaitReplicas) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.eviction = eviction;
     this.reclaimer = reclaimer;
     this.pause = pause;
     this.awaitLog = awaitLog;
     this.awaitReplicas = awaitReplicas;
-    keyspace = environment.keyspace();
-    settler = new Worker(environment);
+    keyspace = context.keyspace();
+    settler = new Worker(context);
     callers = new AtomicReferenceArray<>(keyspace.shardCount());
   }
 
@@ -123,7 +123,7 @@ public final class DirectAccess {
     shard.lock();
     Caller caller = callers.getPlain(shard.index());
     if (caller == null) {
-      caller = new Caller(shard, new Worker(environment));
+      caller = new Caller(shard, new Worker(context));
       callers.setPlain(shard.index(), caller);
     }
     caller.point(key, slot, keyspace.seed());
@@ -133,13 +133,13 @@ public final class DirectAccess {
   /** As {@link #begin}, for a change: waits until writes are allowed. */
   private Caller beginChange(byte[] key) {
 
-    String error = environment.conditions().writeError();
+    String error = context.flags().writeError();
     if (error != null) {
       throw new UncheckedIOException(new IOException(error));
     }
     while (true) {
       Caller caller = begin(key);
-      if ((environment.conditions().restrictions() & ServerFlags.PAUSED) == 0) {
+      if ((context.flags().restrictions() & ServerFlags.PAUSED) == 0) {
         return caller;
       }
       end(caller);
@@ -161,11 +161,11 @@ public final class DirectAccess {
     try {
       worker.effects().append();
       position = worker.effects().takePosition();
-      ServerFlags conditions = environment.conditions();
-      if (conditions.holdsReplies() && conditions.holds(InternalSession.SESSION, isChange)) {
+      ServerFlags flags = context.flags();
+      if (flags.holdsReplies() && flags.holds(InternalSession.SESSION, isChange)) {
         unconfirmed = new PendingReplies();
-        long offset = environment.journal().changedOffset();
-        boolean needsAll = conditions.needsAll(InternalSession.SESSION);
+        long offset = context.journal().changedOffset();
+        boolean needsAll = flags.needsAll(InternalSession.SESSION);
         unconfirmed.add(0, 0, offset, isChange, needsAll);
       }
       if (!worker.changes().isEmpty()) {
@@ -191,10 +191,10 @@ public final class DirectAccess {
 
   private void settle(PostCommandTasks changes) {
     synchronized (settler) {
-      settler.begin(environment.clock().nanos());
+      settler.begin(context.clock().nanos());
       try {
         settler.changes().takeOver(changes);
-        execution.settle(settler);
+        executor.settle(settler);
       } finally {
         settler.end();
       }
@@ -207,7 +207,7 @@ public final class DirectAccess {
     if (eviction.isWithinLimit() && !isLarge && !reclaimer.needsAssistance()) {
       return;
     }
-    Worker worker = execution.spareWorkers().take();
+    Worker worker = executor.spareWorkers().take();
     try {
       reclaimer.assist(worker, bytes);
       if (!eviction.makeRoom(worker, bytes)
@@ -215,7 +215,7 @@ public final class DirectAccess {
         throw new StoreFullException("used memory is above maxmemory");
       }
     } finally {
-      execution.spareWorkers().giveBack(worker);
+      executor.spareWorkers().giveBack(worker);
     }
   }
 

@@ -28,30 +28,29 @@ public final class Dispatcher {
   /** What a client keeps of fewer bytes is counted by the periodic check of all clients. */
   private static final int COUNTED_FROM = 64 << 10;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
-  private final ServerFlags conditions;
+  private final ServerContext context;
+  private final CommandExecutor executor;
+  private final ServerFlags serverFlags;
   private final Eviction eviction;
   private final Sessions sessions;
   private final Reclaimer reclaimer;
   private final CommandPreconditions gate;
 
   public Dispatcher(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Transactions transactions,
       Pause pause,
       Eviction eviction,
       Reclaimer reclaimer,
       Sessions sessions) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.eviction = eviction;
     this.reclaimer = reclaimer;
     this.sessions = sessions;
-    conditions = environment.conditions();
-    gate =
-        new CommandPreconditions(environment, execution, transactions, pause, eviction, reclaimer);
+    serverFlags = context.flags();
+    gate = new CommandPreconditions(context, executor, transactions, pause, eviction, reclaimer);
   }
 
   /**
@@ -66,7 +65,7 @@ public final class Dispatcher {
     RespWriter out = worker.out();
     out.setResp3(session.isResp3());
     if (!session.isAuthenticated()) {
-      decoder.setAuthenticated(!environment.users().needLogin());
+      decoder.setAuthenticated(!context.users().needLogin());
     }
     worker.begin(session, end - from, a.length - end);
     eviction.makeRoom(worker); // clients' buffers count too, and reads make them grow
@@ -87,7 +86,7 @@ public final class Dispatcher {
           if (worker.longTurn() != null) {
             i = startLongTurn(session, worker, a, i);
           }
-          if (session.halt() != Session.Halt.NONE || worker.isTurnOver()) {
+          if (session.halt() != Session.Halt.NONE || worker.isTimeSliceOver()) {
             decoder.restore(a);
             decoder.reset();
             int start = i == 0 ? at : batch.end(i - 1);
@@ -119,7 +118,7 @@ public final class Dispatcher {
       }
       worker.end();
       if (end - from > COUNTED_FROM) {
-        environment.clientMemory().update(session); // it may have kept some of that
+        context.clientMemory().update(session); // it may have kept some of that
       }
       if (worker.stats().dirty != changes) {
         reclaimer.assist(worker, end - from);
@@ -133,7 +132,7 @@ public final class Dispatcher {
     Request request = point(session, worker, a, i, command);
     if (command != null
         && isUnrestricted(session, command, request)
-        && execution.run(worker, request, 0) == CommandExecutor.Outcome.DONE) {
+        && executor.run(worker, request, 0) == CommandExecutor.Outcome.DONE) {
       return;
     }
     RespWriter out = worker.out();
@@ -171,12 +170,12 @@ public final class Dispatcher {
     CommandSpec command = worker.prefetch().command(i);
     return command != null
         && isUnrestricted(session, command, point(session, worker, a, i, command))
-        && execution.joinLongTurn(worker, worker.request());
+        && executor.joinLongTurn(worker, worker.request());
   }
 
   /** Whether a command needs none of the gate's checks. */
   private boolean isUnrestricted(Session session, CommandSpec command, Request request) {
-    return (session.restrictions() | conditions.restrictions() | command.restrictions()) == 0
+    return (session.restrictions() | serverFlags.restrictions() | command.restrictions()) == 0
         && command.accepts(request.argc())
         && request.byteCount() <= Reclaimer.LARGE_BYTES
         && ((command.flags() & CommandPreconditions.MAY_GROW) == 0 || eviction.isWithinLimit());
@@ -207,12 +206,12 @@ public final class Dispatcher {
     int failures = 0;
     while (true) {
       Request request = point(session, worker, a, i, command);
-      int restrictions = conditions.restrictions();
+      int restrictions = serverFlags.restrictions();
       CommandSpec passed = gate.pass(session, worker, request, command);
       if (passed == null) {
         return;
       }
-      switch (execution.run(worker, request, restrictions)) {
+      switch (executor.run(worker, request, restrictions)) {
         case DONE -> {
           return;
         }

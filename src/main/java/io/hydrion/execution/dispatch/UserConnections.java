@@ -12,18 +12,16 @@ import org.jspecify.annotations.Nullable;
 
 /** Applies changes of users to their connections. Thread-safe. */
 public final class UserConnections implements Users.Clients {
-  private final ServerContext environment;
+  private final ServerContext context;
   private final ClientLifecycle clients;
 
-  public UserConnections(ServerContext environment, ClientLifecycle clients) {
-    this.environment = environment;
+  public UserConnections(ServerContext context, ClientLifecycle clients) {
+    this.context = context;
     this.clients = clients;
   }
 
   private void forEach(User user, Consumer<Session> action) {
-    environment.sessions().all().stream()
-        .filter(session -> session.account() == user)
-        .forEach(action);
+    context.sessions().all().stream().filter(session -> session.account() == user).forEach(action);
   }
 
   @Override
@@ -31,7 +29,7 @@ public final class UserConnections implements Users.Clients {
     forEach(
         user,
         session -> {
-          session.updateRights();
+          session.updatePermissions();
           boolean seesEvents =
               session.isLimited() && session.subscriptions().eventSubscriptions() > 0;
           if (seesEvents || (channels != null && isBeyond(session, channels))) {
@@ -59,7 +57,7 @@ public final class UserConnections implements Users.Clients {
 
   /** Closes a connection, but not before the reply to the command that causes it. */
   private void close(Session session) {
-    session.logout(environment.users().defaultUser());
+    session.logout(context.users().defaultUser());
     clients.kill(session, true);
   }
 }

@@ -55,10 +55,10 @@ public final class Eviction {
   private static final long NOTHING_LEFT = -1;
   private static final long TRY_AGAIN = -2;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Settings settings;
-  private final ServerFlags conditions;
+  private final ServerFlags flags;
   private final AccessTracker usage;
   private final Keyspace keyspace;
   private final MemoryBudget budget;
@@ -70,16 +70,16 @@ public final class Eviction {
   private final AtomicBoolean shrinking = new AtomicBoolean();
   private final LongAdder evictedKeys = new LongAdder();
 
-  public Eviction(ServerContext environment, CommandExecutor execution, Scheduler timers) {
-    this.environment = environment;
-    this.execution = execution;
+  public Eviction(ServerContext context, CommandExecutor executor, Scheduler timers) {
+    this.context = context;
+    this.executor = executor;
     this.timers = timers;
-    settings = environment.settings();
-    conditions = environment.conditions();
-    usage = environment.usage();
-    keyspace = environment.keyspace();
-    budget = environment.budget();
-    shrinker = new Worker(environment);
+    settings = context.settings();
+    flags = context.flags();
+    usage = context.usage();
+    keyspace = context.keyspace();
+    budget = context.budget();
+    shrinker = new Worker(context);
   }
 
   /** How many keys have been evicted since the start. */
@@ -154,7 +154,7 @@ public final class Eviction {
 
   /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
   boolean evictBytes(Worker worker, long bytes) {
-    return evict(worker, bytes, true) && conditions.expiresKeys();
+    return evict(worker, bytes, true) && flags.expiresKeys();
   }
 
   /** Evicts this many bytes between two nested commands; the worker keeps its locks. */
@@ -163,23 +163,23 @@ public final class Eviction {
     if (!isEnabled()) {
       return;
     }
-    Worker worker = execution.workers().take();
+    Worker worker = executor.workers().take();
     try {
       worker.readClock();
       outer.effects().begin();
-      for (long owed = bytes, freed = 0; owed > 0 && freed >= 0 && conditions.expiresKeys(); ) {
+      for (long owed = bytes, freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
         freed = evictOne(worker, policy, true, outer);
         owed -= freed;
       }
     } finally {
       outer.effects().endNested();
       outer.changes().takeOver(worker.changes());
-      execution.workers().giveBack(worker);
+      executor.workers().giveBack(worker);
     }
   }
 
   private boolean isNeeded() {
-    return !isWithinLimit() && conditions.expiresKeys();
+    return !isWithinLimit() && flags.expiresKeys();
   }
 
   private boolean evict(Worker worker, long bytes, boolean isForced) {
@@ -189,12 +189,10 @@ public final class Eviction {
     }
     worker.locks().release();
     worker.readClock();
-    long began = environment.clock().nanos();
+    long began = context.clock().nanos();
     long owed = bytes;
     long freed = 0;
-    for (int i = 1;
-        freed >= 0 && (isForced ? owed > 0 && conditions.expiresKeys() : isNeeded());
-        i++) {
+    for (int i = 1; freed >= 0 && (isForced ? owed > 0 && flags.expiresKeys() : isNeeded()); i++) {
       freed = evictOne(worker, policy, isForced, null);
       owed -= freed;
       if (i % EVICTIONS_PER_LOOK == 0 && owed <= 0 && isTimeUp(began)) {
@@ -202,13 +200,13 @@ public final class Eviction {
         break;
       }
     }
-    execution.settle(worker);
-    environment.observation().took("eviction-cycle", environment.clock().nanos() - began);
+    executor.settle(worker);
+    context.telemetry().took("eviction-cycle", context.clock().nanos() - began);
     return freed != NOTHING_LEFT;
   }
 
   private boolean isTimeUp(long beganNs) {
-    return environment.clock().nanos() - beganNs
+    return context.clock().nanos() - beganNs
         > timeLimitNs(settings.get(MAXMEMORY_EVICTION_TENACITY));
   }
 
@@ -305,7 +303,7 @@ public final class Eviction {
     if (!lock(worker, shard, waits)) {
       return TRY_AGAIN;
     }
-    execution.begin(worker, shard.index());
+    executor.begin(worker, shard.index());
     shard.unlock(); // begin holds it now
 
     try {
@@ -317,7 +315,7 @@ public final class Eviction {
           || score(key, policy, worker.nowMillis()) < candidate.score) {
         return TRY_AGAIN;
       }
-      if (!(isForced ? conditions.expiresKeys() : isNeeded())) {
+      if (!(isForced ? flags.expiresKeys() : isNeeded())) {
         return 0;
       }
       long before = shard.memory();
@@ -333,7 +331,7 @@ public final class Eviction {
       evictedKeys.increment();
       return before - shard.memory();
     } finally {
-      execution.end(worker);
+      executor.end(worker);
     }
   }
 }

@@ -54,7 +54,7 @@ public final class Reclaimer implements DirectReclaim {
   /** A shard that is held counts as this many steps, so that nobody waits long for it. */
   private static final int BLOCKED_STEPS = 100;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Eviction eviction;
   private final MemoryBudget budget;
   private final SlabAllocator slabs;
@@ -81,26 +81,26 @@ public final class Reclaimer implements DirectReclaim {
   /**
    * @param timers a thread that never waits for a shard
    */
-  public Reclaimer(ServerContext environment, Eviction eviction, Scheduler timers) {
-    this.environment = environment;
+  public Reclaimer(ServerContext context, Eviction eviction, Scheduler timers) {
+    this.context = context;
     this.eviction = eviction;
     this.timers = timers;
-    budget = environment.budget();
-    slabs = environment.keyspace().slabs();
-    defragmenter = environment.keyspace().defragmenter();
+    budget = context.budget();
+    slabs = context.keyspace().slabs();
+    defragmenter = context.keyspace().defragmenter();
     countsAtReset = defragmenter.counts();
   }
 
   /** Starts the background work, and follows maxmemory. */
   public void start() {
-    environment.settings().addListener(this::applyLimit, MAXMEMORY);
-    environment.settings().addListener(eviction::shrinkSoon, MAXMEMORY_POLICY);
+    context.settings().addListener(this::applyLimit, MAXMEMORY);
+    context.settings().addListener(eviction::shrinkSoon, MAXMEMORY_POLICY);
     slabs.prepareOn(task -> timers.after(0, task));
     timers.every(TICK_MS, this::tick);
   }
 
   private void applyLimit() {
-    long wanted = environment.settings().get(MAXMEMORY);
+    long wanted = context.settings().get(MAXMEMORY);
     budget.setMaxmemory(wanted);
     if (Long.compareUnsigned(wanted, budget.capacity()) > 0) {
       LOG.warn(
@@ -136,7 +136,7 @@ public final class Reclaimer implements DirectReclaim {
     boolean isFull =
         hasRefused
             || slabs.isStarved()
-            || (environment.settings().get(MAXMEMORY) == 0 && !budget.isWithinLimit());
+            || (context.settings().get(MAXMEMORY) == 0 && !budget.isWithinLimit());
     if (isFull && ticks >= nextWarningTick) {
       hasRefused = false;
       nextWarningTick = ticks + TICKS_PER_WARNING;
@@ -154,7 +154,7 @@ public final class Reclaimer implements DirectReclaim {
       progress = defragmenter.step(Defragmenter.STEP_WORK);
       if (defragmenter.counts().hits() != hitsWhenIdle) {
         if (!isDefragmenting()) {
-          defragSince = environment.clock().millis();
+          defragSince = context.clock().millis();
         }
         LockSupport.parkNanos(PAUSE_NS);
       }
@@ -216,7 +216,7 @@ public final class Reclaimer implements DirectReclaim {
 
   /** Makes room for a large value, and for its copies in log and backlog, which must not fail. */
   public boolean makeRoomToStore(Worker worker, long bytes) {
-    Journal journal = environment.journal();
+    Journal journal = context.journal();
     int readers = (journal.log() != null ? 1 : 0) + (journal.hasReaders() ? 1 : 0);
     return makeRoom(worker, bytes + bytes / 16, readers == 0 ? 0 : (1 + readers) * bytes);
   }
@@ -246,7 +246,7 @@ public final class Reclaimer implements DirectReclaim {
         return true;
       }
       long shortage = Heap.shortage(needed);
-      long keys = environment.keyspace().memory();
+      long keys = context.keyspace().memory();
       // Keys that a snapshot still holds, or that could not be moved together, free nothing.
       boolean isFutile = round > 0 && slabs.reservedBytes() > keys + keys / 2 + shortage;
       if (shortage > keys - keys / 4
@@ -262,7 +262,7 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public void makeRoomNested(Worker worker, long bytes) {
-    long keys = environment.keyspace().memory();
+    long keys = context.keyspace().memory();
     long wanted = budget.heapExcess() + bytes;
     if (wanted < keys - keys / 4) {
       eviction.evictNested(worker, wanted + LARGE_BYTES);
@@ -286,7 +286,7 @@ public final class Reclaimer implements DirectReclaim {
   /** For how long the current defragmentation has been going on. */
   public long currentDefragMillis() {
     long since = defragSince;
-    return since == 0 ? 0 : Math.max(0, environment.clock().millis() - since);
+    return since == 0 ? 0 : Math.max(0, context.clock().millis() - since);
   }
 
   public long totalDefragMillis() {

@@ -29,9 +29,9 @@ public final class ActiveExpiry {
   private static final long NS_PER_EFFORT = 2_000_000;
   private static final long LOCAL_NS_MAX = 1_000_000;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
-  private final ServerFlags conditions;
+  private final ServerContext context;
+  private final CommandExecutor executor;
+  private final ServerFlags flags;
   private final Worker worker;
   private int nextShard;
   private final AtomicInteger suspensions = new AtomicInteger();
@@ -40,11 +40,11 @@ public final class ActiveExpiry {
   private volatile long timeCapReached;
   private volatile long nanos;
 
-  public ActiveExpiry(ServerContext environment, CommandExecutor execution) {
-    this.environment = environment;
-    this.execution = execution;
-    conditions = environment.conditions();
-    worker = new Worker(environment);
+  public ActiveExpiry(ServerContext context, CommandExecutor executor) {
+    this.context = context;
+    this.executor = executor;
+    flags = context.flags();
+    worker = new Worker(context);
   }
 
   /** Turns active expiry on or off (DEBUG SET-ACTIVE-EXPIRE). */
@@ -61,17 +61,15 @@ public final class ActiveExpiry {
   public void start(Scheduler timers) {
     var unused =
         timers.after(
-            1000 / environment.settings().get(HZ),
+            1000 / context.settings().get(HZ),
             () -> {
               try {
                 if (!isPaused) {
-                  long began = environment.clock().nanos();
+                  long began = context.clock().nanos();
                   run(
                       CYCLE_NS_MAX
-                          + NS_PER_EFFORT * (environment.settings().get(ACTIVE_EXPIRE_EFFORT) - 1));
-                  environment
-                      .observation()
-                      .took("expire-cycle", environment.clock().nanos() - began);
+                          + NS_PER_EFFORT * (context.settings().get(ACTIVE_EXPIRE_EFFORT) - 1));
+                  context.telemetry().took("expire-cycle", context.clock().nanos() - began);
                 }
               } finally {
                 start(timers);
@@ -97,7 +95,7 @@ public final class ActiveExpiry {
    */
   public void removeFields() {
     worker.readClock();
-    Keyspace keyspace = environment.keyspace();
+    Keyspace keyspace = context.keyspace();
     Entry entry = new Entry();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       for (int db = 0; db < keyspace.databases(); db++) {
@@ -112,19 +110,19 @@ public final class ActiveExpiry {
   /** Removes expired keys and fields, for at most this many nanoseconds. */
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the cron thread counts
   public void run(long budgetNs) {
-    if (active && suspensions.get() == 0 && conditions.expiresLocalKeys()) {
+    if (active && suspensions.get() == 0 && flags.expiresLocalKeys()) {
       expireLocalKeys();
     }
-    if (!active || suspensions.get() > 0 || !conditions.expiresKeys()) {
+    if (!active || suspensions.get() > 0 || !flags.expiresKeys()) {
       return;
     }
-    execution.localExpiries().clear();
+    executor.localExpiries().clear();
     worker.readClock();
-    long began = environment.clock().nanos();
+    long began = context.clock().nanos();
     if (!removeUntil(began + budgetNs)) {
       timeCapReached = timeCapReached + 1;
     }
-    long elapsed = environment.clock().nanos() - began;
+    long elapsed = context.clock().nanos() - began;
     nanos = nanos + elapsed;
     worker.stats().cycled(elapsed, 0);
     worker.forgetValues();
@@ -132,17 +130,17 @@ public final class ActiveExpiry {
 
   /** Removes what clients have created on a replica, for a short time. */
   private void expireLocalKeys() {
-    LocalExpiries local = execution.localExpiries();
-    long deadline = environment.clock().nanos() + LOCAL_NS_MAX;
+    LocalExpiries local = executor.localExpiries();
+    long deadline = context.clock().nanos() + LOCAL_NS_MAX;
     worker.readClock();
     for (DatabaseKey key; (key = local.next()) != null; ) {
       byte[] name = key.key().bytes();
-      Entry entry = new Entry().key(name, 0, name.length, environment.keyspace().seed());
+      Entry entry = new Entry().key(name, 0, name.length, context.keyspace().seed());
       int database = key.database();
       boolean[] stays = {false};
       int unused =
           step(
-              environment.keyspace().shardOfSlot(entry.slot()),
+              context.keyspace().shardOfSlot(entry.slot()),
               database,
               ServerFlags::expiresLocalKeys,
               (partition, db) -> {
@@ -158,7 +156,7 @@ public final class ActiveExpiry {
       if (!stays[0]) {
         local.forget(key);
       }
-      if (environment.clock().nanos() - deadline > 0) {
+      if (context.clock().nanos() - deadline > 0) {
         return;
       }
     }
@@ -169,7 +167,7 @@ public final class ActiveExpiry {
    * time ran out before all shards had their turn.
    */
   private boolean removeUntil(long deadline) {
-    Keyspace keyspace = environment.keyspace();
+    Keyspace keyspace = context.keyspace();
     Entry entry = new Entry();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(nextShard);
@@ -178,7 +176,7 @@ public final class ActiveExpiry {
         while (hasMore) {
           boolean hasMoreKeys = expireKeys(shard, db, entry);
           hasMore = expireFields(shard, db, entry) || hasMoreKeys;
-          if (hasMore && environment.clock().nanos() > deadline) {
+          if (hasMore && context.clock().nanos() > deadline) {
             return false;
           }
           if (hasMore) {
@@ -245,18 +243,18 @@ public final class ActiveExpiry {
 
   private int step(Shard shard, int database, Predicate<ServerFlags> mayRun, Step step) {
     int looked = 0;
-    execution.begin(worker, shard.index());
+    executor.begin(worker, shard.index());
     try {
       Partition partition = shard.partition(database);
-      if (partition != null && mayRun.test(conditions)) { // checked again, under the lock
+      if (partition != null && mayRun.test(flags)) { // checked again, under the lock
         Database db = worker.request().db();
         db.select(database);
         looked = step.run(partition, db);
       }
     } finally {
-      execution.end(worker);
+      executor.end(worker);
     }
-    execution.settle(worker);
+    executor.settle(worker);
     return looked;
   }
 }

@@ -43,8 +43,8 @@ public final class ParallelBatch {
 
   private static final int IDLE_SECONDS = 10;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Session session;
   private final Lane[] lanes;
   private final ThreadPoolExecutor threads;
@@ -54,14 +54,14 @@ public final class ParallelBatch {
 
   /** For a server with at least two I/O threads. */
   ParallelBatch(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Session session,
       Supplier<Worker> newWorker) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.session = session;
-    lanes = new Lane[Math.min(environment.settings().ioThreads(), LANES_MAX)];
+    lanes = new Lane[Math.min(context.settings().ioThreads(), LANES_MAX)];
     for (int i = 0; i < lanes.length; i++) {
       lanes[i] = new Lane(newWorker.get());
     }
@@ -137,7 +137,7 @@ public final class ParallelBatch {
     } finally {
       runPending();
       finished.acquireUninterruptibly(pending);
-      environment.keyspace().locks().takeOver(shards);
+      context.keyspace().locks().takeOver(shards);
     }
     for (Lane lane : lanes) {
       if (lane.failure != null) {
@@ -186,11 +186,11 @@ public final class ParallelBatch {
     Lane(Worker worker) {
       this.worker = worker;
       worker.effects().collect();
-      commands = new RecordedCommands(environment, worker, session, new RespDecoder());
+      commands = new RecordedCommands(context, worker, session, new RespDecoder());
     }
 
     void apply() throws IOException {
-      environment.keyspace().locks().takeOver(ownShards);
+      context.keyspace().locks().takeOver(ownShards);
       worker.begin(session, input.length(), 0);
       try {
         worker.out().setMuted(true);
@@ -205,7 +205,7 @@ public final class ParallelBatch {
 
     @Override
     public void run(Request request, int end) {
-      execution.runLocked(worker, request);
+      executor.runLocked(worker, request);
     }
 
     @Override

@@ -17,7 +17,7 @@ import java.io.IOException;
 public final class RecordedCommands {
   private static final int QUOTED_MAX = 128;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Worker worker;
   private final Session session;
   private final RespDecoder decoder;
@@ -36,13 +36,13 @@ public final class RecordedCommands {
     void refuse(String why) throws IOException;
   }
 
-  public RecordedCommands(ServerContext environment, Worker worker, Session session) {
-    this(environment, worker, session, session.decoder());
+  public RecordedCommands(ServerContext context, Worker worker, Session session) {
+    this(context, worker, session, session.decoder());
   }
 
-  RecordedCommands(ServerContext environment, Worker worker, Session session, RespDecoder decoder) {
+  RecordedCommands(ServerContext context, Worker worker, Session session, RespDecoder decoder) {
     this.decoder = decoder;
-    this.environment = environment;
+    this.context = context;
     this.worker = worker;
     this.session = session;
   }
@@ -83,7 +83,7 @@ public final class RecordedCommands {
     int first = batch.first(i);
     int name = batch.offsets()[first];
     int nameLength = batch.lengths()[first];
-    CommandSpec row = environment.commands().findOriginal(a, name, nameLength);
+    CommandSpec row = context.commands().findOriginal(a, name, nameLength);
     if (row == null) {
       String cut = Bytes.string(a, name, Math.min(nameLength, QUOTED_MAX));
       target.refuse("Unknown command '" + cut + "'");

@@ -40,8 +40,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
   private static final int BEHIND_BYTES = 32 * 1024;
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Transactions transactions;
   private final Session session;
   private final Worker worker;
@@ -75,24 +75,24 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    *     not, the commands become part of its own
    */
   public ReplicationApplier(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       Transactions transactions,
       Session session,
       boolean passesOn) {
     this.passesOn = passesOn;
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.transactions = transactions;
     this.session = session;
     worker = newWorker();
-    commands = new RecordedCommands(environment, worker, session);
+    commands = new RecordedCommands(context, worker, session);
     session.setPeer(Session.Peer.PRIMARY);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
   }
 
   private Worker newWorker() {
-    Worker made = new Worker(environment);
+    Worker made = new Worker(context);
     made.out().setErrorListener(text -> failed(made.request(), text));
     return made;
   }
@@ -107,7 +107,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
             + " command '{}'",
         text,
         request.command().fullName());
-    environment.observation().errors().count(text);
+    context.telemetry().errors().count(text);
   }
 
   /** Forgets what has been received but not applied: the primary will send it again. */
@@ -164,14 +164,14 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /** Monitors and subscribers to keyspace events get the changes in the primary's order. */
   private boolean mayBatch() {
     return passesOn
-        && environment.settings().ioThreads() > 1
-        && environment.observation().monitors().isEmpty()
-        && environment.conditions().notifiedClasses() == 0;
+        && context.settings().ioThreads() > 1
+        && context.telemetry().monitors().isEmpty()
+        && context.flags().notifiedClasses() == 0;
   }
 
   private boolean addToBatch(Request request, int after) {
     if (batch == null) {
-      batch = new ParallelBatch(environment, execution, session, this::newWorker);
+      batch = new ParallelBatch(context, executor, session, this::newWorker);
     }
     int from = start + batch.length();
     return batch.add(request, buffer, from, after - from);
@@ -182,7 +182,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (batch != null && batch.length() > 0) {
       int length = batch.length();
       worker.effects().setSource(buffer, start, length);
-      while (!execution.runBatch(worker, batch.shards(), batch::run)) {
+      while (!executor.runBatch(worker, batch.shards(), batch::run)) {
         checkNotStopped();
       }
       start += length;
@@ -206,9 +206,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (buffer.length < kept + more || (buffer.length > KEPT_MAX && kept + more < KEPT_MAX / 2)) {
       long wanted =
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
-      if (kept + (long) more > environment.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
+      if (kept + (long) more > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
           || wanted > Integer.MAX_VALUE - 128
-          || (wanted > KEPT_MAX && !execution.makeRoomOnHeap(worker, COPIES * wanted))) {
+          || (wanted > KEPT_MAX && !executor.makeRoomOnHeap(worker, COPIES * wanted))) {
         throw new IOException("no room for a command of the primary");
       }
       buffer = BufferPool.take((int) wanted);
@@ -242,7 +242,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (!begins && !mayBePutOff && passesOn) {
       worker.effects().setSource(buffer, start, after - start);
     }
-    while (execution.run(worker, request, environment.conditions().restrictions())
+    while (executor.run(worker, request, context.flags().restrictions())
         != CommandExecutor.Outcome.DONE) {
       checkNotStopped(); // another thread holds the keys, or a restriction has changed
     }
@@ -250,7 +250,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
     if (mayBePutOff && passesOn) {
-      environment.journal().pass(buffer, start, after - start);
+      context.journal().pass(buffer, start, after - start);
     }
     if (!begins) {
       worker.effects().passSource(); // of a command without effects
@@ -282,7 +282,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @param before runs first, while no command does; if it throws, the keys stay
    */
   public void replaceKeys(Runnable before) throws IOException {
-    int databases = environment.keyspace().databases();
+    int databases = context.keyspace().databases();
     runAlone(
         () -> {
           before.run();
@@ -299,7 +299,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @throws IOException when the follower is stopped while it waits for them
    */
   public void runAlone(Runnable task) throws IOException {
-    while (!worker.locks().holdAll(environment.keyspace().allShards(), true)) {
+    while (!worker.locks().holdAll(context.keyspace().allShards(), true)) {
       checkNotStopped();
     }
     try {
@@ -308,7 +308,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     } finally {
       worker.locks().release();
     }
-    execution.settle(worker);
+    executor.settle(worker);
   }
 
   /**

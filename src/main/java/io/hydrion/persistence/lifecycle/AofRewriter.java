@@ -62,7 +62,7 @@ public final class AofRewriter {
   /** The current rewrite; null when the log was turned off before its snapshot. */
   private @Nullable LogRewrite current;
 
-  private volatile Stats figures = new Stats(true, -1, -1, 0, 0, 0);
+  private volatile Stats stats = new Stats(true, -1, -1, 0, 0, 0);
 
   /**
    * Statistics of rewrites.
@@ -112,13 +112,13 @@ public final class AofRewriter {
     return clock.millis() / 1000;
   }
 
-  public Stats figures() {
-    return figures;
+  public Stats stats() {
+    return stats;
   }
 
   /** Whether a rewrite has begun and not ended. */
   boolean isUnderWay() {
-    return figures.beganSeconds >= 0;
+    return stats.beganSeconds >= 0;
   }
 
   /** Whether the log is being rewritten or started, or will be shortly. */
@@ -141,7 +141,7 @@ public final class AofRewriter {
 
   /** Waits for a log that is being started until it has all keys or that has failed. */
   public void awaitLog() {
-    while (isBeginningLog() && figures.failures == 0) {
+    while (isBeginningLog() && stats.failures == 0) {
       LockSupport.parkNanos(WAIT_NANOS);
     }
   }
@@ -169,7 +169,7 @@ public final class AofRewriter {
       LOG.error("Can't rewrite append only file in background: {}", e.toString());
     } finally {
       if (!begun) {
-        figures = figures.ended(false, seconds(), 0);
+        stats = stats.ended(false, seconds(), 0);
         snapshots.release();
       }
     }
@@ -210,7 +210,7 @@ public final class AofRewriter {
   }
 
   private Snapshot begin() throws IOException {
-    figures = figures.began(seconds());
+    stats = stats.began(seconds());
     durability.beforeRewrite();
     return snapshots.begin(() -> current = durability.cut());
   }
@@ -249,7 +249,7 @@ public final class AofRewriter {
   }
 
   private void end(@Nullable LogRewrite rewrite, boolean worked, long copied) {
-    Stats ended = figures.ended(worked, seconds(), copied);
+    Stats ended = stats.ended(worked, seconds(), copied);
     if (!worked) {
       delayNext(ended.failures);
     }
@@ -259,7 +259,7 @@ public final class AofRewriter {
       }
     } finally {
       snapshots.ending();
-      figures = ended;
+      stats = ended;
       durability.updatePolicy();
     }
   }

@@ -65,8 +65,8 @@ public final class AppendLogService implements AutoCloseable {
    */
   private static final Logger LOG = LogManager.getLogger(AppendLogService.class);
 
-  private final ServerContext environment;
-  private final CommandExecutor execution;
+  private final ServerContext context;
+  private final CommandExecutor executor;
   private final Journal journal;
   private final RdbSaver saving;
   private final DatasetLoader loading;
@@ -95,26 +95,26 @@ public final class AppendLogService implements AutoCloseable {
   private volatile long writeDelayMicros;
 
   public AppendLogService(
-      ServerContext environment,
-      CommandExecutor execution,
+      ServerContext context,
+      CommandExecutor executor,
       SnapshotService snapshots,
       RdbSaver saving,
       DatasetLoader loading,
       Scheduler timers,
       Disk disk) {
-    this.environment = environment;
-    this.execution = execution;
+    this.context = context;
+    this.executor = executor;
     this.saving = saving;
     this.loading = loading;
     this.snapshots = snapshots;
-    journal = environment.journal();
+    journal = context.journal();
     this.disk = disk;
-    settings = environment.settings();
+    settings = context.settings();
     directoryLock = new DirectoryLock(settings, disk);
-    report = new LogFailureReporter(environment.clock());
+    report = new LogFailureReporter(context.clock());
     rewriting =
-        new AofRewriter(settings, environment.clock(), timers, this, snapshots, saving, loading);
-    environment.conditions().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
+        new AofRewriter(settings, context.clock(), timers, this, snapshots, saving, loading);
+    context.flags().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
   }
 
   private @Nullable String writeError() {
@@ -245,7 +245,7 @@ public final class AppendLogService implements AutoCloseable {
               + ")");
     } else {
       saving.load();
-      if (environment.keyspace().isEmpty()) {
+      if (context.keyspace().isEmpty()) {
         resume(directory);
       } else {
         startWithSnapshot();
@@ -265,7 +265,7 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Continues the log of a directory, or creates an empty one. */
   private void resume(LogDirectory directory) throws IOException {
-    AppendLog begun = new AppendLog(directory, environment.clock(), policy());
+    AppendLog begun = new AppendLog(directory, context.clock(), policy());
     try {
       begun.resume(snapshots.emptyLogBase());
     } catch (IOException e) {
@@ -288,7 +288,7 @@ public final class AppendLogService implements AutoCloseable {
 
   /** Creates a log that the next rewrite starts. */
   private void prepare() throws IOException {
-    AppendLog next = new AppendLog(directory(isWal()), environment.clock(), policy());
+    AppendLog next = new AppendLog(directory(isWal()), context.clock(), policy());
     next.prepare(endPosition);
     pending = next;
   }
@@ -308,7 +308,7 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private void restrict(@Nullable LogFailure why) {
-    environment.conditions().restrict(ServerFlags.CANNOT_LOG, why != null && acknowledges);
+    context.flags().restrict(ServerFlags.CANNOT_LOG, why != null && acknowledges);
   }
 
   /** Delays each write to the log by this many microseconds, for tests. */
@@ -378,7 +378,7 @@ public final class AppendLogService implements AutoCloseable {
    * Writes the log with a note of where it ends in the replication stream, so that a replica can
    * resume there after a crash. Only for the thread that applies the primary's changes.
    */
-  public void notePlace() {
+  public void recordPosition() {
     AppendLog current = log();
     if (current != null) {
       journal.note(placeNote());
@@ -406,15 +406,15 @@ public final class AppendLogService implements AutoCloseable {
   // ---- loading
 
   private void load(LogDirectory directory) throws IOException {
-    long began = environment.clock().nanos();
+    long began = context.clock().nanos();
     loading.begin(0);
-    LogReplay replay = new LogReplay(environment, execution, loading);
+    LogReplay replay = new LogReplay(context, executor, loading);
     LoadOptions options =
         new LoadOptions(settings.get(AOF_LOAD_TRUNCATED), settings.get(WAL_LOAD_DAMAGED));
     LoadSummary summary = directory.load(replay, options);
     replay.flush();
     loading.setPlace(replay.place());
-    double took = (environment.clock().nanos() - began) / 1e9;
+    double took = (context.clock().nanos() - began) / 1e9;
     LOG.info("DB loaded from append only file: {} bytes in {} seconds", summary.bytes(), took);
   }
 
@@ -424,8 +424,9 @@ public final class AppendLogService implements AutoCloseable {
    * @return false when that failed; then some keys may be missing
    */
   public boolean reload() {
-    Keyspace keyspace = environment.keyspace();
-    boolean isAlone = keyspace.locks().beginReaching(Long.MAX_VALUE); // no function runs either
+    Keyspace keyspace = context.keyspace();
+    boolean isAlone =
+        keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE); // no function runs either
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());
     try {
@@ -444,7 +445,7 @@ public final class AppendLogService implements AutoCloseable {
       return false;
     } finally {
       keyspace.locks().unlock(keyspace.allShards());
-      keyspace.locks().endReaching();
+      keyspace.locks().endUndeclaredAccess();
     }
   }
 

@@ -36,7 +36,7 @@ public final class DatasetLoader {
   private static final Logger LOG = LogManager.getLogger(DatasetLoader.class);
   private static final long REPORTED_BYTES_MIN = 1L << 30;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Functions functions;
   private volatile boolean running;
   private volatile long beganSeconds;
@@ -55,21 +55,21 @@ public final class DatasetLoader {
   /**
    * @param functions get those of each file that is loaded
    */
-  public DatasetLoader(ServerContext environment, Functions functions) {
+  public DatasetLoader(ServerContext context, Functions functions) {
     this.functions = functions;
-    this.environment = environment;
+    this.context = context;
   }
 
   private long seconds() {
-    return environment.clock().millis() / 1000;
+    return context.clock().millis() / 1000;
   }
 
   /** Refuses commands until {@link #end}. */
   public void begin() {
     running = true;
-    environment.keyspace().slabs().setLoading(true);
-    environment.conditions().restrict(ServerFlags.LOADING, true);
-    environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, true);
+    context.keyspace().slabs().setLoading(true);
+    context.flags().restrict(ServerFlags.LOADING, true);
+    context.flags().restrict(ServerFlags.KEEPS_EXPIRED, true);
   }
 
   /** Begins loading this many bytes. */
@@ -116,15 +116,15 @@ public final class DatasetLoader {
    * @param before runs before the first of them, when keys expire again
    */
   public void end(Runnable before) {
-    if (!hasObjectFormat && environment.settings().get(REPLICAOF).isEmpty()) {
+    if (!hasObjectFormat && context.settings().get(REPLICAOF).isEmpty()) {
       // Not on a replica, whose primary may be of the earlier version and append to such strings.
       forEachPartition((shard, database, partition) -> partition.upgradeStrings());
     }
     running = false;
-    environment.keyspace().slabs().setLoading(false);
-    environment.conditions().restrict(ServerFlags.KEEPS_EXPIRED, false);
+    context.keyspace().slabs().setLoading(false);
+    context.flags().restrict(ServerFlags.KEEPS_EXPIRED, false);
     before.run();
-    environment.conditions().restrict(ServerFlags.LOADING, false);
+    context.flags().restrict(ServerFlags.LOADING, false);
   }
 
   private interface PartitionTask {
@@ -132,7 +132,7 @@ public final class DatasetLoader {
   }
 
   private void forEachPartition(PartitionTask task) {
-    Keyspace keyspace = environment.keyspace();
+    Keyspace keyspace = context.keyspace();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Shard shard = keyspace.shard(i);
       shard.lock();
@@ -151,15 +151,10 @@ public final class DatasetLoader {
 
   private void signal(
       int shard, int database, @Nullable Partition before, @Nullable Partition after) {
-    environment
+    context
         .keyListeners()
         .partitionReplaced(
-            shard,
-            database,
-            before,
-            after,
-            KeyListener.Replacement.LOAD,
-            environment.clock().millis());
+            shard, database, before, after, KeyListener.Replacement.LOAD, context.clock().millis());
   }
 
   /**
@@ -169,15 +164,15 @@ public final class DatasetLoader {
    * @param replaces whether a key may replace an existing one; otherwise that is an error
    */
   KeyspaceLoader newLoader(boolean keepsExpired, boolean replaces) {
-    long now = environment.clock().millis();
+    long now = context.clock().millis();
     KeyspaceLoader made =
         new KeyspaceLoader(
-            environment.keyspace(),
-            environment.settings(),
+            context.keyspace(),
+            context.settings(),
             keepsExpired ? Long.MIN_VALUE : now,
-            (idle, frequency) -> environment.usage().bits(idle, frequency, now),
+            (idle, frequency) -> context.usage().bits(idle, frequency, now),
             this::progress,
-            environment.keyspace().shard(0).isHeld(),
+            context.keyspace().shard(0).isHeld(),
             replaces);
     loader = made;
     return made;
@@ -187,17 +182,15 @@ public final class DatasetLoader {
    * Creates a reader for an RDB file, which reports its progress as often as the settings demand.
    */
   RdbFileReader newReader(Disk.Input file) {
-    long step = environment.settings().get(LOADING_PROCESS_EVENTS_INTERVAL_BYTES);
+    long step = context.settings().get(LOADING_PROCESS_EVENTS_INTERVAL_BYTES);
     return new RdbFileReader(
-        file,
-        environment.settings().get(RDBCHECKSUM),
-        (int) Math.min(step, RdbFileReader.WINDOW_MAX));
+        file, context.settings().get(RDBCHECKSUM), (int) Math.min(step, RdbFileReader.WINDOW_MAX));
   }
 
   /** Removes all keys and functions, in whose place others will be loaded. */
   void clear() {
     forEachPartition((shard, database, partition) -> signal(shard, database, partition, null));
-    environment.keyspace().clear();
+    context.keyspace().clear();
     functions.flush();
   }
 
@@ -243,12 +236,12 @@ public final class DatasetLoader {
    * @param notes gets what the copy has besides keys and functions, as names and values
    * @throws IOException when it cannot be read, or is damaged
    */
-  public Copy loadBeside(Disk.Input in, long total, BiConsumer<RdbString, RdbString> notes)
+  public Copy loadInBackground(Disk.Input in, long total, BiConsumer<RdbString, RdbString> notes)
       throws IOException {
     begin(total);
     isCopying = true;
     try (KeyspaceLoader by = newLoader(true, false)) {
-      by.loadBeside(notes);
+      by.loadInBackground(notes);
       RdbFileReader reader = newReader(in);
       reader.read(by);
       finish(by);

@@ -219,8 +219,8 @@ final class FullSyncSnapshot {
       pause(to);
     }
     begins.run();
-    ClientOutput outlet = to.outlet();
-    outlet.send(Bytes.of(marksEnd ? "$EOF:" + mark + "\r\n" : "$" + written + "\r\n"));
+    ClientOutput clientOutput = to.output();
+    clientOutput.send(Bytes.of(marksEnd ? "$EOF:" + mark + "\r\n" : "$" + written + "\r\n"));
     byte[] piece = new byte[PIECE];
     long before = 0;
     long movedNanos = clock.nanos();
@@ -230,7 +230,7 @@ final class FullSyncSnapshot {
       if (left == 0 && isAll) {
         break;
       }
-      long pending = outlet.pendingBytes();
+      long pending = clientOutput.pendingBytes();
       if (pending != before || pending == 0) {
         before = pending;
         movedNanos = clock.nanos();
@@ -245,11 +245,11 @@ final class FullSyncSnapshot {
       if (n < 0) {
         throw new EOFException("the file of the copy is too short");
       }
-      outlet.send(Bytes.copy(piece, 0, n));
+      clientOutput.send(Bytes.copy(piece, 0, n));
       at += n;
     }
     if (marksEnd) {
-      outlet.send(Bytes.of(mark));
+      clientOutput.send(Bytes.of(mark));
     }
     return written;
   }

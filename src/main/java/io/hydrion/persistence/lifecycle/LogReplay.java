@@ -35,7 +35,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   private static final int GATHERED_MAX = 64 * 1024;
 
   private final Settings settings;
-  private final CommandExecutor execution;
+  private final CommandExecutor executor;
   private final DatasetLoader loading;
   private final Worker worker;
   private final RecordedCommands commands;
@@ -45,17 +45,17 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   private long delayNanos;
   private Replication place = Replication.NONE;
 
-  LogReplay(ServerContext environment, CommandExecutor execution, DatasetLoader loading) {
-    settings = environment.settings();
-    this.execution = execution;
+  LogReplay(ServerContext context, CommandExecutor executor, DatasetLoader loading) {
+    settings = context.settings();
+    this.executor = executor;
     this.loading = loading;
-    worker = Worker.replaying(environment);
+    worker = Worker.replaying(context);
     Session session =
-        new Session(0, new NoOutput(), "?:0", "?:0", true, false, environment.clock().millis());
+        new Session(0, new NoOutput(), "?:0", "?:0", true, false, context.clock().millis());
     session.decoder().setAuthenticated(true);
     session.decoder().setBulkLengthMax(Integer.MAX_VALUE);
     worker.out().setMuted(true);
-    commands = new RecordedCommands(environment, worker, session);
+    commands = new RecordedCommands(context, worker, session);
   }
 
   @Override
@@ -124,7 +124,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   @Override
   public void run(Request request, int end) throws IOException {
-    execution.replay(worker, request);
+    executor.replay(worker, request);
     KeyspaceLoader.delay(delayNanos);
   }
 

@@ -39,7 +39,7 @@ public final class RdbSaver implements AutoCloseable {
   /** After a failure, save points are suspended for this long. */
   private static final long RETRY_SECONDS = 5;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final DatasetLoader loading;
   private final Pause pause;
   private final Scheduler timers;
@@ -64,7 +64,7 @@ public final class RdbSaver implements AutoCloseable {
   private volatile long triedSeconds;
   private long dirtyAtMoment;
 
-  private volatile Stats figures;
+  private volatile Stats stats;
 
   /**
    * Statistics of snapshots.
@@ -109,43 +109,43 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   public RdbSaver(
-      ServerContext environment,
+      ServerContext context,
       SnapshotService snapshots,
       DatasetLoader loading,
       Pause pause,
       Scheduler timers,
       Disk disk,
       String runId) {
-    this.environment = environment;
+    this.context = context;
     this.snapshots = snapshots;
     this.loading = loading;
     this.pause = pause;
     this.timers = timers;
     this.disk = disk;
     this.runId = runId;
-    settings = environment.settings();
-    figures = new Stats(seconds(), true, -1, -1, 0, 0);
-    environment
-        .conditions()
+    settings = context.settings();
+    stats = new Stats(seconds(), true, -1, -1, 0, 0);
+    context
+        .flags()
         .refuseWrites(ServerFlags.CANNOT_SAVE, () -> refusesWrites() ? Errors.CANNOT_SAVE : null);
   }
 
   private long seconds() {
-    return environment.clock().millis() / 1000;
+    return context.clock().millis() / 1000;
   }
 
-  public Stats figures() {
-    return figures;
+  public Stats stats() {
+    return stats;
   }
 
   /** Whether a background save is running. */
   public boolean isRunning() {
-    return figures.beganSeconds >= 0;
+    return stats.beganSeconds >= 0;
   }
 
   /** How many changes there have been since the start. */
   private long dirty() {
-    return environment.observation().counters().totals().dirty();
+    return context.telemetry().counters().totals().dirty();
   }
 
   /** How many changes there have been since the last snapshot. */
@@ -168,7 +168,7 @@ public final class RdbSaver implements AutoCloseable {
     scheduled = false;
     dropped = false;
     triedSeconds = seconds();
-    figures = figures.began(triedSeconds);
+    stats = stats.began(triedSeconds);
     Snapshot snapshot = begin();
     snapshots.finishInBackground("hydrion-snapshot", () -> finishInBackground(snapshot));
     LOG.info("Background saving started");
@@ -227,15 +227,15 @@ public final class RdbSaver implements AutoCloseable {
     } finally {
       boolean counts = worked || !dropped;
       snapshots.ending();
-      figures = figures.endedInBackground(counts ? worked : figures.lastWorked, seconds());
-      environment.conditions().restrict(ServerFlags.CANNOT_SAVE, !figures.lastWorked);
+      stats = stats.endedInBackground(counts ? worked : stats.lastWorked, seconds());
+      context.flags().restrict(ServerFlags.CANNOT_SAVE, !stats.lastWorked);
       LOG.info(worked ? "Background saving terminated with success" : "Background saving error");
     }
   }
 
   /** Whether writes are refused because the last save for a save point failed. */
   boolean refusesWrites() {
-    return !figures.lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
+    return !stats.lastWorked && isSavingWanted() && settings.get(STOP_WRITES_ON_BGSAVE_ERROR);
   }
 
   /** Whether save points are configured and in force. */
@@ -264,11 +264,11 @@ public final class RdbSaver implements AutoCloseable {
 
   /** Saves; the caller has the right to make a snapshot. */
   private boolean saveAlone() {
-    figures = figures.counted();
+    stats = stats.counted();
     boolean worked = finish(begin());
     if (worked) {
       LOG.info("DB saved on disk");
-      environment.conditions().restrict(ServerFlags.CANNOT_SAVE, false);
+      context.flags().restrict(ServerFlags.CANNOT_SAVE, false);
     }
     return worked;
   }
@@ -290,7 +290,7 @@ public final class RdbSaver implements AutoCloseable {
       return false;
     }
     dirtyAtSave = dirtyAtMoment;
-    figures = figures.saved(seconds(), snapshot.bytesBeforeChanges());
+    stats = stats.saved(seconds(), snapshot.bytesBeforeChanges());
     return true;
   }
 
@@ -320,12 +320,12 @@ public final class RdbSaver implements AutoCloseable {
       return false;
     }
     long now = seconds();
-    if (!figures.lastWorked && now - triedSeconds <= RETRY_SECONDS) {
+    if (!stats.lastWorked && now - triedSeconds <= RETRY_SECONDS) {
       return false;
     }
     long changes = changes();
     for (SavePoint point : settings.get(SAVE)) {
-      if (changes >= point.changes() && now - figures.lastSaveSeconds > point.seconds()) {
+      if (changes >= point.changes() && now - stats.lastSaveSeconds > point.seconds()) {
         LOG.info("{} changes in {} seconds. Saving...", point.changes(), point.seconds());
         return true;
       }
@@ -339,7 +339,7 @@ public final class RdbSaver implements AutoCloseable {
    * From now on saves at save points and at shutdown. Not before the RDB file has been loaded: an
    * unreadable file must not be overwritten.
    */
-  public void keepToSavePoints() {
+  public void enableSavePoints() {
     keepsData = true;
   }
 
@@ -357,15 +357,15 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   private void load(Path file, boolean replaces) throws IOException {
-    long began = environment.clock().nanos();
-    boolean isLogged = environment.journal().log() != null; // expired keys are deleted there too
+    long began = context.clock().nanos();
+    boolean isLogged = context.journal().log() != null; // expired keys are deleted there too
     try (Disk.Input input = disk.open(file);
         KeyspaceLoader loader = loading.newLoader(isLogged, replaces)) {
       loading.begin(input.size());
       LOG.info("Loading {}", file);
       loading.newReader(input).read(loader);
       loading.loaded(loader, replaces);
-      double took = (environment.clock().nanos() - began) / 1e9;
+      double took = (context.clock().nanos() - began) / 1e9;
       LOG.info("DB loaded from disk: {} keys in {} seconds", loader.loaded(), took);
     }
   }
@@ -390,8 +390,9 @@ public final class RdbSaver implements AutoCloseable {
     if (!snapshots.await()) {
       return Reload.NOT_SAVED;
     }
-    Keyspace keyspace = environment.keyspace();
-    boolean isAlone = keyspace.locks().beginReaching(Long.MAX_VALUE); // no function runs either
+    Keyspace keyspace = context.keyspace();
+    boolean isAlone =
+        keyspace.locks().beginUndeclaredAccess(Long.MAX_VALUE); // no function runs either
     assert isAlone;
     keyspace.locks().lock(keyspace.allShards());
     try {
@@ -409,7 +410,7 @@ public final class RdbSaver implements AutoCloseable {
       return Reload.NOT_LOADED;
     } finally {
       keyspace.locks().unlock(keyspace.allShards());
-      keyspace.locks().endReaching();
+      keyspace.locks().endUndeclaredAccess();
       snapshots.release();
     }
   }
@@ -417,7 +418,7 @@ public final class RdbSaver implements AutoCloseable {
   // ---- shutdown
 
   /** Saves before shutdown, whatever the settings say; aborts a running background save. */
-  public boolean saveForEnd() {
+  public boolean saveOnShutdown() {
     LOG.info("Saving the final RDB snapshot before exiting.");
     stopBackground();
     pause.holdWrites(); // or later writes would be lost
@@ -444,7 +445,7 @@ public final class RdbSaver implements AutoCloseable {
   @Override
   public void close() {
     boolean isDone = settled || !isSavingWanted() || loading.isRunning();
-    if (!isDone && !saveForEnd()) {
+    if (!isDone && !saveOnShutdown()) {
       LOG.error("The server stops without having saved its keys");
     }
     stopBackground();

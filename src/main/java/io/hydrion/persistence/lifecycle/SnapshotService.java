@@ -57,7 +57,7 @@ public final class SnapshotService {
   /** How many characters follow a copy of unknown length. */
   private static final int MARK_LENGTH = 40;
 
-  private final ServerContext environment;
+  private final ServerContext context;
   private final Functions functions;
   private final LongSupplier usedMemory;
   private final String runId;
@@ -86,17 +86,17 @@ public final class SnapshotService {
    * @param runId identifies this run of the server in the names of temporary files
    */
   public SnapshotService(
-      ServerContext environment,
+      ServerContext context,
       Disk disk,
       DatasetLoader loading,
       LongSupplier usedMemory,
       String runId) {
-    this.environment = environment;
+    this.context = context;
     this.disk = disk;
     this.usedMemory = usedMemory;
     this.runId = runId;
     functions = loading.functions();
-    settings = environment.settings();
+    settings = context.settings();
   }
 
   /**
@@ -158,7 +158,7 @@ public final class SnapshotService {
    */
   boolean await() {
     while (!acquire()) {
-      if (environment.keyspace().shard(0).isHeld()) {
+      if (context.keyspace().shard(0).isHeld()) {
         return false;
       }
       LockSupport.parkNanos(WAIT_NANOS);
@@ -221,7 +221,7 @@ public final class SnapshotService {
   }
 
   private Usage usage() {
-    return new Usage(settings.get(MAXMEMORY_POLICY), environment.clock().millis());
+    return new Usage(settings.get(MAXMEMORY_POLICY), context.clock().millis());
   }
 
   /** Begins a snapshot for the server's own files; {@link #write} must follow. */
@@ -239,7 +239,7 @@ public final class SnapshotService {
     Replication[] at = {Replication.NONE};
     Snapshot snapshot =
         Snapshot.begin(
-            environment.keyspace(),
+            context.keyspace(),
             settings.get(RDBCOMPRESSION),
             usage(),
             slots,
@@ -265,12 +265,12 @@ public final class SnapshotService {
 
     @Override
     public long idleSeconds(Entry entry) {
-      return policy.lru() ? environment.usage().idleSeconds(entry, now) : -1;
+      return policy.lru() ? context.usage().idleSeconds(entry, now) : -1;
     }
 
     @Override
     public int frequency(Entry entry) {
-      return policy.lfu() ? environment.usage().frequency(entry, now) : -1;
+      return policy.lfu() ? context.usage().frequency(entry, now) : -1;
     }
   }
 
@@ -341,8 +341,7 @@ public final class SnapshotService {
     try {
       to.begun(copy.place());
       long patienceNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
-      return copy.sendTo(
-          to.session(), to.findsEnd(), to::sending, environment.clock(), patienceNanos);
+      return copy.sendTo(to.session(), to.findsEnd(), to::sending, context.clock(), patienceNanos);
     } finally {
       copy.leave();
     }
@@ -446,7 +445,7 @@ public final class SnapshotService {
       isBegun = true;
       return copy;
     } catch (IOException e) {
-      to.session().outlet().send(Bytes.of("-ERR BGSAVE failed, replication can't continue\r\n"));
+      to.session().output().send(Bytes.of("-ERR BGSAVE failed, replication can't continue\r\n"));
       throw e;
     } finally {
       if (!isBegun) {
@@ -458,7 +457,7 @@ public final class SnapshotService {
   private String newMark() {
     StringBuilder mark = new StringBuilder(MARK_LENGTH);
     while (mark.length() < MARK_LENGTH) {
-      mark.append(Character.forDigit(environment.random().nextInt(16), 16));
+      mark.append(Character.forDigit(context.random().nextInt(16), 16));
     }
     return mark.toString();
   }
@@ -536,7 +535,7 @@ public final class SnapshotService {
 
   /** The timestamp to write before commands; -1: none. */
   private long logTimestamp() {
-    return settings.get(AOF_TIMESTAMP_ENABLED) ? environment.clock().millis() / 1000 : -1;
+    return settings.get(AOF_TIMESTAMP_ENABLED) ? context.clock().millis() / 1000 : -1;
   }
 
   /** Writes the base of the append log of a server without keys. */
@@ -563,15 +562,11 @@ public final class SnapshotService {
       throws IOException {
     RdbFileWriter writer = new RdbFileWriter(output, settings.get(RDBCHECKSUM));
     if (settings.get(isLogBase ? AOF_REWRITE_INCREMENTAL_FSYNC : RDB_SAVE_INCREMENTAL_FSYNC)) {
-      writer.syncOften();
+      writer.syncIncrementally();
     }
     writer.head(version);
     writer.notes(
-        Version.REDIS,
-        environment.clock().millis() / 1000,
-        usedMemory.getAsLong(),
-        place,
-        isLogBase);
+        Version.REDIS, context.clock().millis() / 1000, usedMemory.getAsLong(), place, isLogBase);
     for (byte[] function : functions.codes()) {
       writer.function(function);
     }

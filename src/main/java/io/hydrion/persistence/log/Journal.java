@@ -262,7 +262,7 @@ public final class Journal {
   }
 
   /** As {@link #tell}, for a change to something besides keys: it moves {@link #changedOffset}. */
-  public void tellChange(byte[] command) {
+  public void notifyChange(byte[] command) {
     lock.lock();
     try {
       if (!isFollowing) {

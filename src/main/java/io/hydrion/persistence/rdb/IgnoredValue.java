@@ -49,11 +49,11 @@ public final class IgnoredValue implements ValueSink {
   public void streamReleased(long ms, long seq, long deliveries) {}
 
   @Override
-  public void streamMarks(int seconds, int sizeMax) {}
+  public void idempotencySettings(int seconds, int sizeMax) {}
 
   @Override
-  public void streamMark(byte[] producer, RdbString mark, long ms, long seq) {}
+  public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {}
 
   @Override
-  public void streamMarkCounts(long added, long duplicates) {}
+  public void idempotencyCounts(long added, long duplicates) {}
 }

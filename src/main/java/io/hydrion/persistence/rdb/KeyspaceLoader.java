@@ -39,7 +39,7 @@ public final class KeyspaceLoader
   private static final Logger LOG = LogManager.getLogger(KeyspaceLoader.class);
 
   /** How many skipped keys without a value are logged individually. */
-  private static final int SKIPPED_TOLD = 10;
+  private static final int SKIPPED_LOGGED_MAX = 10;
 
   private static final int ID_LENGTH = 40;
   private static final int KEY_KEPT_MAX = 64 * 1024;
@@ -114,7 +114,7 @@ public final class KeyspaceLoader
    *
    * @param others gets the auxiliary fields that are not about keys
    */
-  public void loadBeside(BiConsumer<RdbString, RdbString> others) {
+  public void loadInBackground(BiConsumer<RdbString, RdbString> others) {
     firstDatabase = keyspace.databases();
     notes = others;
   }
@@ -322,18 +322,18 @@ public final class KeyspaceLoader
   }
 
   @Override
-  public void streamMarks(int seconds, int sizeMax) {
-    value().streamMarks(seconds, sizeMax);
+  public void idempotencySettings(int seconds, int sizeMax) {
+    value().idempotencySettings(seconds, sizeMax);
   }
 
   @Override
-  public void streamMark(byte[] producer, RdbString mark, long ms, long seq) {
-    value().streamMark(producer, mark, ms, seq);
+  public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {
+    value().idempotentId(producer, mark, ms, seq);
   }
 
   @Override
-  public void streamMarkCounts(long added, long duplicates) {
-    value().streamMarkCounts(added, duplicates);
+  public void idempotencyCounts(long added, long duplicates) {
+    value().idempotencyCounts(added, duplicates);
   }
 
   @Override
@@ -370,7 +370,7 @@ public final class KeyspaceLoader
   @Override
   public void dropKey() {
     unlock();
-    if (isWanted && ++skipped <= SKIPPED_TOLD) {
+    if (isWanted && ++skipped <= SKIPPED_LOGGED_MAX) {
       LOG.info("skipping empty key: {}", Bytes.string(keyBytes, 0, keyLength));
     }
   }

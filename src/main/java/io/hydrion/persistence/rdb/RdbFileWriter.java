@@ -23,7 +23,7 @@ public final class RdbFileWriter {
 
   private static final int BUFFER = 64 * 1024;
 
-  /** See {@link #syncOften}. */
+  /** See {@link #syncIncrementally}. */
   private static final int SYNCED_BYTES = 4 << 20;
 
   private final Disk.Output file;
@@ -47,7 +47,7 @@ public final class RdbFileWriter {
    * Syncs the file repeatedly while it is written. Syncing a large file only at its end may occupy
    * the kernel for tens of milliseconds at a time, during which nothing else gets the CPU.
    */
-  public void syncOften() {
+  public void syncIncrementally() {
     syncsOften = true;
   }
 

@@ -81,7 +81,7 @@ final class RdbStreamReader {
       byte[] producer = name.copy();
       for (long entries = in.count(3); entries > 0; entries--) {
         if (!isUsed) {
-          sink.streamMarks((int) seconds, (int) sizeMax);
+          sink.idempotencySettings((int) seconds, (int) sizeMax);
           isUsed = true;
         }
         in.string(name);
@@ -89,7 +89,7 @@ final class RdbStreamReader {
         long ms = in.length();
         long seq = in.length();
         in.release();
-        sink.streamMark(producer, name, ms, seq);
+        sink.idempotentId(producer, name, ms, seq);
       }
     }
     long added = in.length();
@@ -97,9 +97,9 @@ final class RdbStreamReader {
     boolean isConfigured = seconds != RdbStreamWriter.UNUSED || sizeMax != RdbStreamWriter.UNUSED;
     if (isUsed || isConfigured || added > 0) {
       if (!isUsed) {
-        sink.streamMarks((int) seconds, (int) sizeMax);
+        sink.idempotencySettings((int) seconds, (int) sizeMax);
       }
-      sink.streamMarkCounts(added, duplicates);
+      sink.idempotencyCounts(added, duplicates);
     }
   }
 

@@ -319,20 +319,20 @@ public final class RdbToCommands {
     }
 
     @Override
-    public void streamMarks(int seconds, int sizeMax) {
+    public void idempotencySettings(int seconds, int sizeMax) {
       endConsumer();
       begin("XCFGSET", 6);
       out.bytes(key).word("IDMP-DURATION").number(seconds).word("IDMP-MAXSIZE").number(sizeMax);
     }
 
     @Override
-    public void streamMark(byte[] producer, RdbString mark, long ms, long seq) {
+    public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {
       begin("XIDMPRECORD", 5);
       out.bytes(key).bytes(producer).bytes(mark).id(ms, seq);
     }
 
     @Override
-    public void streamMarkCounts(long added, long duplicates) {
+    public void idempotencyCounts(long added, long duplicates) {
       // No command can create them.
     }
 

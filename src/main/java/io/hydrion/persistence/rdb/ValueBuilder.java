@@ -196,12 +196,12 @@ public final class ValueBuilder implements ValueSink {
   }
 
   @Override
-  public void streamMarks(int seconds, int sizeMax) {
+  public void idempotencySettings(int seconds, int sizeMax) {
     stream.producers().configure(seconds, sizeMax);
   }
 
   @Override
-  public void streamMark(byte[] producer, RdbString mark, long ms, long seq) {
+  public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {
     int n = producer.length;
     byte[] a = mark.bytes();
     mustBe(stream.producers().find(producer, 0, n, a, mark.offset(), mark.length()) == 0);
@@ -209,7 +209,7 @@ public final class ValueBuilder implements ValueSink {
   }
 
   @Override
-  public void streamMarkCounts(long added, long duplicates) {
+  public void idempotencyCounts(long added, long duplicates) {
     stream.producers().setCounts(added, duplicates);
   }
 }

@@ -75,13 +75,13 @@ public interface ValueSink {
    * @param seconds for how long an ID is kept
    * @param sizeMax how many IDs are kept per producer
    */
-  void streamMarks(int seconds, int sizeMax);
+  void idempotencySettings(int seconds, int sizeMax);
 
   /** An idempotent ID of an entry, oldest first. */
-  void streamMark(byte[] producer, RdbString mark, long ms, long seq);
+  void idempotentId(byte[] producer, RdbString mark, long ms, long seq);
 
   /** How many idempotent IDs there have ever been, and how many duplicates were detected. */
-  void streamMarkCounts(long added, long duplicates);
+  void idempotencyCounts(long added, long duplicates);
 
   /**
    * The counters of a stream.

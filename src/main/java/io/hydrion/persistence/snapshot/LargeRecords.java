@@ -154,7 +154,7 @@ final class LargeRecords {
   private void show(Left record) {
     record.shard.lock();
     try {
-      record.partition.showTo(
+      record.partition.captureKey(
           number, e.key(record.key, 0, record.key.length, record.slot, record.hash));
     } finally {
       record.shard.unlock();

@@ -188,7 +188,7 @@ public final class Snapshot {
       Usage usage,
       @Nullable BitSet slots,
       Runnable atMoment) {
-    int number = keyspace.takeSnapshotNumber();
+    int number = keyspace.acquireSnapshotNumber();
     if (number < 0) {
       return null;
     }
@@ -326,7 +326,7 @@ public final class Snapshot {
       for (Part part : parts) {
         part.end();
       }
-      keyspace.giveBackSnapshotNumber(number);
+      keyspace.releaseSnapshotNumber(number);
       large.close();
     }
   }
@@ -478,7 +478,7 @@ public final class Snapshot {
           stepUntil = bytes + out.size() + STEP_BYTES;
           stepBuckets = STEP_BUCKETS;
           do {
-            cursor = partition.showSome(number, slot, cursor, e, this::wantsMore);
+            cursor = partition.captureSome(number, slot, cursor, e, this::wantsMore);
             if (cursor == 0) {
               slot++;
             }

@@ -53,8 +53,7 @@ final class EventLoopServer extends VerticleBase {
     HttpErrors.handle(router);
     Backend backend = gateway.backend();
     HttpAuthenticator access =
-        new HttpAuthenticator(
-            backend.settings(), backend.environment().users(), backend.admission());
+        new HttpAuthenticator(backend.settings(), backend.context().users(), backend.admission());
     router.route().handler(access::check);
     gateway.routes().mount(router);
     return router;

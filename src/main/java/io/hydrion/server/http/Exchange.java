@@ -46,7 +46,7 @@ public final class Exchange {
     this.context = context;
     backend = gateway.backend();
     user = HttpAuthenticator.userOf(context);
-    clientMemory = backend.environment().clientMemory();
+    clientMemory = backend.context().clientMemory();
     bodyMax = backend.settings().get(HTTP_MAX_BODY_SIZE);
     connection = HttpClientConnection.of(context.request());
     LocalConnection acquired = connection.acquire();

@@ -24,7 +24,7 @@ final class LoopWorkers {
         loop,
         any -> {
           Worker worker = backend.newWorker();
-          worker.setTurnNsMax(TURN_NS_MAX);
+          worker.setTimeSliceNanos(TURN_NS_MAX);
           return worker;
         });
   }

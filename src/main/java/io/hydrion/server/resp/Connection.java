@@ -137,19 +137,16 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     this.channel = channel;
     session =
         new Session(
-            backend.environment().sessions().nextId(),
+            backend.context().sessions().nextId(),
             this,
             addresses.remote(),
             addresses.local(),
             addresses.isLoopback(),
             addresses.isUnix(),
-            backend.environment().clock().millis());
+            backend.context().clock().millis());
     outputGuard =
         new OutputBufferLimiter(
-            session,
-            backend.environment().sessions(),
-            backend.settings(),
-            backend.environment().clock());
+            session, backend.context().sessions(), backend.settings(), backend.context().clock());
     session.decoder().setBulkLengthMax(backend.settings().get(PROTO_MAX_BULK_LEN));
     backend.admission().begin(session);
     channel.config().setRecvByteBufAllocator(reads);
@@ -159,7 +156,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   static Connection begin(
       Backend backend, LoopContext loop, Channel channel, SessionAddresses addresses) {
     Connection connection = new Connection(backend, loop, channel, addresses);
-    backend.environment().sessions().add(connection.session);
+    backend.context().sessions().add(connection.session);
     return connection;
   }
 
@@ -277,12 +274,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     // No key is evicted for a request that will exceed the clients' allowance anyway.
     if (idle == null
         && Math.max(size, session.decoder().declaredLength())
-            < backend.environment().budget().allowanceMax()) {
+            < backend.context().budget().allowanceMax()) {
       boolean unused = backend.reclaimer().makeRoomOnHeap(loop.worker, size);
     }
     session.buffers().queryCapacity =
         idle == null ? size : Math.max(size, session.decoder().declaredLength());
-    backend.environment().clientMemory().update(session);
+    backend.context().clientMemory().update(session);
     if (session.isCutOff()) {
       return null;
     }
@@ -388,7 +385,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (session.isClosing()) {
       finish();
     }
-    unfinished = worker.isTurnOver() && consumed < to && session.halt() == Session.Halt.NONE;
+    unfinished = worker.isTimeSliceOver() && consumed < to && session.halt() == Session.Halt.NONE;
     return consumed;
   }
 
@@ -407,7 +404,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         || !command.has(CommandFlags.READONLY)
         || isReplica
         || isExpecting()
-        || backend.environment().conditions().holdsReplies()) {
+        || backend.context().flags().holdsReplies()) {
       return false;
     }
     write(bytes, length);
@@ -442,7 +439,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     awaited = Math.max(awaited, loop.worker.effects().takePosition());
     ByteBuf buffer = channel.alloc().directBuffer(length);
     buffer.writeBytes(bytes, 0, length);
-    write(buffer, channel.voidPromise(), loop.worker.takeUnconfirmed());
+    write(buffer, channel.voidPromise(), loop.worker.takePendingReplies());
   }
 
   private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies unconfirmed) {
@@ -542,7 +539,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       if (outputGuard.limit().hardBytes() == 0) {
         flush();
       } else { // nothing is sent before it is known whether all of it may be
-        backend.environment().clientMemory().update(session);
+        backend.context().clientMemory().update(session);
       }
       loop.closeOrdered();
     }
@@ -615,7 +612,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     } else {
       boolean unused = stall();
     }
-    backend.environment().clientMemory().update(session);
+    backend.context().clientMemory().update(session);
   }
 
   /** Whether {@link #flush} has held the latest replies. */
@@ -651,7 +648,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext ctx) {
-    backend.environment().clientMemory().update(session);
+    backend.context().clientMemory().update(session);
     Runnable task = onDrained;
     if (task != null && channel.isWritable()) {
       onDrained = null;
@@ -672,7 +669,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     int waiting = pendingTo - pendingFrom;
     if (waiting + session.queuedBytes() > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
-      backend.environment().sessions().countClosedForInput();
+      backend.context().sessions().countClosedForInput();
       session.cutOff();
       channel.close();
     } else if (session.halt() != Session.Halt.NONE && waiting > HALTED_MAX) {
@@ -705,9 +702,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   @Override
-  public void sendCopy(byte[] bytes, int length) {
+  public void sendFullSync(byte[] bytes, int length) {
     if (!channel.eventLoop().inEventLoop()) {
-      ClientOutput.super.sendCopy(bytes, length);
+      ClientOutput.super.sendFullSync(bytes, length);
       return;
     }
     writeMessages();

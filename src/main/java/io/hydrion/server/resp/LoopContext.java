@@ -72,7 +72,7 @@ final class LoopContext {
     this.worker = worker;
     this.clock = clock;
     this.durability = durability;
-    worker.setTurnNsMax(TURN_NS_MAX);
+    worker.setTimeSliceNanos(TURN_NS_MAX);
   }
 
   /** The array in which a read of this many bytes is parsed and run. */
@@ -109,7 +109,7 @@ final class LoopContext {
     WorkerStats stats = worker.stats();
     long ran = stats.commandNanos - countedNanos;
     if (ran > 0) {
-      long sending = clock.nanos() - worker.turnEndedNanos();
+      long sending = clock.nanos() - worker.timeSliceEndedNanos();
       stats.cycled(ran + sending, stats.commands - countedCommands);
       countedNanos = stats.commandNanos;
       countedCommands = stats.commands;

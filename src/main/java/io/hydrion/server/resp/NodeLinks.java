@@ -49,11 +49,11 @@ final class NodeLinks implements ForwardingTransport {
 
   @Override
   public Link link(ForwardedClient caller, NodeInfo to, boolean isDedicated) {
-    ClientOutput outlet = caller.outlet();
-    EventLoop loop = outlet instanceof Connection client ? client.eventLoop() : otherClientsLoop;
+    ClientOutput output = caller.output();
+    EventLoop loop = output instanceof Connection client ? client.eventLoop() : otherClientsLoop;
     Key key = new Key(loop, to.host(), to.port(), caller.isResp3());
     Map<Key, NodeLink> links =
-        isDedicated ? dedicated.computeIfAbsent(outlet, o -> new ConcurrentHashMap<>()) : shared;
+        isDedicated ? dedicated.computeIfAbsent(output, o -> new ConcurrentHashMap<>()) : shared;
     NodeLink link = links.get(key);
     if (link == null || link.isClosed()) {
       links.values().removeIf(NodeLink::isClosed);
@@ -99,8 +99,8 @@ final class NodeLinks implements ForwardingTransport {
 
   /** Closes the connections on which commands of a client wait. */
   @Override
-  public void forget(ClientOutput outlet) {
-    Map<Key, NodeLink> own = dedicated.remove(outlet);
+  public void forget(ClientOutput output) {
+    Map<Key, NodeLink> own = dedicated.remove(output);
     if (own != null) {
       own.values().forEach(NodeLink::close);
     }

@@ -86,7 +86,7 @@ public final class RespServer implements AutoCloseable {
     this.backend = backend;
     settings = backend.settings();
     transport = Transports.of(settings.get(TRANSPORT));
-    backend.environment().clientMemory().setAvailable(PlatformDependent.maxDirectMemory());
+    backend.context().clientMemory().setAvailable(PlatformDependent.maxDirectMemory());
     int threads = settings.ioThreads();
     loops =
         new MultiThreadIoEventLoopGroup(
@@ -97,7 +97,7 @@ public final class RespServer implements AutoCloseable {
       worker.stats().ioThread = contexts.size();
       contexts.put(
           (EventLoop) loop,
-          new LoopContext(worker, backend.durability(), backend.environment().clock()));
+          new LoopContext(worker, backend.durability(), backend.context().clock()));
     }
   }
 
@@ -292,12 +292,12 @@ public final class RespServer implements AutoCloseable {
   private void checkClients() {
     try {
       closeIdle();
-      for (Session session : backend.environment().sessions().all()) {
-        if (session.outlet() instanceof Connection connection && connection.pendingBytes() > 0) {
+      for (Session session : backend.context().sessions().all()) {
+        if (session.output() instanceof Connection connection && connection.pendingBytes() > 0) {
           connection.execute(connection::checkOutput);
         }
       }
-      backend.environment().clientMemory().updateAll();
+      backend.context().clientMemory().updateAll();
       contexts.forEach((loop, context) -> loop.execute(context.worker::forgetValues));
     } catch (RejectedExecutionException e) {
       // The loops have shut down with the server.
@@ -312,17 +312,17 @@ public final class RespServer implements AutoCloseable {
     if (timeoutMillis == 0) {
       return;
     }
-    long now = backend.environment().clock().millis();
-    for (Session session : backend.environment().sessions().all()) {
+    long now = backend.context().clock().millis();
+    for (Session session : backend.context().sessions().all()) {
       if (now - session.lastActiveMillis() > timeoutMillis
-          && !session.outlet().isBusy()
+          && !session.output().isBusy()
           && !session.isBlocked()
           && !session.isServedInBackground()
           && !session.subscriptions().isSubscribed()
           && !session.isMonitor()
           && session.peer() == Session.Peer.CLIENT) {
         LOG.debug("Closing idle client {}", session.address());
-        session.outlet().close(false);
+        session.output().close(false);
       }
     }
   }
@@ -343,8 +343,8 @@ public final class RespServer implements AutoCloseable {
     if (unixListener != null) {
       unixListener.close().awaitUninterruptibly();
     }
-    for (Session session : backend.environment().sessions().all()) {
-      session.outlet().close(true);
+    for (Session session : backend.context().sessions().all()) {
+      session.output().close(true);
     }
     acceptor.shutdownGracefully(0, 2, TimeUnit.SECONDS);
     loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();

@@ -64,7 +64,7 @@ public final class MemoryTracker {
   }
 
   /** Releases all accounted memory, once none of it is needed. */
-  public void giveAll() {
+  public void releaseAll() {
     give(used.get());
   }
 

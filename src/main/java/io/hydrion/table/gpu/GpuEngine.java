@@ -243,23 +243,23 @@ public final class GpuEngine implements AutoCloseable {
   private final class Attempt {
     private final Query query;
     private final Choice choice;
-    private final boolean isRehearsal;
+    private final boolean isDryRun;
     private final List<String> done = new ArrayList<>();
     private final List<String> refused = new ArrayList<>();
 
     /**
-     * @param isRehearsal whether the parts are only prepared, as if the build sides of joins had no
+     * @param isDryRun whether the parts are only prepared, as if the build sides of joins had no
      *     rows
      */
-    Attempt(Query query, Choice choice, boolean isRehearsal) {
+    Attempt(Query query, Choice choice, boolean isDryRun) {
       this.query = query;
       this.choice = choice;
-      this.isRehearsal = isRehearsal;
+      this.isDryRun = isDryRun;
     }
 
     private void succeeded(Device on, String part) {
       done.add("GPU (" + on.name() + "): " + part);
-      if (!isRehearsal) {
+      if (!isDryRun) {
         wasOutOfMemory = false;
       }
     }
@@ -321,17 +321,16 @@ public final class GpuEngine implements AutoCloseable {
 
     private @Nullable Plan group(Aggregate plan) {
       try {
-        if (!isRehearsal && Pipeline.hasJoin(plan.input())) {
+        if (!isDryRun && Pipeline.hasJoin(plan.input())) {
           // Detect unsupported plans before computing the build sides.
           Aggregation unused = new Aggregation(plan, pipeline(plan.input(), true));
         }
-        Aggregation groups = new Aggregation(plan, pipeline(plan.input(), isRehearsal));
+        Aggregation groups = new Aggregation(plan, pipeline(plan.input(), isDryRun));
         return onDevice(
             query,
             choice,
             (device, memory) -> {
-              Plan found =
-                  isRehearsal ? plan : new Scan("groups", groups.run(device, memory, query));
+              Plan found = isDryRun ? plan : new Scan("groups", groups.run(device, memory, query));
               succeeded(device, "groups of " + scanned(plan.input()));
               return found;
             });
@@ -353,18 +352,18 @@ public final class GpuEngine implements AutoCloseable {
         if (Pipeline.hasJoin(sort.input())) {
           throw new UnsupportedException("a sort of joined rows");
         }
-        SortedRows rows = new SortedRows(sort, pipeline(sort.input(), isRehearsal));
+        SortedRows rows = new SortedRows(sort, pipeline(sort.input(), isDryRun));
         int[] numbers =
             onDevice(
                 query,
                 choice,
                 (device, memory) -> {
                   int[] found =
-                      isRehearsal ? new int[0] : rows.run(device, memory, offset, count, query);
+                      isDryRun ? new int[0] : rows.run(device, memory, offset, count, query);
                   succeeded(device, "sort of " + scanned(sort.input()));
                   return found;
                 });
-        return isRehearsal ? sort : rows.fetch(numbers, query);
+        return isDryRun ? sort : rows.fetch(numbers, query);
       } catch (UnsupportedException e) {
         refused.add(e.getMessage());
         return null;

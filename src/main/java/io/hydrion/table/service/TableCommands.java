@@ -338,14 +338,14 @@ public final class TableCommands {
       out.raw(reply.toBytes());
       return true;
     } finally {
-      query.memory().giveAll();
+      query.memory().releaseAll();
     }
   }
 
   /** Counts what a query has in use as memory that outlives it. */
   private MemoryTracker keep(Query query) {
     long bytes = query.memory().used();
-    query.memory().giveAll();
+    query.memory().releaseAll();
     MemoryTracker memory = tables.memory();
     memory.take(bytes);
     return memory;
@@ -412,7 +412,7 @@ public final class TableCommands {
       isKept = true;
     } finally {
       if (!isKept) {
-        cursor.memory().giveAll();
+        cursor.memory().releaseAll();
       }
     }
   }
@@ -443,7 +443,7 @@ public final class TableCommands {
 
   private void deleteCursor(Request request, RespWriter out) {
     long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
-    cursors.take(id, Owner.of(request, 2), request.now()).memory().giveAll();
+    cursors.take(id, Owner.of(request, 2), request.now()).memory().releaseAll();
     out.ok();
   }
 

@@ -75,7 +75,7 @@ final class TableCursors {
       if (nowMillis - next.sinceMillis < IDLE_MILLIS) {
         return;
       }
-      next.cursor.memory.giveAll();
+      next.cursor.memory.releaseAll();
       oldest.remove();
     }
   }

@@ -92,7 +92,7 @@ public final class TableService implements AutoCloseable {
                   query.check();
                   return task.call();
                 } finally {
-                  query.memory().giveAll();
+                  query.memory().releaseAll();
                 }
               });
     } catch (RejectedExecutionException e) {

@@ -79,7 +79,7 @@ final class TableStages {
     }
   }
 
-  private final Request q;
+  private final Request request;
   private @Nullable Statement first;
   private final List<Stage> stages = new ArrayList<>();
   private int at;
@@ -89,7 +89,7 @@ final class TableStages {
   private Choice device = Choice.AUTO;
 
   private TableStages(Request request, int at) {
-    this.q = request;
+    this.request = request;
     this.at = at;
   }
 
@@ -110,7 +110,7 @@ final class TableStages {
   }
 
   private TableStages parse() {
-    while (at < q.argc()) {
+    while (at < request.argc()) {
       next();
       if (stages.size() > STAGES_MAX) {
         throw TableException.invalid("a query has at most %d stages", STAGES_MAX);
@@ -162,7 +162,7 @@ final class TableStages {
   /** Whether the plan is made in microseconds. */
   boolean isShort(Map<String, Plan> tables) {
     return stages.size() <= SHORT_STAGES
-        && q.byteCount() <= SHORT_BYTES
+        && request.byteCount() <= SHORT_BYTES
         && (first == null || Sql.isShort(first.text, scans(tables)));
   }
 
@@ -208,7 +208,7 @@ final class TableStages {
     } else if (accept("timeout")) {
       timeoutMillis = number(1, Long.MAX_VALUE);
     } else {
-      throw TableException.invalid("syntax error: '%s' is no stage", q.text(at, 64));
+      throw TableException.invalid("syntax error: '%s' is no stage", request.text(at, 64));
     }
   }
 
@@ -217,7 +217,7 @@ final class TableStages {
     String statement = text();
     List<String> parameters = new ArrayList<>();
     if (accept("params")) {
-      for (long n = number(0, q.argc()); n > 0; n--) {
+      for (long n = number(0, request.argc()); n > 0; n--) {
         parameters.add(text());
       }
     }
@@ -330,7 +330,7 @@ final class TableStages {
   // ---- arguments
 
   private boolean accept(String word) {
-    boolean is = at < q.argc() && q.is(at, word.toLowerCase(Locale.ROOT));
+    boolean is = at < request.argc() && request.is(at, word.toLowerCase(Locale.ROOT));
     at += is ? 1 : 0;
     return is;
   }
@@ -339,19 +339,19 @@ final class TableStages {
     if (!accept(word)) {
       throw TableException.invalid(
           "syntax error: %s is expected, not '%s'",
-          word.toUpperCase(Locale.ROOT), at < q.argc() ? q.text(at, 64) : "");
+          word.toUpperCase(Locale.ROOT), at < request.argc() ? request.text(at, 64) : "");
     }
   }
 
   private String text() {
-    if (at == q.argc()) {
+    if (at == request.argc()) {
       throw TableException.invalid("syntax error: an argument is missing");
     }
-    return TableArguments.text(q, at++);
+    return TableArguments.text(request, at++);
   }
 
   private long number(long low, long high) {
-    return TableArguments.number(q, at++, low, high);
+    return TableArguments.number(request, at++, low, high);
   }
 
   /** How many items follow; a relation can't have more columns. */

@@ -298,12 +298,12 @@ class MigrationTest {
   void sameServerAndDatabase_keepsTheKey() {
     Session likeIt =
         new Session(98, new NoOutput(), "192.0.2.1:1", "192.0.2.3:6379", true, false, 0);
-    engine.environment().sessions().add(likeIt);
+    engine.context().sessions().add(likeIt);
     other.call("SET", "k", "0");
     assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
     assertThat(other.call("EXISTS", "k")).isEqualTo(0L);
     Session same = new Session(99, new NoOutput(), "192.0.2.1:1", "192.0.2.2:6379", true, false, 0);
-    engine.environment().sessions().add(same);
+    engine.context().sessions().add(same);
     other.call("SET", "k", "0");
     assertThat(migrate("k", "0", "10", "REPLACE")).isEqualTo("OK");
     assertThat(other.call("GET", "k")).isEqualTo("0");

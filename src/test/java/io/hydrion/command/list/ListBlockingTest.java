@@ -63,7 +63,7 @@ class ListBlockingTest {
       pusher.call("LPUSH", "key:" + i, "x");
       assertThat(client.awaitReply()).isEqualTo(List.of("key:" + i, "x"));
     }
-    assertThat(engine.environment().waiters().size()).isZero();
+    assertThat(engine.context().waiters().size()).isZero();
     assertThat(pusher.call("DBSIZE")).isEqualTo(0L);
   }
 
@@ -92,7 +92,7 @@ class ListBlockingTest {
     assertThat(pops.awaitReply()).isNull();
     assertThat(moves.awaitReply()).isNull();
     assertThat(mpops.awaitReply()).isNull();
-    assertThat(engine.environment().waiters().size()).isZero();
+    assertThat(engine.context().waiters().size()).isZero();
   }
 
   @Test

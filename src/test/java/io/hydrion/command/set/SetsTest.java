@@ -57,9 +57,9 @@ class SetsTest extends CommandTest {
   }
 
   private long bytesInUse() {
-    Matcher figures = IN_USE.matcher((String) run("MEMORY", "MALLOC-STATS"));
-    assertThat(figures.find()).isTrue();
-    return Long.parseLong(figures.group(1)) + Long.parseLong(figures.group(2));
+    Matcher stats = IN_USE.matcher((String) run("MEMORY", "MALLOC-STATS"));
+    assertThat(stats.find()).isTrue();
+    return Long.parseLong(stats.group(1)) + Long.parseLong(stats.group(2));
   }
 
   /** Sets of all encodings and sizes, some alike, joined in every way. */

@@ -46,7 +46,7 @@ class StreamBlockingTest {
     run("XADD s 2-1 c d");
     assertThat(one.awaitReply()).isEqualTo(entries("s", entry("2-1", "c", "d")));
     assertThat(other.awaitReply()).isEqualTo(entries("s", entry("2-1", "c", "d")));
-    assertThat(engine.environment().waiters().size()).isZero();
+    assertThat(engine.context().waiters().size()).isZero();
   }
 
   @Test

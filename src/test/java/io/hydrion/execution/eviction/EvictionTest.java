@@ -39,8 +39,7 @@ class EvictionTest {
   }
 
   private void limitToOneByteLess() {
-    client.call(
-        "CONFIG", "SET", "maxmemory", Long.toString(engine.environment().budget().used() - 1));
+    client.call("CONFIG", "SET", "maxmemory", Long.toString(engine.context().budget().used() - 1));
   }
 
   @Test
@@ -90,16 +89,16 @@ class EvictionTest {
   @Test
   void transientMemory_displacesFewKeys_andResidentMemoryCountsInFull() {
     client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "20mb");
-    engine.environment().budget().register(Part.QUERIES, () -> 100 << 20);
-    engine.environment().budget().refresh();
+    engine.context().budget().register(Part.QUERIES, () -> 100 << 20);
+    engine.context().budget().refresh();
     fill(client, "k", 22_000);
-    assertThat(engine.environment().keyspace().memory()).isBetween(18L << 20, 20L << 20);
+    assertThat(engine.context().keyspace().memory()).isBetween(18L << 20, 20L << 20);
     assertThat(client.call("MEMORY", "STATS").toString())
         .contains("budget.queries, " + (100 << 20));
-    engine.environment().budget().register(Part.BACKLOG, () -> 10 << 20);
-    engine.environment().budget().refresh();
+    engine.context().budget().register(Part.BACKLOG, () -> 10 << 20);
+    engine.context().budget().refresh();
     assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
-    assertThat(engine.environment().keyspace().memory()).isBetween(8L << 20, 10L << 20);
+    assertThat(engine.context().keyspace().memory()).isBetween(8L << 20, 10L << 20);
   }
 
   @Test
@@ -122,7 +121,7 @@ class EvictionTest {
       TestClient other = new TestClient(sharded);
       other.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "5mb");
       fill(other, "k", 4000);
-      Shard held = sharded.environment().keyspace().shard(0);
+      Shard held = sharded.context().keyspace().shard(0);
       held.lock();
       try {
         CompletableFuture.runAsync(() -> fill(other, "{a}", 3000)).get(60, TimeUnit.SECONDS);
@@ -149,6 +148,6 @@ class EvictionTest {
           };
     }
     assertThat(client.pipeline(calls)).hasSize(calls.length).containsOnly("OK");
-    assertThat(engine.environment().keyspace().memory()).isLessThan(2_200_000);
+    assertThat(engine.context().keyspace().memory()).isLessThan(2_200_000);
   }
 }

@@ -65,7 +65,7 @@ class EvictionThreadsTest {
         }
       }
       assertThat(EngineParts.eviction(engine).evictedKeys()).as("seed %d", seed).isPositive();
-      assertThat(engine.environment().budget().used())
+      assertThat(engine.context().budget().used())
           .as("seed %d", seed)
           .isLessThanOrEqualTo(MAXMEMORY + THREADS * 2L * VALUE);
       assertThat(access.size()).isPositive();

@@ -70,7 +70,7 @@ class SeveralSnapshotsTest {
     for (int i = 0; i < Keyspace.SNAPSHOTS_MAX; i++) {
       all.add(files.begin());
     }
-    assertThat(Snapshot.begin(engine.environment().keyspace(), true, SnapshotFiles.USAGE, () -> {}))
+    assertThat(Snapshot.begin(engine.context().keyspace(), true, SnapshotFiles.USAGE, () -> {}))
         .isNull();
     all.get(2).drop();
     Snapshot next = files.begin();

@@ -175,11 +175,11 @@ final class RdbContent implements RdbFileSink, ValueSink {
   public void streamReleased(long ms, long seq, long deliveries) {} // no sample has any
 
   @Override
-  public void streamMarks(int seconds, int sizeMax) {} // nor of these
+  public void idempotencySettings(int seconds, int sizeMax) {} // nor of these
 
   @Override
-  public void streamMark(byte[] producer, RdbString mark, long ms, long seq) {}
+  public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {}
 
   @Override
-  public void streamMarkCounts(long added, long duplicates) {}
+  public void idempotencyCounts(long added, long duplicates) {}
 }

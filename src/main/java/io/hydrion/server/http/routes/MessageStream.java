@@ -51,9 +51,9 @@ final class MessageStream implements LocalConnection.User {
     outputGuard =
         new OutputBufferLimiter(
             session.session(),
-            backend.environment().sessions(),
+            backend.context().sessions(),
             backend.settings(),
-            backend.environment().clock());
+            backend.context().clock());
     connection.expectNoEnd();
     context.addEndHandler(any -> session.close());
   }
@@ -120,7 +120,7 @@ final class MessageStream implements LocalConnection.User {
           .add("\n\n");
     }
     response.write(events.toBuffer()).onComplete(any -> unsentBytes.addAndGet(-messages.length));
-    gateway.backend().environment().clientMemory().update(session.session());
+    gateway.backend().context().clientMemory().update(session.session());
   }
 
   private static String text(@Nullable Object message) {
