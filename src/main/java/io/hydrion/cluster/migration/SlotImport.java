@@ -64,7 +64,7 @@ final class SlotImport {
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(WAITING_MAX),
             task -> {
-              Thread made = new Thread(task, "hydrion-arrival");
+              Thread made = new Thread(task, "hydrion-slot-import");
               made.setDaemon(true);
               return made;
             });

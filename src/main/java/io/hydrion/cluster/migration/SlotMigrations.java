@@ -181,7 +181,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
                 done.completeExceptionally(e);
               }
             },
-            "hydrion-succession");
+            "hydrion-switchover");
     thread.setDaemon(true);
     thread.start();
     return done;
@@ -284,7 +284,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       sweeping = slots;
       Thread.ofPlatform()
           .daemon()
-          .name("hydrion-leftovers")
+          .name("hydrion-orphan-keys")
           .start(
               () -> {
                 try {
@@ -339,7 +339,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private synchronized void begin() {
     if (thread == null && !isClosed) {
-      Thread started = new Thread(this::giveAway, "hydrion-departure");
+      Thread started = new Thread(this::giveAway, "hydrion-slot-export");
       started.setDaemon(true);
       thread = started;
       started.start();
