@@ -373,6 +373,47 @@ class FullCacheTest {
     }
   }
 
+  private Object table(String... words) {
+    return client.sendCommand(
+        () -> Bytes.of("TABLE." + words[0]), Arrays.copyOfRange(words, 1, words.length));
+  }
+
+  @Test
+  void tableThatDecodesToMoreThanTheHeap_isOptimizedAndDeletedFrom() throws IOException {
+    start(true, "");
+    table("CREATE", "t", "SCHEMA", "1", "id", "I64");
+    table("LOAD", "t", "FORMAT", "CSV", "id" + "\n1\n1\n2".repeat(2000));
+    table("ALTER", "t", "ADD", "s", "TEXT", "DEFAULT", "x".repeat(200_000));
+    table("OPTIMIZE", "t");
+    assertThat(table("DELETE", "t", "WHERE", "id = 1")).isEqualTo(4000L);
+    assertThat(table("DELETE", "t", "WHERE", "id = 2")).isEqualTo(2000L);
+  }
+
+  @Test
+  void tableThatFillsTheServer_canBeShrunk() throws IOException {
+    start(true, "--maxmemory 100mb");
+    table("CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
+    StringBuilder csv = new StringBuilder("id,s");
+    for (int i = 0; i < 40_000; i++) {
+      csv.append('\n').append(i).append(',').append("x".repeat(100)).append(i);
+    }
+    table("INDEX", "t", "id");
+    assertThatThrownBy(
+            () -> {
+              for (int i = 0; i < 100; i++) {
+                table("LOAD", "t", "FORMAT", "CSV", csv.toString());
+              }
+            })
+        .hasMessageStartingWith("OOM");
+    table("INDEX", "t", "id", "DROP");
+    assertThatThrownBy(() -> table("INDEX", "t", "id")).hasMessageStartingWith("OOM");
+    long deleted = (Long) table("DELETE", "t", "WHERE", "id < 30000");
+    table("OPTIMIZE", "t");
+    assertThat(client.memoryUsage("t")).isLessThan(30L * MB);
+    assertThat(table("DELETE", "t", "WHERE", "id >= 30000")).isEqualTo(deleted / 3);
+    assertThat(client.memoryUsage("t")).isLessThan(10_000);
+  }
+
   @Test
   void elementsThatShrink_freeTheirMemory() throws IOException {
     start(true, "");

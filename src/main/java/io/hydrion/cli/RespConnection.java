@@ -19,6 +19,7 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.codec.redis.ArrayRedisMessage;
 import io.netty.handler.codec.redis.ErrorRedisMessage;
 import io.netty.handler.codec.redis.FullBulkStringRedisMessage;
+import io.netty.handler.codec.redis.IntegerRedisMessage;
 import io.netty.handler.codec.redis.RedisArrayAggregator;
 import io.netty.handler.codec.redis.RedisBulkStringAggregator;
 import io.netty.handler.codec.redis.RedisDecoder;
@@ -90,6 +91,7 @@ final class RespConnection implements AutoCloseable {
             reply.completeExceptionally(new IOException(error.content()));
         case SimpleStringRedisMessage line -> reply.complete(line.content());
         case FullBulkStringRedisMessage bulk -> reply.complete(bulk.content().toString(UTF_8));
+        case IntegerRedisMessage number -> reply.complete(Long.toString(number.value()));
         default -> reply.complete("");
       }
     }
@@ -109,7 +111,7 @@ final class RespConnection implements AutoCloseable {
   /**
    * Runs a command of strings and byte arrays.
    *
-   * @return the reply if it is a string, else ""
+   * @return the reply if it is a string or a number, else ""
    * @throws IOException for an error reply too
    */
   String call(Object... arguments) throws IOException {

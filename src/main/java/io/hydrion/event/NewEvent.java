@@ -1,6 +1,5 @@
 package io.hydrion.event;
 
-
 /**
  * An event to be appended. Its contents must not be modified afterwards.
  *

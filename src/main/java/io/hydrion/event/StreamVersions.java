@@ -1,6 +1,5 @@
 package io.hydrion.event;
 
-
 /**
  * The version range of a stream.
  *

@@ -1,6 +1,5 @@
 package io.hydrion.lua;
 
-
 /** A function definition, from which closures are created. States may share it. */
 public final class Prototype {
   private static final int HOT = 2000;

@@ -44,7 +44,7 @@ public final class TableVersion {
   private static final int UNCHECKED_MAX = 1 << 20;
 
   /** The most that a row takes in an index that has just grown, in bytes. */
-  private static final int INDEXED_ROW_BYTES = 40;
+  public static final int INDEXED_ROW_BYTES = 40;
 
   private final Schema schema;
   private final List<RowGroup> closed;
@@ -439,6 +439,10 @@ public final class TableVersion {
           throw noRow(rows[n - 1]);
         }
         tail.delete(schema, places(rows, at, n, tail.first));
+      }
+      if (closed.isEmpty() && tail.gone == tail.size()) {
+        close();
+        indexes.replaceAll((id, index) -> new HashIndex());
       }
     }
 

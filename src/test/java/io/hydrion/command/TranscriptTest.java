@@ -171,6 +171,9 @@ public class TranscriptTest {
     try (RawSocket socket = new RawSocket(port)) {
       socket.call("CLIENT", "UNPAUSE");
       socket.call("FLUSHALL");
+      socket.call("SCRIPT", "FLUSH");
+      socket.call("CLIENT", "KILL", "TYPE", "normal"); // those of the last section
+      socket.call("CLIENT", "KILL", "TYPE", "pubsub");
       socket.call("PING");
       socket.call("CONFIG", "RESETSTAT");
     }

@@ -40,6 +40,7 @@ import org.junit.jupiter.api.Test;
 
 /** What the engine's threads share, against the same without threads. */
 @Tag("lincheck")
+@Tag("long")
 class EngineLincheckTest {
   private static final ManualClock CLOCK = new ManualClock();
 

@@ -17,6 +17,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.Test;
  * fall silent at every phase. At any time a replica has what the primary had at some earlier time,
  * and once the network works all have the same keys.
  */
+@Tag("long")
 class ReplicationSimulationTest {
   private static final int SEEDS = TestEffort.times(1_000);
   private static final int STEPS = 5;

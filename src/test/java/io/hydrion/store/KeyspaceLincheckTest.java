@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Test;
 @Param(name = "from", gen = IntGen.class, conf = "0:2")
 @Param(name = "to", gen = IntGen.class, conf = "0:2")
 @Param(name = "value", gen = IntGen.class, conf = "-1:2")
+@Tag("long")
 public class KeyspaceLincheckTest {
   private static final int SHARDS = 4;
   private static final int KEYS = 3;

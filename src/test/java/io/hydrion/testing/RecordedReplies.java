@@ -102,7 +102,7 @@ public final class RecordedReplies {
     for (int at = 0; at < bytes.length; ) {
       int length = RawReply.length(bytes, at, bytes.length);
       if (length < 0) {
-        return replies; // no reply at all, but what is said of that
+        return escaped(replies); // it ends with a remark, such as that the connection is closed
       }
       String reply = replies.substring(at, at + length);
       texts.add(

@@ -98,6 +98,11 @@ public final class DumpCommands {
     return payload;
   }
 
+  /** The length of a value in a snapshot, without its type. */
+  public static int serializedLength(Request request, Entry entry) {
+    return payload(request, entry).size() - 1 - FOOT_BYTES;
+  }
+
   /** The checksum of a payload: payloads of the same length and checksum are considered equal. */
   static long sum(RdbOutput payload) {
     return Bytes.getLong(payload.array(), payload.size() - 8);

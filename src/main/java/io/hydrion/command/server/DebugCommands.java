@@ -7,6 +7,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.command.Help;
 import io.hydrion.command.Offload;
 import io.hydrion.command.info.MemoryReport;
+import io.hydrion.command.key.DumpCommands;
 import io.hydrion.command.key.ObjectCommands;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
@@ -340,7 +341,11 @@ public final class DebugCommands {
               text.append("Value at:0x").append(Long.toHexString(place));
               text.append(" refcount:1 encoding:")
                   .append(ObjectCommands.encodingOf(request, entry));
-              text.append(" serializedlength:").append(serializedLength(entry));
+              text.append(" serializedlength:")
+                  .append(
+                      entry.isString()
+                          ? serializedLength(entry)
+                          : DumpCommands.serializedLength(request, entry));
               text.append(" lru:").append(entry.access());
               text.append(" lru_seconds_idle:");
               text.append(
@@ -353,7 +358,7 @@ public final class DebugCommands {
     }
   }
 
-  /** The length of the value in an uncompressed snapshot. */
+  /** The length of a string in an uncompressed snapshot. */
   private static long serializedLength(Entry entry) {
     int n = entry.valueLength();
     if (entry.isInteger()) {

@@ -4,6 +4,7 @@ import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -62,6 +63,9 @@ public final class RdbToCommands {
       converter.out.flush();
     } catch (RdbFormatException e) {
       throw new IOException("the snapshot cannot be read: " + e.getMessage(), e);
+    } catch (StoreFullException e) {
+      throw new IOException(
+          "no memory for a copy of a large value; aof-use-rdb-preamble needs none", e);
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * Changes of a table as bytes, for the append log and for replicas. Each change is a part: it
@@ -241,7 +242,8 @@ public final class TableLog {
       TableVersion table, long firstRow, MemoryTracker memory, Runnable check) {
     Schema schema = table.schema();
     List<byte[]> parts = new ArrayList<>();
-    Rows rows = new Rows(schema);
+    MemoryTracker buffered = MemoryTracker.of(memory);
+    Rows rows = new Rows(schema, buffered);
     Scratch scratch = new Scratch();
     for (RowGroup group : table.snapshot().groups()) {
       int skipped = Math.clamp(firstRow - group.firstRow(), 0, group.size());
@@ -252,29 +254,53 @@ public final class TableLog {
         if (rows.size() + Scratch.ROWS > RowGroup.ROWS) {
           parts.add(insertion(rows));
           memory.take(2L * parts.getLast().length); // with the decoded rows
-          rows = new Rows(schema);
+          buffered.releaseAll();
+          rows = new Rows(schema, buffered);
         }
-        Scratch.Mark mark = scratch.mark();
-        int n = Math.min(Scratch.ROWS, group.size() - from);
-        int[] places = scratch.ints();
-        int live = 0;
-        int found = group.live(from, n, places);
-        for (int i = 0; i < found; i++) {
-          if (from + places[i] >= skipped) {
-            places[live++] = places[i];
-          }
-        }
-        for (int i = 0; live > 0 && i < schema.columns().size(); i++) {
-          Vector values = group.read(schema.columns().get(i), from, n, scratch);
-          rows.column(i).append(live == n ? values : values.gather(places, live, false, scratch));
-        }
-        scratch.release(mark);
+        copy(group, from, skipped, rows, scratch);
       }
     }
     if (rows.size() > 0) {
       parts.add(insertion(rows));
     }
     return parts;
+  }
+
+  /** Copies the live rows of one batch of a group, except for its first rows. */
+  private static void copy(RowGroup group, int from, int skipped, Rows rows, Scratch scratch) {
+    Schema schema = rows.schema();
+    Scratch.Mark mark = scratch.mark();
+    int n = Math.min(Scratch.ROWS, group.size() - from);
+    int[] places = scratch.ints();
+    int live = 0;
+    int found = group.live(from, n, places);
+    for (int i = 0; i < found; i++) {
+      if (from + places[i] >= skipped) {
+        places[live++] = places[i];
+      }
+    }
+    for (int i = 0; live > 0 && i < schema.columns().size(); i++) {
+      Vector values = group.read(schema.columns().get(i), from, n, scratch);
+      rows.column(i).append(live == n ? values : values.gather(places, live, false, scratch));
+    }
+    scratch.release(mark);
+  }
+
+  /**
+   * The part that deletes the live rows of a group and inserts them again, which frees the group.
+   */
+  public static byte[] relocation(RowGroup group, Schema schema, MemoryTracker memory) {
+    Rows rows = new Rows(schema, memory);
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      copy(group, from, 0, rows, scratch);
+    }
+    return change(
+        IntStream.range(0, group.size())
+            .filter(row -> !group.isDeleted(row))
+            .mapToLong(row -> group.firstRow() + row)
+            .toArray(),
+        rows);
   }
 
   // ---- reading

@@ -15,7 +15,6 @@ import io.hydrion.table.TableVersion;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.cpu.TableUpdates;
-import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
@@ -33,7 +32,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -100,9 +101,11 @@ final class TableChanges {
     built.parts.stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
   }
 
-  private static void append(Request request, TableValue table, Part part) {
-    set(request, 1, table.with(part), true);
+  private static TableValue append(Request request, TableValue table, Part part) {
+    TableValue next = table.with(part);
+    set(request, 1, next, true);
     log(request, 1, "APPEND", part.bytes());
+    return next;
   }
 
   /** TABLE.APPLY: repeats a logged change. */
@@ -255,7 +258,7 @@ final class TableChanges {
         && table.schema().equals(old.schema())) {
       append(request, table, loaded.part);
     } else {
-      out.error("ERR the table has been replaced meanwhile");
+      out.error("ERR the table has been replaced or altered meanwhile; try again");
       return;
     }
     out.integer(loaded.rows);
@@ -365,34 +368,92 @@ final class TableChanges {
   /** Rewrites a table without its deleted rows, unless too much happens to it meanwhile. */
   private void compact(Request request, TableValue table, Query query, CommandHandler then) {
     TableVersion old = table.version();
+    if (table.bytes() > tables.allowance() / 3) {
+      relocateSparseGroup(request, table, query, then);
+      return;
+    }
     TableAccess.await(
         tables,
         request,
         query,
         () ->
-            Built.of(
-                Definition.of(old),
-                TableLog.insertions(old, 0, query.memory(), query::check),
-                query::check),
+            ifRoom(
+                () ->
+                    Built.of(
+                        Definition.of(old),
+                        TableLog.insertions(old, 0, query.memory(), query::check),
+                        query::check)),
         (again, to, built) -> {
           TableValue now = find(again, to);
           if (now == null) {
             return;
           }
+          if (built.isEmpty()) {
+            relocateSparseGroup(again, now, query, then);
+            return;
+          }
           if (now.hasOnlyGrownSince(table)
               && now.version().nextRow() - old.nextRow() <= MOVED_ROWS_MAX) {
-            TableValue all = built.table;
-            List<byte[]> parts = new ArrayList<>(built.parts);
-            for (byte[] part :
-                TableLog.insertions(
-                    now.version(), old.nextRow(), MemoryTracker.unlimited(), () -> {})) {
-              all = all.with(all.decode(part));
-              parts.add(part);
-            }
-            store(again, 1, new Built(all, parts), true);
+            ifRoom(() -> withRowsSince(built.get(), now.version(), old.nextRow(), query))
+                .ifPresent(all -> store(again, 1, all, true));
+            query.memory().releaseAll();
           }
           then.handle(again, to);
         });
+  }
+
+  private static Built withRowsSince(Built built, TableVersion now, long firstRow, Query query) {
+    TableValue all = built.table;
+    List<byte[]> parts = new ArrayList<>(built.parts);
+    for (byte[] part : TableLog.insertions(now, firstRow, query.memory(), () -> {})) {
+      all = all.with(all.decode(part));
+      parts.add(part);
+    }
+    return new Built(all, parts);
+  }
+
+  /**
+   * Compacts a table of which there is no room for a copy: group by group, as far as there is room.
+   */
+  private void relocateSparseGroup(
+      Request request, TableValue table, Query query, CommandHandler then) {
+    List<RowGroup> groups = table.version().snapshot().groups();
+    Optional<RowGroup> sparse =
+        groups.stream()
+            .limit(Math.max(0, groups.size() - 1))
+            .filter(group -> group.live() < group.size() * 0.75)
+            .findFirst();
+    TableAccess.await(
+        tables,
+        request,
+        query,
+        () ->
+            sparse.flatMap(
+                group ->
+                    ifRoom(
+                        () ->
+                            table.decode(
+                                TableLog.relocation(group, table.schema(), query.memory())))),
+        (again, to, part) -> {
+          TableValue now = find(again, to);
+          if (now != null && part.isPresent() && now.hasOnlyGrownSince(table)) {
+            relocateSparseGroup(again, append(again, now, part.get()), query, then);
+          } else if (now != null) {
+            then.handle(again, to);
+          }
+        });
+  }
+
+  /** Compaction is optional: a lack of memory must not keep rows from being deleted. */
+  private static <T> Optional<T> ifRoom(Supplier<T> work) {
+    try {
+      return Optional.of(work.get());
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.MEMORY) {
+        throw e;
+      }
+      return Optional.empty();
+    }
   }
 
   void optimize(Request request, RespWriter out) {
@@ -470,7 +531,11 @@ final class TableChanges {
     int id = now.schema().column(TableArguments.text(request, 2)).id();
     Set<Integer> indexed = new HashSet<>(now.indexed());
     boolean changes = drops ? indexed.remove(id) : indexed.add(id);
-    if (changes) {
+    long withIndex =
+        table.bytes() + TableVersion.INDEXED_ROW_BYTES * table.version().snapshot().rows();
+    if (changes && !drops && withIndex > request.worker().context().budget().limit()) {
+      out.error("OOM the table would not fit into maxmemory with this index");
+    } else if (changes) {
       define(request, out, table, now.withIndexes(indexed));
     } else {
       out.ok();

@@ -83,6 +83,7 @@ public final class TableCommands {
             .complexity("O(N), N = columns; to convert values, N = rows")
             .summary("Adds, drops, renames or converts a column of a table.")
             .event("table.alter")
+            .flagsBy(call -> (call.argc() == 4 ? WRITE : WRITE | DENYOOM) | ALONE) // DROP
             .run(refusing(changes::alter)),
         row(
                 "TABLE.APPLY",
@@ -125,6 +126,7 @@ public final class TableCommands {
             .complexity("O(N), N = rows")
             .summary("Gives a column of a table a hash index, or takes it away.")
             .event("table.index")
+            .flagsBy(call -> call.argc() == 4 ? WRITE : WRITE | DENYOOM)
             .run(refusing(TableChanges::index)),
         row("TABLE.INFO", 2, "table", SINCE, READONLY | ALONE, "key")
             .keys(1, 1, 1, "RO ACCESS")

@@ -24,6 +24,7 @@ public final class TableService implements AutoCloseable {
   private static final long CLOSE_MILLIS_MAX = 1000;
 
   private final Clock clock;
+  private final MemoryBudget budget;
 
   private final int threads = Runtime.getRuntime().availableProcessors();
   private final MemoryTracker memory;
@@ -36,6 +37,7 @@ public final class TableService implements AutoCloseable {
 
     memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;
+    this.budget = budget;
     pool =
         new ThreadPoolExecutor(
             threads,
@@ -46,6 +48,11 @@ public final class TableService implements AutoCloseable {
             Thread.ofPlatform().daemon().name("hydrion-tables-", 0).factory());
     pool.allowCoreThreadTimeOut(true);
     budget.register(Part.QUERIES, memory::used);
+  }
+
+  /** The most that all queries may hold now, in bytes. */
+  long allowance() {
+    return budget.allowance(Part.QUERIES);
   }
 
   /** Memory for data that outlives a query, taken from the budget shared by all queries. */

@@ -27,10 +27,12 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes with real sockets and files, but without data. */
+@Tag("long")
 class ClusterAgentTest {
   private static final Duration PATIENCE = Duration.ofSeconds(60);
 

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,6 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Random commands, and then another server that begins with their append log: it has the same keys.
  * The system property {@code hydrion.test.seed} repeats a run.
  */
+@Tag("long")
 public class ReplayedLogTest {
   private static final int ROUNDS = 5;
   private static final int COMMANDS = TestEffort.times(1_500);

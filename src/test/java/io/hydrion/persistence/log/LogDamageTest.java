@@ -19,12 +19,14 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A log that was cut or damaged gives a prefix or a complaint, never wrong data. */
+@Tag("long")
 class LogDamageTest {
   private static final int RECORDS = 40;
   private static final int LONG = TestEffort.times(8 << 10);

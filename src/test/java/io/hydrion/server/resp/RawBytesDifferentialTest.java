@@ -20,6 +20,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The same odd bytes to Hydrion and to a real Redis: the same bytes back, the same connections
  * closed.
  */
+@Tag("long")
 class RawBytesDifferentialTest {
   /** How long a connection stays silent before it is taken for one that stays open. */
   private static final int QUIET_MILLIS = 1500;
