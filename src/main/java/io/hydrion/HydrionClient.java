@@ -150,7 +150,7 @@ public final class HydrionClient implements AutoCloseable {
         tasks.take().run();
       } catch (InterruptedException e) {
         interrupt = e;
-        isGivenUp |= connection.giveUp();
+        isGivenUp |= connection.cancelWait();
       }
     }
     if (interrupt != null) {

@@ -4,7 +4,7 @@ import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Server;
-import io.hydrion.store.KeyListeners;
+import io.hydrion.server.Backend;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
@@ -27,7 +27,7 @@ public final class TestServers {
     return server.server.settings();
   }
 
-  public static KeyListeners keyListeners(Hydrion server) {
-    return server.server.engine().backend().context().keyListeners();
+  public static Backend backend(Hydrion server) {
+    return server.server.engine().backend();
   }
 }

@@ -16,6 +16,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -308,7 +309,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
    *
    * @return false when there is no such call, or its wait has just ended
    */
-  public boolean giveUp() {
+  public boolean cancelWait() {
     boolean hasWaited = backend.clients().cancelWait(session);
     if (hasWaited) {
       resume();
@@ -339,8 +340,12 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   @Override
   public void close(boolean gently) {
     session.closeAfterReply();
-    resume();
-    user.closed();
+    try {
+      resume();
+      user.closed();
+    } catch (RejectedExecutionException loopHasEnded) {
+      backend.clients().disconnected(session);
+    }
   }
 
   /** Closes the client; calls that have not run fail. */

@@ -43,7 +43,7 @@ class KeyListenersTest extends CommandTest {
 
   @Test
   void everyListener_hearsOfEachKindOfChange_untilItIsRemoved() {
-    KeyListeners listeners = TestServers.keyListeners(server);
+    KeyListeners listeners = TestServers.backend(server).context().keyListeners();
     Recorder first = new Recorder();
     Recorder second = new Recorder();
     listeners.add(first);

@@ -1,0 +1,26 @@
+package io.hydrion.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.junit.jupiter.api.Test;
+
+class LocalConnectionTest {
+  /** The HTTP port's event loops end before the server closes the sessions that are left. */
+  @Test
+  void sessionWhoseEventLoopHasEnded_doesNotStopTheServerFromClosing() {
+    ExecutorService ended = Executors.newSingleThreadExecutor();
+    ended.shutdown();
+    Hydrion server = Hydrion.start();
+    Backend backend = TestServers.backend(server);
+    new LocalConnection(backend, backend.newWorker(), ended, "a:0", "b:0", true, messages -> {});
+    assertThat(backend.context().sessions().size()).isOne();
+
+    server.close();
+
+    assertThat(backend.context().sessions().size()).isZero();
+  }
+}
