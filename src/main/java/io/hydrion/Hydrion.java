@@ -1,10 +1,12 @@
 package io.hydrion;
 
 import io.hydrion.config.Config;
+import io.hydrion.config.ConfigException;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.engine.Server;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.FileDisk;
+import java.io.UncheckedIOException;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
