@@ -58,7 +58,7 @@ public final class CommandExecutor {
   private static final long HELD_MILLIS = 10;
 
   /** How often a command runs again after it has found no memory. */
-  public static final int REPEATS_MAX = 5;
+  public static final int REPEATS_MAX = 8;
 
   /** The outcome of a client's command. */
   public enum Outcome {
@@ -291,7 +291,7 @@ public final class CommandExecutor {
           == Outcome.DONE) {
         break;
       }
-      lacking = worker.lackingBytes * (failures + 1);
+      lacking = Math.max(2 * lacking, worker.lackingBytes);
     }
     worker.effects().endNested();
   }

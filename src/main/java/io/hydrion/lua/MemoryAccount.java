@@ -21,6 +21,9 @@ final class MemoryAccount {
   /** A program that holds less fits into the margin that {@link Heap} keeps free. */
   private static final int SMALL = 4 * STEP;
 
+  /** So much all programs may hold together even when a cache has filled the heap. */
+  private static final int WITHIN_MARGIN = 32 * STEP;
+
   /** A program that catches the error and frees nothing causes at most this many collections. */
   private static final int FUTILE_COLLECTIONS_MAX = 3;
 
@@ -143,7 +146,8 @@ final class MemoryAccount {
       review();
     }
     claim(survived + bytes);
-    return survived - forgiven + bytes <= shared.limit() && Heap.hasRoomFor(shared.claimed());
+    return survived - forgiven + bytes <= shared.limit()
+        && (shared.claimed() <= WITHIN_MARGIN || Heap.hasRoomFor(shared.claimed()));
   }
 
   private void claim(long bytes) {

@@ -40,6 +40,8 @@ public final class Heap {
   /** Smaller arrays are covered by the margin. */
   private static final int SMALL = 64 * 1024;
 
+  private static final long UNACCOUNTED_USUAL = 56L << 20;
+
   private static final long POLL_NS = 100_000;
 
   private static final List<LongSupplier> HOLDERS = new CopyOnWriteArrayList<>();
@@ -102,6 +104,11 @@ public final class Heap {
 
   public static boolean hasReserveFor(long bytes) {
     return fits(bytes - reserve());
+  }
+
+  /** Whether little is on the heap besides what servers count, and the young generation. */
+  public static boolean isMostlyAccountedFor() {
+    return usedBytes() - heldBytes() < Math.min(UNACCOUNTED_USUAL, capacity() / 4);
   }
 
   private static long reserve() {

@@ -90,7 +90,11 @@ final class RunningScripts {
   private void stopIfHeapIsExhausted() {
     List<ScriptRun> suspects = running.stream().filter(run -> millis(run) >= LOOK_MS).toList();
     if (!suspects.isEmpty() && Heap.isExhausted()) {
-      suspects.forEach(run -> run.kill(NO_MEMORY));
+      // A script that fills a cache with keys evicts as it goes, and must not stop half-way.
+      boolean isStoreAtFault = Heap.isMostlyAccountedFor();
+      suspects.stream()
+          .filter(run -> !(run.hasWritten && isStoreAtFault))
+          .forEach(run -> run.kill(NO_MEMORY));
     }
   }
 

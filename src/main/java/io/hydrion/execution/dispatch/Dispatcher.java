@@ -203,6 +203,7 @@ public final class Dispatcher {
    */
   private void runChecked(
       Session session, Worker worker, byte[] a, int i, @Nullable CommandSpec command) {
+    long room = 0;
     int failures = 0;
     while (true) {
       Request request = point(session, worker, a, i, command);
@@ -220,10 +221,12 @@ public final class Dispatcher {
           return;
         }
         case NO_MEMORY -> {
-          // A command may need several such allocations at once.
+          // A command may need several such allocations at once, so the room doubles if it can.
+          long lacking = worker.lackingBytes + Reclaimer.LARGE_BYTES;
+          room = Math.max(2 * room, lacking);
           if (++failures > CommandExecutor.REPEATS_MAX
-              || !reclaimer.makeRoomOnHeap(
-                  worker, failures * (worker.lackingBytes + Reclaimer.LARGE_BYTES))) {
+              || !(reclaimer.makeRoomOnHeap(worker, room)
+                  || (room > lacking && reclaimer.makeRoomOnHeap(worker, lacking)))) {
             gate.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
             return;
           }
