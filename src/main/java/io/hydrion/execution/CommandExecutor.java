@@ -608,7 +608,7 @@ public final class CommandExecutor {
       // follow uncounted others.
       long drafted = request.db().draftedBytes();
       boolean isUntouched =
-          (e.bytes() > SlabAllocator.SMALL_MAX || drafted > 0)
+          (e.bytes() > SlabAllocator.SMALL_MAX || request.db().hasDraft())
               && request.worker().stats().dirty == changes
               && out.drained() == drained;
       if (mayRepeat

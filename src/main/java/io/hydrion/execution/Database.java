@@ -500,6 +500,10 @@ public final class Database implements AggregateValue.Owner {
     return drafts.getLast();
   }
 
+  boolean hasDraft() {
+    return !drafts.isEmpty();
+  }
+
   /** The memory of the values under construction, in bytes. */
   long draftedBytes() {
     return drafts.stream().mapToLong(draft -> draft.partition().reservedBytes()).sum();
