@@ -48,7 +48,7 @@ class ArchitectureTest {
       words(
           """
           time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
-          config protocol commandspec acl
+          config.value config protocol commandspec acl
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
           store.arena store.object store store.index store.hash store.list store.set store.zset store.stream
           store.array store.type
@@ -73,7 +73,7 @@ class ArchitectureTest {
   /** What every package may use. */
   private static final List<String> BASIS = words("time util util.io util.text memory");
 
-  private static final int FILES_MAX = 32;
+  private static final int FILES_MAX = 27;
 
   private static List<String> words(String text) {
     return List.of(text.trim().split("\\s+"));
@@ -179,14 +179,7 @@ class ArchitectureTest {
         }
       }
     }
-    // These are for the server, and hidden from the Javadoc.
-    assertThat(leaks)
-        .containsExactlyInAnyOrderElementsOf(
-            words(
-                """
-                Config.get Config.text Config.isExplicit Config.renamedCommands Config.users
-                ConfigException.at ConfigException.origin EventStore.join
-                """));
+    assertThat(leaks).isEmpty();
   }
 
   @Test

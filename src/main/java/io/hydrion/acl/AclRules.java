@@ -33,7 +33,7 @@ public final class AclRules {
   private final List<AclSelector> selectors = new ArrayList<>();
 
   /**
-   * The rights of a new user: none.
+   * The permissions of a new user: none.
    *
    * @param startsWithAllChannels whether new users may use all channels ({@code
    *     acl-pubsub-default})
@@ -44,7 +44,7 @@ public final class AclRules {
     root = new AclSelector(table, startsWithAllChannels.getAsBoolean());
   }
 
-  /** The same rights, to be changed for a user. */
+  /** The same permissions, to be changed for a user. */
   AclRules copy() {
     AclRules copy = new AclRules(table, startsWithAllChannels);
     copy.isEnabled = isEnabled;
@@ -206,18 +206,19 @@ public final class AclRules {
   }
 
   /** Why a command may not run; null when it may. */
-  @Nullable Denial check(CommandSpec command, Arguments q) {
-    Denial denial = root.check(command, q);
+  @Nullable Denial check(CommandSpec command, Arguments arguments) {
+    Denial denial = root.check(command, arguments);
     for (int i = 0; denial != null && i < selectors.size(); i++) {
-      Denial other = selectors.get(i).check(command, q);
+      Denial other = selectors.get(i).check(command, arguments);
       denial = other == null || other.precedes(denial) ? other : denial;
     }
     return denial;
   }
 
   /** Whether a command may run that reads keys whose names are not among its arguments. */
-  boolean allowReadingAnyKey(CommandSpec command, Arguments q) {
-    return all().stream().anyMatch(p -> p.allowReadingAllKeys() && p.check(command, q) == null);
+  boolean allowReadingAnyKey(CommandSpec command, Arguments arguments) {
+    return all().stream()
+        .anyMatch(p -> p.allowReadingAllKeys() && p.check(command, arguments) == null);
   }
 
   private List<AclSelector> all() {
@@ -268,7 +269,7 @@ public final class AclRules {
     return flags;
   }
 
-  /** The rules that give these rights to a new user on another node, one in each line. */
+  /** The rules that give these permissions to a new user on another node, one in each line. */
   public String definition() {
     List<String> rules = new ArrayList<>(flags());
     passwords.forEach(hash -> rules.add("#" + hash));
@@ -283,7 +284,7 @@ public final class AclRules {
     return rules.toString();
   }
 
-  /** The rules that give these rights to a new user. */
+  /** The rules that give these permissions to a new user. */
   @Override
   public String toString() {
     List<String> parts = new ArrayList<>(flags());

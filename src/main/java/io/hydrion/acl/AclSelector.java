@@ -255,45 +255,47 @@ final class AclSelector {
   // ---- checks
 
   /** Why a command may not run; null when it may. */
-  @Nullable Denial check(CommandSpec command, Arguments q) {
-    if (!hasAllCommands && !command.has(CommandFlags.NO_AUTH) && !allows(command, q)) {
+  @Nullable Denial check(CommandSpec command, Arguments arguments) {
+    if (!hasAllCommands && !command.has(CommandFlags.NO_AUTH) && !allows(command, arguments)) {
       return Denial.COMMAND;
     }
     Denial[] denial = {null};
     if (!hasAllKeys) {
       command.keys(
-          q,
+          arguments,
           (position, flags) -> {
-            if (denial[0] == null && !allowsKey(q, position, KeyPattern.accessOf(flags))) {
+            if (denial[0] == null && !allowsKey(arguments, position, KeyPattern.accessOf(flags))) {
               denial[0] = new Denial(Denial.Reason.KEY, position);
             }
           });
     }
     return denial[0] == null && !hasAllChannels && command.has(CommandFlags.PUBSUB)
-        ? checkChannels(command, q)
+        ? checkChannels(command, arguments)
         : denial[0];
   }
 
-  private boolean allows(CommandSpec command, Arguments q) {
+  private boolean allows(CommandSpec command, Arguments arguments) {
     Set<String> first = firstArguments.get(command.id());
     return commands.get(command.id())
         || (first != null
-            && q.argc() > 1
+            && arguments.argc() > 1
             && first.contains(
-                Bytes.string(q.bytes(), q.offset(1), q.length(1)).toLowerCase(Locale.ROOT)));
+                Bytes.string(arguments.bytes(), arguments.offset(1), arguments.length(1))
+                    .toLowerCase(Locale.ROOT)));
   }
 
-  private boolean allowsKey(Arguments q, int i, int access) {
+  private boolean allowsKey(Arguments arguments, int i, int access) {
     for (KeyPattern pattern : keys) {
-      if (pattern.allows(access) && matches(pattern.bytes(), q, i)) {
+      if (pattern.allows(access) && matches(pattern.bytes(), arguments, i)) {
         return true;
       }
     }
     return false;
   }
 
-  private static boolean matches(byte[] pattern, Arguments q, int i) {
-    return Glob.matches(pattern, 0, pattern.length, q.bytes(), q.offset(i), q.length(i));
+  private static boolean matches(byte[] pattern, Arguments arguments, int i) {
+    return Glob.matches(
+        pattern, 0, pattern.length, arguments.bytes(), arguments.offset(i), arguments.length(i));
   }
 
   /** Whether all keys may be read, whatever their names. */
@@ -302,16 +304,16 @@ final class AclSelector {
         || keys.stream().anyMatch(p -> p.allows(KeyPattern.READ) && p.text().equals("*"));
   }
 
-  private @Nullable Denial checkChannels(CommandSpec command, Arguments q) {
+  private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {
     boolean isPattern = command.name().equals("psubscribe");
     int end =
         switch (command.name()) {
           case "publish", "spublish" -> 2;
-          case "subscribe", "ssubscribe", "psubscribe" -> q.argc();
+          case "subscribe", "ssubscribe", "psubscribe" -> arguments.argc();
           default -> 0;
         };
     for (int i = 1; i < end; i++) {
-      String name = Bytes.string(q.bytes(), q.offset(i), q.length(i));
+      String name = Bytes.string(arguments.bytes(), arguments.offset(i), arguments.length(i));
       if (!allowsChannel(channels, name, isPattern)) {
         return new Denial(Denial.Reason.CHANNEL, i);
       }

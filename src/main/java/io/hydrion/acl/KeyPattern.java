@@ -40,7 +40,7 @@ final class KeyPattern {
     return (access & wanted) == wanted;
   }
 
-  /** The same keys with more rights. */
+  /** The same keys with more permissions. */
   KeyPattern with(int more) {
     return new KeyPattern(text, access | more);
   }

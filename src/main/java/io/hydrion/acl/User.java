@@ -4,14 +4,14 @@ import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandSpec;
 import org.jspecify.annotations.Nullable;
 
-/** A user, whose rights may change at any time. Thread-safe. */
+/** A user, whose permissions may change at any time. Thread-safe. */
 public final class User {
   private final String name;
-  private volatile AclRules rights;
+  private volatile AclRules rules;
 
-  User(String name, AclRules rights) {
+  User(String name, AclRules rules) {
     this.name = name;
-    this.rights = rights;
+    this.rules = rules;
   }
 
   /** The name, with one character per byte. */
@@ -19,31 +19,31 @@ public final class User {
     return name;
   }
 
-  public AclRules rights() {
-    return rights;
+  public AclRules rules() {
+    return rules;
   }
 
-  void setRights(AclRules value) {
-    rights = value;
+  void setRules(AclRules value) {
+    rules = value;
   }
 
   /** Whether some command, key or channel is refused. */
   public boolean isLimited() {
-    return !rights.areUnlimited();
+    return !rules.areUnlimited();
   }
 
   /** Why the user may not run a command; null when it may. */
-  public @Nullable Denial check(CommandSpec command, Arguments q) {
-    return rights.check(command, q);
+  public @Nullable Denial check(CommandSpec command, Arguments arguments) {
+    return rules.check(command, arguments);
   }
 
   /** Whether the user may run a command that reads keys whose names are not among its arguments. */
-  public boolean mayReadAnyKey(CommandSpec command, Arguments q) {
-    return rights.allowReadingAnyKey(command, q);
+  public boolean mayReadAnyKey(CommandSpec command, Arguments arguments) {
+    return rules.allowReadingAnyKey(command, arguments);
   }
 
   @Override
   public String toString() {
-    return "user " + name + " " + rights;
+    return "user " + name + " " + rules;
   }
 }

@@ -47,7 +47,7 @@ public final class Users {
   /** Is notified of changes that affect clients. */
   public interface Clients {
     /**
-     * The rights of a user have changed.
+     * The permissions of a user have changed.
      *
      * @param channels what its clients may still be subscribed to; null: all that they were allowed
      */
@@ -83,7 +83,7 @@ public final class Users {
     byName.put(DEFAULT, defaultUser);
     node = new User("cluster-node", unlimited());
     String nodePassword = nodePassword(settings);
-    applyKnown(node.rights(), nodePassword == null ? "off" : ">" + nodePassword);
+    applyKnown(node.rules(), nodePassword == null ? "off" : ">" + nodePassword);
   }
 
   /**
@@ -96,13 +96,12 @@ public final class Users {
     List<UserStatement> statements = settings.userStatements();
     if (!settings.get(ACLFILE).isEmpty()) {
       if (!statements.isEmpty()) {
-        throw ConfigException.of(
-            "aclfile",
+        throw ACLFILE.error(
             "Users are defined both in the configuration and in an ACL file: use only one of them");
       }
       String errors = load();
       if (errors != null) {
-        throw ConfigException.of("aclfile", "Aborting startup because of ACL errors: " + errors);
+        throw ACLFILE.error("Aborting startup because of ACL errors: " + errors);
       }
     }
     statements.forEach(this::add);
@@ -115,12 +114,12 @@ public final class Users {
   }
 
   private AclRules unlimited() {
-    AclRules rights = newRights();
-    applyKnown(rights, "+@all", "~*", "&*", "on", "nopass");
-    return rights;
+    AclRules rules = newRules();
+    applyKnown(rules, "+@all", "~*", "&*", "on", "nopass");
+    return rules;
   }
 
-  private AclRules newRights() {
+  private AclRules newRules() {
     return new AclRules(table, () -> settings.get(ACL_PUBSUB_DEFAULT).equals("allchannels"));
   }
 
@@ -137,38 +136,39 @@ public final class Users {
   /** Gives the default user the password from {@code requirepass}. */
   private synchronized void applyPassword() {
     String password = settings.getOrNull(REQUIREPASS);
-    AclRules rights = defaultUser.rights().copy();
-    applyKnown(rights, "resetpass");
-    applyKnown(rights, password == null ? "nopass" : ">" + ConfigText.toByteString(password));
-    defaultUser.setRights(rights);
+    AclRules rules = defaultUser.rules().copy();
+    applyKnown(rules, "resetpass");
+    applyKnown(rules, password == null ? "nopass" : ">" + ConfigText.toByteString(password));
+    defaultUser.setRules(rules);
   }
 
   private void add(UserStatement statement) {
     String name = statement.name();
     if (AclSelector.hasSpaces(name)) {
-      throw ConfigException.at(statement.origin(), "Spaces not allowed in ACL usernames");
+      throw statement.origin().error("Spaces not allowed in ACL usernames");
     }
-    AclRules rights = newRights();
+    AclRules rules = newRules();
     String current = "";
     try {
       for (String rule : AclRules.joinSelectors(statement.rules())) {
         current = rule;
-        rights.apply(rule);
+        rules.apply(rule);
       }
     } catch (RuleException e) {
-      throw ConfigException.at(
-          statement.origin(), "Error in user declaration '" + current + "': " + e.getMessage());
+      throw statement
+          .origin()
+          .error("Error in user declaration '" + current + "': " + e.getMessage());
     }
-    if (!rights.isEnabled()) {
+    if (!rules.isEnabled()) {
       LOG.info(
           "The user '{}' is disabled (there is no 'on' modifier in the user description). Make sure"
               + " this is not a configuration error.",
           name);
     }
     if (name.equals(DEFAULT)) {
-      defaultUser.setRights(rights);
+      defaultUser.setRules(rules);
     } else {
-      byName.put(name, new User(name, rights));
+      byName.put(name, new User(name, rules));
     }
   }
 
@@ -210,28 +210,28 @@ public final class Users {
    * or empty if it needs none. Null when the default user is restricted or has another password.
    */
   public @Nullable String fullAccessPassword() {
-    AclRules rights = defaultUser.rights();
-    String password = rights.needsNoPassword() ? "" : settings.get(REQUIREPASS);
-    return rights.areUnlimited() && rights.accept(Bytes.of(ConfigText.toByteString(password)))
+    AclRules rules = defaultUser.rules();
+    String password = rules.needsNoPassword() ? "" : settings.get(REQUIREPASS);
+    return rules.areUnlimited() && rules.accept(Bytes.of(ConfigText.toByteString(password)))
         ? password
         : null;
   }
 
   /** Whether clients must log in before anything else. */
   public boolean needLogin() {
-    AclRules rights = defaultUser.rights();
-    return !rights.needsNoPassword() || !rights.isEnabled();
+    AclRules rules = defaultUser.rules();
+    return !rules.needsNoPassword() || !rules.isEnabled();
   }
 
   /** Whether the default user has no password. */
   public boolean isDefaultOpen() {
-    return defaultUser.rights().needsNoPassword();
+    return defaultUser.rules().needsNoPassword();
   }
 
   /** The user with a name and a password; null when they do not match or the user is disabled. */
   public @Nullable User login(String name, byte[] password) {
     User user = name.equals(NODE) ? node : byName.get(name);
-    return user != null && user.rights().accept(password) ? user : null;
+    return user != null && user.rules().accept(password) ? user : null;
   }
 
   /**
@@ -277,13 +277,13 @@ public final class Users {
     }
   }
 
-  /** The rights that {@link #set} would give a user. */
+  /** The permissions that {@link #set} would give a user. */
   public AclRules rulesAfter(String name, List<String> rules) throws RuleException {
     if (AclSelector.hasSpaces(name)) {
       throw RuleException.of("Usernames can't contain spaces or null characters");
     }
     User user = byName.get(name);
-    AclRules rights = user == null ? newRights() : user.rights().copy();
+    AclRules rights = user == null ? newRules() : user.rules().copy();
     for (String rule : AclRules.joinSelectors(rules)) {
       try {
         rights.apply(rule);
@@ -295,7 +295,7 @@ public final class Users {
   }
 
   /**
-   * Gives a user a {@link AclRules#definition}, or no rights if that is invalid here.
+   * Gives a user a {@link AclRules#definition}, or no permissions if that is invalid here.
    *
    * @return null, or the error without its code
    */
@@ -304,7 +304,7 @@ public final class Users {
       put(name, parse(definition));
       return null;
     } catch (RuleException e) {
-      put(name, newRights());
+      put(name, newRules());
       return e.getMessage();
     }
   }
@@ -317,24 +317,24 @@ public final class Users {
   }
 
   private AclRules parse(String definition) throws RuleException {
-    AclRules rights = newRights();
+    AclRules rules = newRules();
     for (String rule : definition.split("\n", -1)) {
-      rights.apply(rule);
+      rules.apply(rule);
     }
-    return rights;
+    return rules;
   }
 
-  private void put(String name, AclRules rights) {
-    User user = byName.putIfAbsent(name, new User(name, rights));
+  private void put(String name, AclRules rules) {
+    User user = byName.putIfAbsent(name, new User(name, rules));
     if (user != null) {
-      change(user, rights);
+      change(user, rules);
     }
   }
 
-  private void change(User user, AclRules rights) {
-    AclRules before = user.rights();
-    user.setRights(rights);
-    List<String> channels = rights.channels();
+  private void change(User user, AclRules rules) {
+    AclRules before = user.rules();
+    user.setRules(rules);
+    List<String> channels = rules.channels();
     List<String> old = before.channels();
     boolean keepsAll = channels == null || (old != null && channels.containsAll(old));
     clients.changed(user, keepsAll ? null : channels);
@@ -414,13 +414,13 @@ public final class Users {
       errors.append("' contains invalid characters. ");
       return;
     }
-    AclRules rights = newRights();
-    if (to.putIfAbsent(name, rights) != null) {
+    AclRules rules = newRules();
+    if (to.putIfAbsent(name, rules) != null) {
       errors.append("WARNING: Duplicate user '").append(name);
       errors.append("' found on line ").append(number).append(". ");
       return;
     }
-    applyAll(words.subList(2, words.size()), rights, where, errors);
+    applyAll(words.subList(2, words.size()), rules, where, errors);
   }
 
   /** Applies the rules of a line; reports each unknown name, but only the first other error. */

@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
 
 /** Checks a log from its snapshot to its last record, and truncates a damaged one on request. */
 @Command(
-    name = "hydrion check-log",
+    name = "check-log",
     sortOptions = false,
     description =
         "Reads a whole log, and reports damage with its file and offset. The exit status is 0 if"
@@ -306,7 +306,7 @@ public final class CheckLog extends Tool {
     }
 
     @Override
-    public void note(String text) {
+    public void logMessage(String text) {
       out.print(text + "\n");
     }
 

@@ -1,6 +1,7 @@
 package io.hydrion.cli;
 
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
 import io.hydrion.engine.ObjectTypes;
 import io.hydrion.persistence.rdb.IgnoredValue;
 import io.hydrion.persistence.rdb.RdbFileReader;
@@ -29,7 +30,7 @@ import picocli.CommandLine.Parameters;
 
 /** Checks a whole RDB file and summarizes its content, like redis-check-rdb. */
 @Command(
-    name = "hydrion check-rdb",
+    name = "check-rdb",
     description = {
       "Reads a whole RDB file, decodes every value, verifies the checksum, and prints a summary of"
           + " its content. If the file is damaged, it prints the offset and what it was reading."
@@ -110,7 +111,7 @@ public final class CheckRdb extends Tool {
     private String key = "";
     private boolean isInKey;
     private final Keyspace scratch = new Keyspace(1, 1, SeededHash.newSeed(), ObjectTypes.ALL);
-    private ValueDraft draft = new ValueDraft(Config.defaults(), scratch);
+    private ValueDraft draft = new ValueDraft(new Settings(Config.defaults()), scratch);
     private String typeName = "";
     private long keys;
     private long expires;
@@ -150,7 +151,7 @@ public final class CheckRdb extends Tool {
     private void fail(long offset, String message) {
       out.print("--- RDB ERROR DETECTED ---\n");
       info(offset, message);
-      more("While doing: " + reader.doing());
+      more("While doing: " + reader.state());
       if (isInKey) {
         more("Reading key '" + key + "'");
       }
@@ -191,7 +192,7 @@ public final class CheckRdb extends Tool {
         return IgnoredValue.INSTANCE;
       }
       draft.close();
-      draft = new ValueDraft(Config.defaults(), scratch);
+      draft = new ValueDraft(new Settings(Config.defaults()), scratch);
       return new ValueBuilder(draft, draft.partition(), draft.entry());
     }
 
@@ -213,7 +214,7 @@ public final class CheckRdb extends Tool {
     }
 
     @Override
-    public void note(RdbString name, RdbString value) {
+    public void auxField(RdbString name, RdbString value) {
       String text = printable(value.text());
       info(reader.offset(), "AUX FIELD " + printable(name.text()) + " = '" + text + "'");
     }
@@ -227,7 +228,7 @@ public final class CheckRdb extends Tool {
     }
 
     @Override
-    public void moduleNote(String module) {
+    public void moduleAux(String module) {
       info(reader.offset(), "MODULE AUX for: " + module);
     }
 

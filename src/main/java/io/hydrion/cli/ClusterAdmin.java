@@ -13,7 +13,7 @@ import picocli.CommandLine.Parameters;
 
 /** Shows the nodes of a cluster as a table, or makes one leave. */
 @Command(
-    name = "hydrion cluster",
+    name = "cluster",
     sortOptions = false,
     description = {
       "status: shows the nodes of a cluster, with their slots, and slots on their way.",

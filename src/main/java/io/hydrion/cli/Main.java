@@ -1,213 +1,60 @@
 package io.hydrion.cli;
 
-import static io.hydrion.config.Directives.LOGLEVEL;
-import static io.hydrion.config.Directives.PIDFILE;
-import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGINT;
-import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGTERM;
-import static java.util.Objects.requireNonNull;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.hydrion.config.Config;
-import io.hydrion.config.ConfigException;
-import io.hydrion.config.Settings;
-import io.hydrion.config.ShutdownOption;
-import io.hydrion.engine.Server;
-import io.hydrion.engine.ServerLog;
-import io.hydrion.memory.HeapTrimmer;
-import io.hydrion.persistence.rdb.encoding.RdbFormatException;
-import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Version;
-import io.hydrion.util.io.OsErrors;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.Arrays;
-import java.util.List;
-import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.apache.logging.log4j.LogManager;
-import org.apache.logging.log4j.Logger;
-import org.jspecify.annotations.Nullable;
+import java.io.PrintStream;
+import java.io.PrintWriter;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
 
 /** The program that the launcher starts. */
+@Command(name = "hydrion", scope = ScopeType.INHERIT, exitCodeOnInvalidInput = 1)
 public final class Main {
-  private static final String USAGE =
-      """
-      Usage: hydrion server [/path/to/hydrion.conf] [options] [-]
-             hydrion check-rdb FILE
-             hydrion check-log PATH [--fix] [--yes]
-             hydrion stress http|grpc|resp [options]
-             hydrion cluster status|leave [options]
-             hydrion -v or --version
-             hydrion -h or --help
+  @Option(
+      names = {"-h", "--help"},
+      usageHelp = true,
+      scope = ScopeType.INHERIT,
+      description = "shows this")
+  private boolean isHelp;
 
-      Every directive of the configuration file is an option, --directive value, and an
-      environment variable, HYDRION_DIRECTIVE. A file whose name ends in .yaml, .yml or .json holds
-      the same keys in that format. With - more configuration is read from standard input.
-
-      Examples:
-             hydrion server
-             hydrion server conf/hydrion.conf
-             hydrion server --port 7777 --maxmemory 1gb --maxmemory-policy allkeys-lru
-             echo 'maxmemory 128mb' | hydrion server -
-             hydrion server --dev     (a small server for a developer's machine)
-      """;
+  @Option(
+      names = {"-v", "--version"},
+      versionHelp = true,
+      scope = ScopeType.INHERIT,
+      description = "shows the version")
+  private boolean isVersion;
 
   private Main() {}
 
   public static void main(String[] args) {
-    System.exit(run(Arrays.asList(args)));
+    CommandLine line =
+        commandLine(
+            System.out,
+            new Serve(System.out, System.err, System.in),
+            new CheckRdb(System.out),
+            new CheckLog(System.out, System.in),
+            new Stress(System.out),
+            new ClusterAdmin(System.out));
+    // Directives look like options, and their values like anything.
+    line.getSubcommands()
+        .get("server")
+        .setUnmatchedOptionsArePositionalParams(true)
+        .setPosixClusteredShortOptionsAllowed(false)
+        .setEndOfOptionsDelimiter("\0");
+    System.exit(line.execute(args.length == 0 ? new String[] {"--help"} : args));
   }
 
-  private static int run(List<String> args) {
-    String command = args.isEmpty() ? "--help" : args.getFirst();
-    switch (command) {
-      case "server":
-        List<String> rest = args.subList(1, args.size());
-        return rest.stream().anyMatch(arg -> arg.equals("-h") || arg.equals("--help"))
-            ? print(USAGE, 0)
-            : rest.stream().anyMatch(arg -> arg.equals("-v") || arg.equals("--version"))
-                ? print(versionLine(), 0)
-                : serve(rest);
-      case "check-rdb":
-        return new CheckRdb(System.out).run(args.subList(1, args.size()));
-      case "check-log":
-        return new CheckLog(System.out, System.in).run(args.subList(1, args.size()));
-      case "stress":
-        return new Stress(System.out).run(args.subList(1, args.size()));
-      case "cluster":
-        return new ClusterAdmin(System.out).run(args.subList(1, args.size()));
-      case "-v", "--version":
-        return print(versionLine(), 0);
-      case "-h", "--help":
-        return print(USAGE, 0);
-      default:
-        System.err.println("hydrion: unknown command '" + command + "'; try hydrion --help");
-        return 1;
+  static CommandLine commandLine(PrintStream out, Tool... tools) {
+    CommandLine line = new CommandLine(new Main());
+    line.getCommandSpec()
+        .version("Hydrion server v=" + Version.text() + " java=" + Runtime.version() + " bits=64");
+    for (Tool tool : tools) {
+      line.addSubcommand(tool);
     }
-  }
-
-  private static int print(String text, int status) {
-    System.out.print(text);
-    System.out.flush();
-    return status;
-  }
-
-  private static int serve(List<String> args) {
-    Config config;
-    try {
-      config = Config.load(args, System.getenv(), System.in);
-    } catch (ConfigException e) {
-      System.err.println(e.report("Hydrion " + Version.text()));
-      return 1;
-    }
-    ServerLog.start(config);
-    Logger log = LogManager.getLogger(Main.class);
-    long pid = ProcessHandle.current().pid();
-    log.info("Hydrion {} is starting, Java {}, pid {}", Version.text(), Runtime.version(), pid);
-    config.warnings().forEach(log::warn);
-    try (Server server = Server.listen(config)) {
-      Path pidFile = writePid(config, pid);
-      handleSignals(server, log);
-      HeapTrimmer.start();
-      server.settings().onChange(LOGLEVEL, Main::changeLogLevel);
-      try {
-        if (server.load()) {
-          log.info("Ready to accept connections");
-          server.startGateway();
-          server.awaitStopRequest();
-        }
-      } finally {
-        server.close();
-        if (pidFile != null) {
-          log.info("Removing the pid file.");
-          Files.deleteIfExists(pidFile);
-        }
-      }
-      log.warn("Hydrion is now ready to exit, bye bye...");
-      return 0;
-    } catch (ConfigException e) {
-      System.err.println(e.report("Hydrion " + Version.text()));
-      return 1;
-    } catch (RdbFormatException e) {
-      log.error("Fatal error loading the database file, exiting: {}", e.getMessage());
-      log.error("Terminating server after rdb file reading failure.");
-      return 1;
-    } catch (StoreFullException e) {
-      log.error(
-          "The saved data does not fit into a heap of {} bytes, exiting. Its files are unchanged."
-              + " Start with more memory; a lower maxmemory applies after loading.",
-          Runtime.getRuntime().maxMemory());
-      return 1;
-    } catch (UncheckedIOException e) {
-      log.warn("{}", OsErrors.textWithFile(requireNonNull(e.getCause())));
-      return 1;
-    } catch (IOException e) {
-      log.warn("{}", OsErrors.textWithFile(e));
-      return 1;
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      return 1;
-    } finally {
-      LogManager.shutdown();
-    }
-  }
-
-  /**
-   * SIGTERM and SIGINT stop the server like SHUTDOWN, with status 0; a SIGINT during the shutdown
-   * stops it at once, with status 1. SIGHUP, sent when a terminal is closed, is ignored.
-   */
-  @SuppressWarnings("sunapi") // the only way to exit with status 0 on a signal
-  private static void handleSignals(Server server, Logger log) {
-    AtomicBoolean stopping = new AtomicBoolean();
-    Settings settings = server.settings();
-    sun.misc.Signal.handle(
-        new sun.misc.Signal("TERM"),
-        signal -> stop(server, settings.get(SHUTDOWN_ON_SIGTERM), "SIGTERM", stopping, log));
-    sun.misc.Signal.handle(
-        new sun.misc.Signal("INT"),
-        signal -> {
-          if (stopping.get()) {
-            log.warn("You insist... exiting now.");
-            LogManager.shutdown();
-            server.halt();
-          }
-          stop(server, settings.get(SHUTDOWN_ON_SIGINT), "SIGINT", stopping, log);
-        });
-    sun.misc.Signal.handle(new sun.misc.Signal("HUP"), sun.misc.SignalHandler.SIG_IGN);
-  }
-
-  private static void stop(
-      Server server,
-      Set<ShutdownOption> options,
-      String signal,
-      AtomicBoolean stopping,
-      Logger log) {
-    stopping.set(true);
-    if (server.isLoading()) {
-      log.warn("Received shutdown signal during loading, scheduling shutdown.");
-    } else {
-      log.warn("Received {} scheduling shutdown...", signal);
-    }
-    stopping.set(server.requestStop(options));
-  }
-
-  private static @Nullable String changeLogLevel(Settings settings) {
-    ServerLog.setLevel(settings.get(LOGLEVEL));
-    return null;
-  }
-
-  private static @Nullable Path writePid(Config config, long pid) throws IOException {
-    String file = config.getOrNull(PIDFILE);
-    if (file == null || file.isEmpty()) {
-      return null;
-    }
-    Path path = config.resolve(file);
-    Files.writeString(path, pid + "\n");
-    return path;
-  }
-
-  private static String versionLine() {
-    return "Hydrion server v=" + Version.text() + " java=" + Runtime.version() + " bits=64\n";
+    PrintWriter writer = new PrintWriter(out, true, UTF_8);
+    return line.setExpandAtFiles(false).setOut(writer).setErr(writer);
   }
 }

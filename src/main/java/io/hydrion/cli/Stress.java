@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 
 /** Appends and reads events on a running server, and reports throughput and latency. */
 @Command(
-    name = "hydrion stress",
+    name = "stress",
     sortOptions = false,
     description = {
       "Appends and reads events on a running server, by HTTP, gRPC or RESP.",

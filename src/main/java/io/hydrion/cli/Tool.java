@@ -1,38 +1,22 @@
 package io.hydrion.cli;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.util.Version;
 import java.io.PrintStream;
-import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** A subcommand other than {@code server}; its options are annotated fields. */
-abstract class Tool implements Callable<Integer> {
+/** A subcommand; its options are annotated fields. */
+public abstract class Tool implements Callable<Integer> {
   final PrintStream out;
 
   @Spec private @Nullable CommandSpec spec;
-
-  @Option(
-      names = {"-h", "--help"},
-      usageHelp = true,
-      order = 1,
-      description = "shows this")
-  private boolean isHelp;
-
-  @Option(
-      names = {"-v", "--version"},
-      versionHelp = true,
-      order = 2,
-      description = "shows the version")
-  private boolean isVersion;
 
   Tool(PrintStream out) {
     this.out = out;
@@ -40,19 +24,16 @@ abstract class Tool implements Callable<Integer> {
 
   /** Runs the tool with these arguments, and returns the exit status. */
   public final int run(List<String> args) {
-    CommandLine line = new CommandLine(this).setExpandAtFiles(false);
-    line.getCommandSpec()
-        .version(line.getCommandName() + " " + Version.text())
-        .exitCodeOnInvalidInput(1);
-    PrintWriter writer = new PrintWriter(out, true, UTF_8);
-    return line.setOut(writer).setErr(writer).execute(args.toArray(String[]::new));
+    Stream<String> name = Stream.of(getClass().getAnnotation(Command.class).name());
+    return Main.commandLine(out, this)
+        .execute(Stream.concat(name, args.stream()).toArray(String[]::new));
   }
 
   @Override
   public final Integer call() {
-    String mistake = validate();
-    if (mistake != null) {
-      throw new CommandLine.ParameterException(requireNonNull(spec).commandLine(), mistake);
+    String problem = validate();
+    if (problem != null) {
+      throw new CommandLine.ParameterException(requireNonNull(spec).commandLine(), problem);
     }
     int status = run();
     out.flush();

@@ -74,7 +74,7 @@ public final class Cluster implements AutoCloseable {
 
   private static final long RETRY_NANOS = 20_000_000;
 
-  private final MetadataQuorum authority;
+  private final MetadataQuorum quorum;
   private final ServerContext context;
   private final Settings settings;
   private final CommandExecutor executor;
@@ -87,7 +87,7 @@ public final class Cluster implements AutoCloseable {
   /** Keeps changes of role in the order of the topologies. Taken before this object's lock. */
   private final Object roleLock = new Object();
 
-  private final SlotInterceptor guard;
+  private final SlotInterceptor interceptor;
   private final SharedFile file;
   private final InSyncReplicas inSync;
   private final SharedState shared;
@@ -110,20 +110,20 @@ public final class Cluster implements AutoCloseable {
    * Joins a cluster.
    *
    * @param id 40 hexadecimal digits, the same at each start
-   * @param courier carries commands to other nodes; null: clients must contact them directly
+   * @param transport carries commands to other nodes; null: clients must contact them directly
    */
   public Cluster(
       String id,
-      MetadataQuorum authority,
+      MetadataQuorum quorum,
       ServerContext context,
       CommandExecutor executor,
       Sessions sessions,
       Replication replication,
       Scheduler timers,
       Pause pause,
-      @Nullable ForwardingTransport courier) {
+      @Nullable ForwardingTransport transport) {
     this.id = id;
-    this.authority = authority;
+    this.quorum = quorum;
     this.context = context;
     this.executor = executor;
     this.sessions = sessions;
@@ -131,19 +131,19 @@ public final class Cluster implements AutoCloseable {
     this.pause = pause;
     settings = context.settings();
     pubSub = context.pubSub();
-    proxy = new Proxy(this, timers, courier);
-    guard = new SlotInterceptor(this, proxy, settings);
+    proxy = new Proxy(this, timers, transport);
+    interceptor = new SlotInterceptor(this, proxy, settings);
     file = new SharedFile(settings);
     shared = new SharedState(this, context.users(), settings);
-    view = new TopologyView(authority.topology(), id, settings, held);
+    view = new TopologyView(quorum.topology(), id, settings, held);
     inSync = new InSyncReplicas(context, replication, view);
-    replication.confirmations().setInSync(inSync::offset);
-    executor.setInterceptor(guard);
+    replication.ackTracker().setInSync(inSync::offset);
+    executor.setInterceptor(interceptor);
   }
 
   /** Announces the node, and follows the topology from now on. */
   public void join() {
-    authority.onChange(this::adopt);
+    quorum.onChange(this::adopt);
     settings.addListener(
         this::announce,
         CLUSTER_ANNOUNCE_IP,
@@ -159,7 +159,7 @@ public final class Cluster implements AutoCloseable {
     }
     settings.addListener(
         () -> proxy.setMaySplit(settings.get(CLUSTER_SPLIT_COMMANDS)), CLUSTER_SPLIT_COMMANDS);
-    adopt(authority.topology());
+    adopt(quorum.topology());
     hasJoined = true;
   }
 
@@ -180,7 +180,7 @@ public final class Cluster implements AutoCloseable {
 
   private void announce() {
     announcement =
-        authority
+        quorum
             .propose(new TopologyChange.Join(id, Announcement.of(settings)))
             .whenComplete(
                 (topology, failure) -> {
@@ -196,8 +196,8 @@ public final class Cluster implements AutoCloseable {
     return id;
   }
 
-  public MetadataQuorum authority() {
-    return authority;
+  public MetadataQuorum quorum() {
+    return quorum;
   }
 
   /** The newest topology, as it concerns this node. */
@@ -209,7 +209,7 @@ public final class Cluster implements AutoCloseable {
    * Whether a majority has confirmed recently that this node may serve its slots, if it has any.
    */
   public boolean hasMajority() {
-    return (hasJoined && authority.hasMajority()) || view.hasLeft();
+    return (hasJoined && quorum.hasMajority()) || view.hasLeft();
   }
 
   /** Whether all of these slots belong to a node. */
@@ -233,7 +233,7 @@ public final class Cluster implements AutoCloseable {
     PendingReplies changes = new PendingReplies();
     changes.add(0, 0, replication.history().changedOffset(), false, true);
     CompletableFuture<Boolean> told = new CompletableFuture<>();
-    replication.confirmations().await(changes, told::complete);
+    replication.ackTracker().await(changes, told::complete);
     return told;
   }
 
@@ -262,7 +262,7 @@ public final class Cluster implements AutoCloseable {
    * @return the error reply; null on success
    */
   public @Nullable String change(TopologyChange change) {
-    return await(authority.propose(change), this::adopt);
+    return await(quorum.propose(change), this::adopt);
   }
 
   /**
@@ -322,7 +322,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   /** Whether this node has been removed from the shared cluster file. */
-  public boolean isDismissed() {
+  public boolean isDecommissioned() {
     return file.excludesThisNode();
   }
 
@@ -332,7 +332,7 @@ public final class Cluster implements AutoCloseable {
    * @return the error reply; null when the attempt has begun
    */
   public @Nullable String meet(String host, int port, int busPort) {
-    return await(authority.meet(host, port, busPort), done -> {});
+    return await(quorum.meet(host, port, busPort), done -> {});
   }
 
   /**
@@ -352,9 +352,9 @@ public final class Cluster implements AutoCloseable {
         return error;
       }
       String nextId = isHard ? Node.randomId(context.random()) : id;
-      authority.reset(id, nextId);
+      quorum.reset(id, nextId);
       id = nextId;
-      adopt(authority.topology());
+      adopt(quorum.topology());
       replication.lead();
       return checked.hasLeft()
           ? null
@@ -367,7 +367,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   private boolean reachesMajority() {
-    return authority.hasMajority() || catchUp() == null;
+    return quorum.hasMajority() || catchUp() == null;
   }
 
   private @Nullable String withdraw(TopologyView checked) {
@@ -390,7 +390,7 @@ public final class Cluster implements AutoCloseable {
    * @return the error reply; null on success
    */
   public @Nullable String awaitRelease() {
-    return await(authority.released(), done -> {}) == null
+    return await(quorum.released(), done -> {}) == null
         ? null
         : "ERR This node has been removed, but the cluster may still need its vote";
   }
@@ -414,8 +414,8 @@ public final class Cluster implements AutoCloseable {
   }
 
   /** Sends a message that a client has published to all other nodes. */
-  public void spread(Request publish) {
-    proxy.spread(publish);
+  public void broadcast(Request publish) {
+    proxy.broadcast(publish);
   }
 
   // ---- handing slots over
@@ -444,10 +444,10 @@ public final class Cluster implements AutoCloseable {
    * @return the reason they stay here; null on success
    * @throws CancellationException if the server closes before the outcome is known
    */
-  public @Nullable String handOver(TopologyChange change) {
+  public @Nullable String commitMigration(TopologyChange change) {
     while (true) {
       try {
-        adopt(authority.propose(change).get(CHANGE_SECONDS_MAX, TimeUnit.SECONDS));
+        adopt(quorum.propose(change).get(CHANGE_SECONDS_MAX, TimeUnit.SECONDS));
         return null;
       } catch (ExecutionException e) {
         if (e.getCause() instanceof ChangeRefusedException refused) {
@@ -485,7 +485,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Gets the topology that another node has, unless this one has a newer one. */
   public CompletableFuture<Void> learn(String node) {
-    return authority.learn(node).thenAcceptAsync(this::adopt, Thread::startVirtualThread);
+    return quorum.learn(node).thenAcceptAsync(this::adopt, Thread::startVirtualThread);
   }
 
   // ---- following the topology
@@ -505,7 +505,7 @@ public final class Cluster implements AutoCloseable {
       if (isClosed) {
         return;
       }
-      Topology newest = authority.topology();
+      Topology newest = quorum.topology();
       next = newest.epoch() > 0 ? newest : known; // which may be of a former cluster
       if (next.hasSlots(id)) {
         replication.lead(); // before commands are admitted, or they would get READONLY
@@ -516,7 +516,7 @@ public final class Cluster implements AutoCloseable {
         inSync.adopt(view);
       }
     }
-    replication.confirmations().check();
+    replication.ackTracker().check();
     if (view.lacksSlotsOf(before)) {
       awaitRunning();
     }
@@ -562,7 +562,7 @@ public final class Cluster implements AutoCloseable {
     String primary = self == null ? null : self.primary();
     Node leader = primary == null ? null : current.topology().node(primary);
     if (leader != null) {
-      replication.followNode(leader.id(), leader.info().host(), leader.info().port());
+      replication.replicaOfNode(leader.id(), leader.info().host(), leader.info().port());
     } else if (self != null) {
       replication.lead();
     }
@@ -597,7 +597,7 @@ public final class Cluster implements AutoCloseable {
       BlockedClient waiter = session.waiter();
       if (waiter != null && !waiter.keys.isEmpty()) {
         int slot = slot(waiter.keys.get(0));
-        String error = guard.refuseWaiting(session, slot);
+        String error = interceptor.refuseWaiting(session, slot);
         if (error == null) {
           continue;
         } else if (!proxy.serves(session) || !error.startsWith("MOVED ")) {

@@ -10,13 +10,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The client for which another node runs commands, as it was when it sent them.
  *
- * @param rights null: it may do everything
+ * @param rules null: it may do everything
  */
 public record ForwardedClient(
     ClientOutput output,
     boolean isResp3,
     String user,
-    @Nullable AclRules rights,
+    @Nullable AclRules rules,
     ClusterState.Acks acks) {
   static ForwardedClient of(Session session) {
     User user = session.account();
@@ -24,7 +24,7 @@ public record ForwardedClient(
         session.output(),
         session.isResp3(),
         session.user(),
-        user != null && session.isLimited() ? user.rights() : null,
+        user != null && session.isLimited() ? user.rules() : null,
         session.cluster().acks());
   }
 }

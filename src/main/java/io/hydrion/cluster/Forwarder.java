@@ -68,7 +68,7 @@ final class Forwarder implements ClusterState.Forwarding {
   private record Watch(ForwardingTransport.Link link, int slot) {}
 
   private final Session session;
-  private final ForwardingTransport courier;
+  private final ForwardingTransport transport;
   private final Supplier<Topology> newest;
   private final Scheduler timers;
   private volatile @Nullable Watch watch;
@@ -87,9 +87,9 @@ final class Forwarder implements ClusterState.Forwarding {
   private boolean isPostponed;
 
   Forwarder(
-      Session session, ForwardingTransport courier, Supplier<Topology> newest, Scheduler timers) {
+      Session session, ForwardingTransport transport, Supplier<Topology> newest, Scheduler timers) {
     this.session = session;
-    this.courier = courier;
+    this.transport = transport;
     this.newest = newest;
     this.timers = timers;
   }
@@ -99,7 +99,7 @@ final class Forwarder implements ClusterState.Forwarding {
     return hasWritten;
   }
 
-  void noteWrite() {
+  void recordWrite() {
     hasWritten = true;
   }
 
@@ -154,7 +154,7 @@ final class Forwarder implements ClusterState.Forwarding {
       take(call, null);
       return;
     }
-    ForwardingTransport.Link link = courier.link(call.caller, to.info(), call.kind != Kind.BRIEF);
+    ForwardingTransport.Link link = transport.link(call.caller, to.info(), call.kind != Kind.BRIEF);
     if (call.kind == Kind.BLOCKING) {
       waits.put(link, to.info());
     }
@@ -225,7 +225,7 @@ final class Forwarder implements ClusterState.Forwarding {
       boolean mayBlock,
       byte[] command,
       Consumer<byte[]> then) {
-    ForwardingTransport.Link link = courier.link(caller, node, mayBlock);
+    ForwardingTransport.Link link = transport.link(caller, node, mayBlock);
     if (mayBlock) {
       waits.put(link, node);
     }
@@ -311,6 +311,6 @@ final class Forwarder implements ClusterState.Forwarding {
   @Override
   public void close() {
     isClosed = true;
-    courier.forget(session.output());
+    transport.forget(session.output());
   }
 }

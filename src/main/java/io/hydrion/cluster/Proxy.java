@@ -62,10 +62,10 @@ final class Proxy {
   /** How the address of the port for cluster clients ends; null: it serves all clients. */
   private volatile @Nullable String directPort;
 
-  private final @Nullable ForwardingTransport courier;
+  private final @Nullable ForwardingTransport transport;
 
-  Proxy(Cluster cluster, Scheduler timers, @Nullable ForwardingTransport courier) {
-    this.courier = courier;
+  Proxy(Cluster cluster, Scheduler timers, @Nullable ForwardingTransport transport) {
+    this.transport = transport;
     this.cluster = cluster;
     this.timers = timers;
   }
@@ -87,14 +87,14 @@ final class Proxy {
   boolean serves(Session session) {
     String direct = directPort;
     return isOn
-        && courier != null
+        && transport != null
         && !session.cluster().knowsCluster()
         && session.peer() == Session.Peer.CLIENT
         && (direct == null || !session.localAddress().endsWith(direct));
   }
 
   /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */
-  boolean mayPassOn(Request request, String refusal) {
+  boolean mayQueue(Request request, String refusal) {
     return request.session().peer() == Session.Peer.NODE
         || (serves(request.session()) && isRedirection(refusal));
   }
@@ -110,8 +110,8 @@ final class Proxy {
     if (session.cluster().forwarding() instanceof Forwarder known) {
       return known;
     }
-    assert courier != null;
-    Forwarder made = new Forwarder(session, courier, () -> cluster.view().topology(), timers);
+    assert transport != null;
+    Forwarder made = new Forwarder(session, transport, () -> cluster.view().topology(), timers);
     session.cluster().setForwarding(made);
     return made;
   }
@@ -140,7 +140,7 @@ final class Proxy {
         : !isRedirection(refusal)) {
       return false;
     } else if (!request.command().has(CommandFlags.READONLY)) {
-      forwarder.noteWrite();
+      forwarder.recordWrite();
     }
     if (!isCrossing && !isWatched) {
       forward(request, forwarder, refusal.startsWith("ASK "));
@@ -210,9 +210,10 @@ final class Proxy {
   }
 
   private static boolean stays(Request request) {
-    Transaction t = request.session().transaction();
+    Transaction transaction = request.session().transaction();
     return stays(request.command())
-        || (t != null && t.commands().stream().anyMatch(queued -> stays(queued.command())));
+        || (transaction != null
+            && transaction.commands().stream().anyMatch(queued -> stays(queued.command())));
   }
 
   private static boolean stays(CommandSpec command) {
@@ -224,28 +225,28 @@ final class Proxy {
   void disconnectFailed(Topology before, Topology next) {
     for (Node old : before.nodes()) {
       Node node = next.node(old.id());
-      if (courier != null
+      if (transport != null
           && node != null
           && (node.hasFailed()
               ? !old.hasFailed()
               : !node.info().host().equals(old.info().host()))) {
-        courier.disconnect(old.info());
+        transport.disconnect(old.info());
       }
     }
   }
 
   /** Writes a command, or all of a transaction; returns how many there are. */
   private static int write(Request request, RespWriter out) {
-    Transaction t = request.session().transaction();
-    if (t == null) {
+    Transaction transaction = request.session().transaction();
+    if (transaction == null) {
       request.writeTo(out);
       return 1;
     }
     out.array(1);
     out.bulk("MULTI");
-    t.commands().forEach(command -> write(command, out));
+    transaction.commands().forEach(command -> write(command, out));
     request.writeTo(out);
-    return t.size() + 2;
+    return transaction.size() + 2;
   }
 
   private static void write(QueuedCommand command, RespWriter out) {
@@ -270,7 +271,7 @@ final class Proxy {
   private static Consumer<byte[]> delivery(Request request, boolean suspends) {
     Session session = request.session();
     boolean isMuted = request.worker().out().isMuted();
-    ClientOutput.Place place = suspends || isMuted ? null : session.output().reserve();
+    ClientOutput.Slot place = suspends || isMuted ? null : session.output().reserve();
     if (place != null) {
       return place::fill;
     }
@@ -279,8 +280,8 @@ final class Proxy {
   }
 
   /** Sends a command of a client to all other nodes without waiting. */
-  void spread(Request request) {
-    ForwardingTransport current = courier;
+  void broadcast(Request request) {
+    ForwardingTransport current = transport;
     Session.Peer peer = request.session().peer();
     // Outside a forwarded transaction, what a node sends is a copy that it spreads itself.
     if (current == null

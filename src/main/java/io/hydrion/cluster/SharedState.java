@@ -137,7 +137,7 @@ public final class SharedState {
     }
     Map<String, String> values = new HashMap<>();
     users.all().forEach(user -> values.put(USER + user.name(), DELETED));
-    loaded.forEach((name, rights) -> values.put(USER + name, rights.definition()));
+    loaded.forEach((name, rules) -> values.put(USER + name, rules.definition()));
     return share(values, Map.of());
   }
 
@@ -150,7 +150,7 @@ public final class SharedState {
         values.put(name, pairs.get(i + 1));
       } else if (name.equals("requirepass")) {
         User user = users.defaultUser();
-        values.put(USER + user.name(), user.rights().definition());
+        values.put(USER + user.name(), user.rules().definition());
       }
     }
     return values;

@@ -57,7 +57,7 @@ final class SlotInterceptor implements CommandInterceptor {
   @Override
   public boolean mayForward(Request request, String refusal) {
     return refusal.equals(HELD)
-        || (!refusal.equals(OUT_OF_ORDER) && proxy.mayPassOn(request, refusal));
+        || (!refusal.equals(OUT_OF_ORDER) && proxy.mayQueue(request, refusal));
   }
 
   @Override

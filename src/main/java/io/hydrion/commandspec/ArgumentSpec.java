@@ -25,7 +25,6 @@ public record ArgumentSpec(
     @Nullable String since,
     @Nullable String deprecatedSince,
     List<ArgumentSpec> children) {
-
   public ArgumentSpec {
     assert !name.isEmpty();
     assert type != Type.PURE_TOKEN || token != null;

@@ -205,8 +205,8 @@ public final class CommandSpec {
   }
 
   /** The flags of a call. */
-  public int flags(Arguments q) {
-    return flagFinder == null ? flags : flagFinder.flags(q);
+  public int flags(Arguments arguments) {
+    return flagFinder == null ? flags : flagFinder.flags(arguments);
   }
 
   public boolean has(int flag) {
@@ -228,22 +228,22 @@ public final class CommandSpec {
    *
    * @return false when the arguments are wrong and their keys are not known
    */
-  public boolean keys(Arguments q, KeyFinder.Keys to) {
+  public boolean keys(Arguments arguments, KeyFinder.Keys to) {
     if (keyFinder != null) {
-      return keyFinder.find(q, to);
+      return keyFinder.find(arguments, to);
     }
     boolean fits = true;
     for (KeySpec spec : keySpecs) {
-      fits &= !spec.isKey() || spec.positions(q, i -> to.key(i, spec.flags()));
+      fits &= !spec.isKey() || spec.positions(arguments, i -> to.key(i, spec.flags()));
     }
     return fits;
   }
 
   /** As {@link #keys}, with the arguments that are only routed like keys: shard channels. */
-  public boolean route(Arguments q, KeyFinder.Keys to) {
-    boolean fits = keys(q, to);
+  public boolean route(Arguments arguments, KeyFinder.Keys to) {
+    boolean fits = keys(arguments, to);
     for (KeySpec spec : keySpecs) {
-      fits &= spec.isKey() || spec.positions(q, i -> to.key(i, spec.flags()));
+      fits &= spec.isKey() || spec.positions(arguments, i -> to.key(i, spec.flags()));
     }
     return fits;
   }
@@ -364,7 +364,7 @@ public final class CommandSpec {
     private final int flags;
     private final String syntax;
     private final List<KeySpec> keySpecs = new ArrayList<>();
-    private final List<String> categories = new ArrayList<>();
+    private List<String> categories;
     private final List<String> tips = new ArrayList<>();
     private final List<String> notes = new ArrayList<>();
     private final List<Change> history = new ArrayList<>();
@@ -373,7 +373,7 @@ public final class CommandSpec {
     private boolean syscmd;
     private String complexity = "";
     private String summary = "";
-    private String event = "";
+    private String event;
     private int element;
     private @Nullable String deprecatedSince;
     private @Nullable String replacedBy;
@@ -396,6 +396,16 @@ public final class CommandSpec {
       this.since = since;
       this.flags = flags;
       this.syntax = syntax;
+      event = name.toLowerCase(Locale.ROOT);
+      categories =
+          List.of(
+              switch (group) {
+                case "generic" -> "keyspace";
+                case "sorted-set" -> "sortedset";
+                case "transactions" -> "transaction";
+                case "pubsub" -> ""; // follows from the flag
+                default -> group;
+              });
     }
 
     /** Keys from one position to another; a negative last position counts from the end. */
@@ -427,9 +437,9 @@ public final class CommandSpec {
       return self();
     }
 
-    /** ACL categories not implied by the flags. */
+    /** ACL categories not implied by the flags, if other than the one of the command's group. */
     public B acl(String... names) {
-      categories.addAll(List.of(names));
+      categories = List.of(names);
       return self();
     }
 
@@ -465,7 +475,7 @@ public final class CommandSpec {
       return self();
     }
 
-    /** The keyspace event for changes to a value; not needed if the command changes none. */
+    /** The keyspace event for changes to a value, if it is not the command's name. */
     public B event(String keyspaceEvent) {
       event = keyspaceEvent;
       return self();

@@ -4,5 +4,5 @@ package io.hydrion.commandspec;
 @FunctionalInterface
 public interface FlagFinder {
   /** The {@link CommandFlags} of the call. */
-  int flags(Arguments q);
+  int flags(Arguments arguments);
 }

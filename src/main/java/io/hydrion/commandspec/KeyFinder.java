@@ -14,5 +14,5 @@ public interface KeyFinder {
    *
    * @return false when the arguments are wrong and their keys are not known
    */
-  boolean find(Arguments q, Keys to);
+  boolean find(Arguments arguments, Keys to);
 }

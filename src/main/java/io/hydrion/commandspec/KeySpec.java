@@ -27,7 +27,6 @@ public record KeySpec(
     int step,
     int limit,
     String flags) {
-
   /** How the first argument of a spec is found. */
   public enum Begin {
     INDEX,
@@ -99,11 +98,11 @@ public record KeySpec(
    * @return false when the arguments do not match the spec: an invalid number of keys, or a missing
    *     key
    */
-  boolean positions(Arguments q, Positions to) {
-    int argc = q.argc();
+  boolean positions(Arguments arguments, Positions to) {
+    int argc = arguments.argc();
     int first = beginIndex;
     if (begin == Begin.KEYWORD) {
-      first = keywordPosition(q);
+      first = keywordPosition(arguments);
       if (first < 0) {
         return true;
       }
@@ -121,10 +120,10 @@ public record KeySpec(
       }
       case KEYNUM -> {
         int at = first + last;
-        if (at >= argc || !q.isLong(at)) {
+        if (at >= argc || !arguments.isLong(at)) {
           yield false;
         }
-        long count = q.longAt(at);
+        long count = arguments.longAt(at);
         int begins = first + limit;
         if (count < 1 || count > (argc - begins + step - 1) / step) {
           yield false;
@@ -138,19 +137,19 @@ public record KeySpec(
     };
   }
 
-  private int keywordPosition(Arguments q) {
+  private int keywordPosition(Arguments arguments) {
     if (beginIndex >= 0) {
       boolean option = last == 0;
       int found = -1;
-      for (int i = beginIndex; i < q.argc() - 1 && (option || found < 0); i++) {
-        if (q.is(i, keyword)) {
+      for (int i = beginIndex; i < arguments.argc() - 1 && (option || found < 0); i++) {
+        if (arguments.is(i, keyword)) {
           found = ++i;
         }
       }
       return found;
     } else {
-      for (int i = q.argc() + beginIndex; i > 0; i--) {
-        if (q.is(i, keyword)) {
+      for (int i = arguments.argc() + beginIndex; i > 0; i--) {
+        if (arguments.is(i, keyword)) {
           return i + 1;
         }
       }

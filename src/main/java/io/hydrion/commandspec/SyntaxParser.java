@@ -169,7 +169,6 @@ public final class SyntaxParser {
       boolean repeatToken,
       boolean folded)
       implements Node {
-
     Group repeated(boolean withToken) {
       return new Group(label, optional, choices, marks, true, withToken, folded);
     }

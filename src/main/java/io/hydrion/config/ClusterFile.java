@@ -1,5 +1,7 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.CLUSTER_FILE;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -122,7 +124,7 @@ public record ClusterFile(String name, List<Member> members) {
   }
 
   private static ConfigException fault(String message) {
-    return ConfigException.of("cluster-file", message);
+    return CLUSTER_FILE.error(message);
   }
 
   /** The file's content. */

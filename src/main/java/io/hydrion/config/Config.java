@@ -13,15 +13,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Later sources override earlier ones: defaults, file (with standard input appended to it),
  * environment, flags, and calls of {@link Builder#set}.
  */
-public final class Config implements ConfigView {
-  private final Object[] values;
-  private final Object[] typed;
-  private final boolean[] explicit;
+public final class Config {
+  final Object[] values;
+  final boolean[] explicit;
   private final @Nullable Path file;
-  private final boolean ephemeralPort;
-  private final boolean ephemeralHttpPort;
-  private final List<RenameCommand> renamedCommands;
-  private final List<UserStatement> users;
+  final boolean ephemeralPort;
+  final boolean ephemeralHttpPort;
+  final List<RenameCommand> renamedCommands;
+  final List<UserStatement> users;
   private final List<String> warnings;
 
   Config(
@@ -34,7 +33,6 @@ public final class Config implements ConfigView {
       List<UserStatement> users,
       List<String> warnings) {
     this.values = values.clone();
-    typed = typed(values);
     this.explicit = explicit.clone();
     this.file = file;
     this.ephemeralPort = ephemeralPort;
@@ -66,27 +64,6 @@ public final class Config implements ConfigView {
     return builder().arguments(args).environment(environment).stdin(stdin).build();
   }
 
-  /**
-   * @hidden for the server
-   */
-  @Override
-  @SuppressWarnings("unchecked") // each directive has put its own type there
-  public <T> T get(Directive<T> directive) {
-    return (T) typed[directive.index()];
-  }
-
-  /**
-   * @hidden for the server
-   */
-  @Override
-  public String text(Directive<?> directive) {
-    return directive.kind().format(value(directive));
-  }
-
-  Object value(Directive<?> directive) {
-    return values[directive.index()];
-  }
-
   /** The absolute path of the configuration file; null when there is none. */
   public @Nullable Path file() {
     return file;
@@ -95,72 +72,6 @@ public final class Config implements ConfigView {
   /** Warnings to show the user once, one per line, such as directives without effect. */
   public List<String> warnings() {
     return warnings;
-  }
-
-  /**
-   * The {@code rename-command} statements in order; each command occurs at most once.
-   *
-   * @hidden for the server
-   */
-  public List<RenameCommand> renamedCommands() {
-    return renamedCommands;
-  }
-
-  /**
-   * The {@code user} statements in order; each user occurs at most once.
-   *
-   * @hidden for the server
-   */
-  public List<UserStatement> users() {
-    return users;
-  }
-
-  /**
-   * Whether a source has set this directive.
-   *
-   * @hidden for the server
-   */
-  public boolean isExplicit(Directive<?> directive) {
-    return explicit[directive.index()];
-  }
-
-  /**
-   * Whether to use any free port, as {@link Builder#port} with 0 requests. {@code port 0} in a file
-   * or as a flag disables TCP, as in Redis.
-   *
-   * @hidden for the server
-   */
-  public boolean ephemeralPort() {
-    return ephemeralPort;
-  }
-
-  /**
-   * Whether to serve HTTP on any free port, as {@link Builder#httpPort} with 0 requests.
-   *
-   * @hidden for the server
-   */
-  public boolean ephemeralHttpPort() {
-    return ephemeralHttpPort;
-  }
-
-  Config withValues(Object[] newValues) {
-    return new Config(
-        newValues,
-        explicit,
-        file,
-        ephemeralPort,
-        ephemeralHttpPort,
-        renamedCommands,
-        users,
-        warnings);
-  }
-
-  static Object[] typed(Object[] values) {
-    return Directive.all().stream().map(each -> each.read(values[each.index()])).toArray();
-  }
-
-  Object[] values() {
-    return values.clone();
   }
 
   /** Collects sources; the order of calls matters only among {@link #set} calls. */

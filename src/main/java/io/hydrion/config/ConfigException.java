@@ -19,33 +19,6 @@ public final class ConfigException extends RuntimeException {
     this.directive = directive;
   }
 
-  /**
-   * An error that a part of the server has found in the statement at {@code origin}.
-   *
-   * @hidden for the server
-   */
-  public static ConfigException at(Origin origin, String message) {
-    return new ConfigException(message, origin, null);
-  }
-
-  /**
-   * An error that a part of the server has found in the value of a directive.
-   *
-   * @hidden for the server
-   */
-  public static ConfigException of(String directive, String message) {
-    return new ConfigException(message, null, directive);
-  }
-
-  /**
-   * The position of the invalid statement; null when the error concerns no single statement.
-   *
-   * @hidden for the server
-   */
-  public @Nullable Origin origin() {
-    return origin;
-  }
-
   /** The directive's name as it was written; null when the error concerns no single directive. */
   public @Nullable String directive() {
     return directive;

@@ -267,7 +267,7 @@ final class ConfigLoader {
     String host = forced.isEmpty() ? hostName() : forced;
     ClusterFile.Member self = file.member(host);
     if (self == null) {
-      throw ConfigException.of("cluster-file", path + " has no node whose Host.Name is " + host);
+      throw CLUSTER_FILE.error(path + " has no node whose Host.Name is " + host);
     }
     String seeds =
         file.members().stream()
@@ -300,7 +300,7 @@ final class ConfigLoader {
     try {
       return java.net.InetAddress.getLocalHost().getHostName();
     } catch (java.net.UnknownHostException e) {
-      throw ConfigException.of("cluster-file", "set cluster-file-node: " + e.getMessage());
+      throw CLUSTER_FILE.error("set cluster-file-node: " + e.getMessage());
     }
   }
 
@@ -308,7 +308,7 @@ final class ConfigLoader {
     try {
       Files.createDirectories(Path.of(path));
     } catch (IOException e) {
-      throw ConfigException.of("cluster-file", "Path.Data: " + OsErrors.text(e));
+      throw CLUSTER_FILE.error("Path.Data: " + OsErrors.text(e));
     }
   }
 

@@ -57,7 +57,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
           owner.get().forEach(line -> rewriter.line(statement, line, true));
           rewriter.drop(statement);
         });
-    rewriter.blankLeftovers();
+    rewriter.blankOrphanedLines();
     AtomicFile.write(file, rewriter.content().getBytes(StandardCharsets.ISO_8859_1));
   }
 
@@ -114,7 +114,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
     processed.add(name);
   }
 
-  private void blankLeftovers() {
+  private void blankOrphanedLines() {
     for (String name : processed) {
       for (int number : linesOf.getOrDefault(name, new ArrayDeque<>())) {
         lines.set(number, "");

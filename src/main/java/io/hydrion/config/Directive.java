@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.config.value.OutputBufferLimits;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -224,7 +225,6 @@ public final class Directive<T> {
       Map<String, Directive<?>> byName = new HashMap<>();
 
       for (Directive<?> row : ALL) {
-
         put(byName, row.name, row);
         if (row.alias != null) {
           put(byName, row.alias, row);
@@ -238,5 +238,10 @@ public final class Directive<T> {
         throw new IllegalStateException("two directives are called " + key);
       }
     }
+  }
+
+  /** An error in this directive's value, with which the server cannot start. */
+  public ConfigException error(String message) {
+    return new ConfigException(message, null, name());
   }
 }

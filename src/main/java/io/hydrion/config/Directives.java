@@ -1,6 +1,12 @@
 package io.hydrion.config;
 
 import io.hydrion.config.Kind.Notation;
+import io.hydrion.config.value.LogLevel;
+import io.hydrion.config.value.MaxmemoryPolicy;
+import io.hydrion.config.value.OutputBufferLimits;
+import io.hydrion.config.value.ProtectedAction;
+import io.hydrion.config.value.SavePoint;
+import io.hydrion.config.value.Transport;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,9 @@
 package io.hydrion.config;
 
-import io.hydrion.config.OutputBufferLimits.Limit;
+import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.config.value.OutputBufferLimits;
+import io.hydrion.config.value.OutputBufferLimits.Limit;
+import io.hydrion.config.value.SavePoint;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.CNumbers;
 import io.hydrion.util.text.DoubleText;

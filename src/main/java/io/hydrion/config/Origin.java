@@ -11,4 +11,9 @@ import org.jspecify.annotations.Nullable;
  * @param line its line, starting at 1; 0 if the source has no lines
  * @param text the statement as it was written
  */
-public record Origin(String source, @Nullable String file, int line, String text) {}
+public record Origin(String source, @Nullable String file, int line, String text) {
+  /** An error in the statement at this position. */
+  public ConfigException error(String message) {
+    return new ConfigException(message, this, null);
+  }
+}

@@ -1,10 +1,15 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.ENABLE_PROTECTED_CONFIGS;
+import static io.hydrion.config.Directives.HTTP_PORT;
+import static io.hydrion.config.Directives.IO_THREADS;
+import static io.hydrion.config.Directives.PORT;
 
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -24,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Methods for commands return null for OK, otherwise the error reply with its code.
  */
-public final class Settings implements ConfigView {
+public final class Settings {
   private static final String SYNTAX_ERROR = "ERR syntax error";
   private static final String LOADING = "LOADING Redis is loading the dataset in memory";
 
@@ -38,17 +43,17 @@ public final class Settings implements ConfigView {
   /** Starts with the values of a configuration. */
   public Settings(Config config) {
     this.config = config;
-    values = config.values();
-    typed = Config.typed(values);
+    values = config.values.clone();
+    typed = typed(values);
   }
 
-  @Override
+  /** The value of a directive. This is cheap enough for every command. */
   @SuppressWarnings("unchecked") // each directive has put its own type there
   public <T> T get(Directive<T> directive) {
     return (T) typed[directive.index()];
   }
 
-  @Override
+  /** The value of a directive as CONFIG GET shows it. */
   public String text(Directive<?> directive) {
     return directive.kind().format(value(directive));
   }
@@ -59,12 +64,48 @@ public final class Settings implements ConfigView {
 
   /** The {@code user} statements of the configuration. */
   public List<UserStatement> userStatements() {
-    return config.users();
+    return config.users;
   }
 
-  /** A consistent copy of the current values. */
-  public Config snapshot() {
-    return config.withValues(values);
+  /** The {@code rename-command} statements in order; each command occurs at most once. */
+  public List<RenameCommand> renamedCommands() {
+    return config.renamedCommands;
+  }
+
+  /** The absolute path of the configuration file; null when there is none. */
+  public @Nullable Path file() {
+    return config.file();
+  }
+
+  /** Whether the configuration that the server has started with sets a directive. */
+  public boolean isExplicit(Directive<?> directive) {
+    return config.explicit[directive.index()];
+  }
+
+  /** Whether a port directive means any free port. Otherwise 0 disables the port, as in Redis. */
+  public boolean isEphemeral(Directive<Integer> port) {
+    return port == PORT ? config.ephemeralPort : port == HTTP_PORT && config.ephemeralHttpPort;
+  }
+
+  private static Object[] typed(Object[] values) {
+    return Directive.all().stream().map(each -> each.read(values[each.index()])).toArray();
+  }
+
+  /** The value of a directive; null when it is empty. */
+  public @Nullable String getOrNull(Directive<String> directive) {
+    String text = get(directive);
+    return text.isEmpty() ? null : text;
+  }
+
+  /** A path of the configuration, made absolute against {@code dir}. */
+  public Path resolve(String path) {
+    return get(DIR).resolve(path).normalize();
+  }
+
+  /** How many threads run commands; by default one for each core. */
+  public int ioThreads() {
+    int threads = get(IO_THREADS);
+    return threads > 0 ? threads : Runtime.getRuntime().availableProcessors();
   }
 
   /**
@@ -115,7 +156,7 @@ public final class Settings implements ConfigView {
     matches.put(name, directive.kind().format(now[directive.index()]));
   }
 
-  /** CONFIG SET from within the process, with the rights of a local client. */
+  /** CONFIG SET from within the process, with the permissions of a local client. */
   public @Nullable String set(String... pairs) {
     return set(Arrays.asList(pairs), true, false);
   }
@@ -224,7 +265,7 @@ public final class Settings implements ConfigView {
   private void publish(Object[] newValues) {
     assert lock.isHeldByCurrentThread();
     values = newValues;
-    typed = Config.typed(newValues);
+    typed = typed(newValues);
   }
 
   private static String failed(String name, String why) {

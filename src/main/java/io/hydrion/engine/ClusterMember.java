@@ -1,6 +1,9 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.PORT;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
@@ -8,8 +11,6 @@ import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.RaftQuorum;
 import io.hydrion.cluster.topology.Announcement;
-import io.hydrion.config.Config;
-import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
@@ -28,11 +29,11 @@ import org.jspecify.annotations.Nullable;
 final class ClusterMember implements AutoCloseable {
   private static final String DIRECTORY = "cluster";
 
-  private final RaftQuorum authority;
+  private final RaftQuorum quorum;
   private final @Nullable Path temporary;
 
-  private ClusterMember(RaftQuorum authority, @Nullable Path temporary) {
-    this.authority = authority;
+  private ClusterMember(RaftQuorum quorum, @Nullable Path temporary) {
+    this.quorum = quorum;
     this.temporary = temporary;
   }
 
@@ -42,19 +43,18 @@ final class ClusterMember implements AutoCloseable {
    * @param keepsFiles whether it is the same node after a restart
    */
   static ClusterMember join(
-      Config config, Engine engine, ForwardingTransport courier, Disk disk, boolean keepsFiles)
+      Engine engine, ForwardingTransport transport, Disk disk, boolean keepsFiles)
       throws IOException {
     Settings settings = engine.context.settings();
     if (engine.admission.nodeSecret(true) == null) {
-      throw ConfigException.of(
-          "cluster-secret",
+      throw CLUSTER_SECRET.error(
           "cluster-secret is needed when ACL rules restrict the default user or set its password");
     }
-    boolean isAnywhere = config.ephemeralPort() && settings.get(CLUSTER_PORT) == 0;
+    boolean isAnywhere = settings.isEphemeral(PORT) && settings.get(CLUSTER_PORT) == 0;
     Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
     Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
     try {
-      RaftQuorum authority =
+      RaftQuorum quorum =
           new RaftQuorum(
               isAnywhere ? 0 : Announcement.busPort(settings),
               port ->
@@ -70,11 +70,10 @@ final class ClusterMember implements AutoCloseable {
                       disk,
                       directory,
                       () -> progress(engine)));
-      engine.joinCluster(authority.id(), authority, courier);
-      return new ClusterMember(authority, temporary);
+      engine.joinCluster(quorum.id(), quorum, transport);
+      return new ClusterMember(quorum, temporary);
     } catch (NoClassDefFoundError e) {
-      throw ConfigException.of(
-          "cluster-enabled",
+      throw CLUSTER_ENABLED.error(
           "cluster-enabled needs the libraries scalecube-cluster, ratis-server and"
               + " ratis-metrics-default: "
               + e.getMessage());
@@ -91,12 +90,12 @@ final class ClusterMember implements AutoCloseable {
 
   /** The port for other nodes. */
   int port() {
-    return authority.port();
+    return quorum.port();
   }
 
   @Override
   public void close() {
-    authority.close();
+    quorum.close();
     if (temporary != null) {
       try (Stream<Path> files = Files.walk(temporary)) {
         List<Path> inner = files.sorted(Comparator.reverseOrder()).toList();

@@ -119,7 +119,10 @@ public final class Commands {
                 .table(),
             new AclCommands(engine.context, engine::shared).table(),
             new ClusterCommands(
-                    engine.context.settings(), engine.replication, engine::cluster, engine::moves)
+                    engine.context.settings(),
+                    engine.replication,
+                    engine::cluster,
+                    engine::migrations)
                 .table(),
             new ClientCommands(engine.context, engine.clients, engine.pause, engine.executor)
                 .table(),
@@ -139,7 +142,7 @@ public final class Commands {
             new TableCommands(engine.tables).table(),
             new CodecCommands(engine.tables).table(),
             new TransactionCommands(engine.transactions).table(),
-            new ServerCommands(engine.persistence.saving()).table(),
+            new ServerCommands(engine.persistence.rdbSaver()).table(),
             new ShutdownCommands(engine.shutdown, engine.scripts).table(),
             new ScriptCommands(engine.scripts).table(),
             new FunctionCommands(engine.scripts).table(),

@@ -105,7 +105,7 @@ public final class Engine implements AutoCloseable {
   private final Backend backend;
   private volatile Network network = new SocketNetwork();
   private volatile @Nullable Cluster cluster;
-  private volatile @Nullable SlotMigrations moves;
+  private volatile @Nullable SlotMigrations migrations;
 
   /**
    * @param families returns the definitions of all commands, given the engine with its parts
@@ -159,8 +159,8 @@ public final class Engine implements AutoCloseable {
         new Shutdown(
             settings,
             persistence.loading(),
-            persistence.saving(),
-            persistence.durability().rewriting(),
+            persistence.rdbSaver(),
+            persistence.durability().aofRewriter(),
             pause,
             replication.replicas(),
             scripts);
@@ -256,12 +256,12 @@ public final class Engine implements AutoCloseable {
     DatasetLoader loading = new DatasetLoader(context, scripts.functions());
     SnapshotService snapshots =
         new SnapshotService(context, disk, loading, context.budget()::used, runId);
-    RdbSaver saving = new RdbSaver(context, snapshots, loading, pause, cron, disk, runId);
+    RdbSaver rdbSaver = new RdbSaver(context, snapshots, loading, pause, cron, disk, runId);
     return new Persistence(
         loading,
         snapshots,
-        saving,
-        new AppendLogService(context, executor, snapshots, saving, loading, cron, disk));
+        rdbSaver,
+        new AppendLogService(context, executor, snapshots, rdbSaver, loading, cron, disk));
   }
 
   /** Starts the background tasks, and tracks changes to the settings. */
@@ -269,11 +269,11 @@ public final class Engine implements AutoCloseable {
     Settings settings = context.settings();
     context.users().start();
     context.users().setClients(new UserConnections(context, clients));
-    context.flags().followSettings();
+    context.flags().listenToSettings();
     settings.addListener(
         () ->
             context
-                .usage()
+                .accessTracker()
                 .configure(
                     settings.get(MAXMEMORY_POLICY).lfu(),
                     settings.get(LFU_LOG_FACTOR),
@@ -294,9 +294,9 @@ public final class Engine implements AutoCloseable {
     expiry.start(cron);
     cron.every(InstantaneousMetrics.PERIOD_MS, this::sample);
     startBudget();
-    persistence.saving().start();
-    persistence.durability().rewriting().start();
-    persistence.durability().follow();
+    persistence.rdbSaver().start();
+    persistence.durability().aofRewriter().start();
+    persistence.durability().applySettings();
   }
 
   private void startBudget() {
@@ -318,7 +318,7 @@ public final class Engine implements AutoCloseable {
   }
 
   private void sample() {
-    sources.metrics().noteMemory(context.budget().used());
+    sources.metrics().recordMemory(context.budget().used());
     context
         .telemetry()
         .counters()
@@ -349,7 +349,7 @@ public final class Engine implements AutoCloseable {
         reclaimer,
         pause,
         persistence.durability()::await,
-        replication.confirmations()::await);
+        replication.ackTracker()::await);
   }
 
   Network network() {
@@ -373,8 +373,8 @@ public final class Engine implements AutoCloseable {
   }
 
   /** The slot migrations to and from this server; null outside a cluster. */
-  @Nullable SlotMigrations moves() {
-    return moves;
+  @Nullable SlotMigrations migrations() {
+    return migrations;
   }
 
   private @Nullable String unavailable() {
@@ -393,27 +393,19 @@ public final class Engine implements AutoCloseable {
    *
    * @param id 40 hexadecimal digits, the same at each start
    */
-  void joinCluster(String id, MetadataQuorum authority, ForwardingTransport courier) {
+  void joinCluster(String id, MetadataQuorum quorum, ForwardingTransport transport) {
     Cluster joined =
         new Cluster(
-            id,
-            authority,
-            context,
-            executor,
-            context.sessions(),
-            replication,
-            cron,
-            pause,
-            courier);
+            id, quorum, context, executor, context.sessions(), replication, cron, pause, transport);
     cluster = joined;
-    ClusterEvents streams = new ClusterEvents(events, this::moves, joined);
+    ClusterEvents streams = new ClusterEvents(events, this::migrations, joined);
     events.setPeers(streams);
     cron.every(ClusterEvents.POLL_MILLIS, streams::poll);
-    moves =
+    migrations =
         new SlotMigrations(
             new MigrationContext(
                 joined,
-                authority,
+                quorum,
                 context,
                 executor,
                 transactions,
@@ -441,7 +433,7 @@ public final class Engine implements AutoCloseable {
     if (joined != null) {
       joined.join();
     }
-    SlotMigrations mover = moves;
+    SlotMigrations mover = migrations;
     if (mover != null) {
       mover.start();
     }
@@ -450,8 +442,8 @@ public final class Engine implements AutoCloseable {
   /** Stops all background work and waits for it to end. */
   @Override
   public void close() {
-    if (moves != null) {
-      moves.close();
+    if (migrations != null) {
+      migrations.close();
     }
     if (cluster != null) {
       cluster.close();
@@ -461,7 +453,7 @@ public final class Engine implements AutoCloseable {
     executor.close();
     events.close();
     tables.close();
-    persistence.saving().close();
+    persistence.rdbSaver().close();
     persistence.durability().close();
     pause.close();
     cron.close();

@@ -12,7 +12,6 @@ import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
-import io.hydrion.config.ConfigException;
 import io.hydrion.config.RenameCommand;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
@@ -55,7 +54,7 @@ public final class Server implements AutoCloseable {
   /** How long a server that stops tries to give its slots away. */
   private static final long LEAVE_MILLIS_MAX = 600_000;
 
-  private final Config config;
+  private final Settings settings;
   private final Engine engine;
   private final RespServer server;
   private final boolean isProcess;
@@ -69,8 +68,8 @@ public final class Server implements AutoCloseable {
   private boolean isGatewayDone;
   private boolean closed;
 
-  private Server(Config config, Engine engine, RespServer server, boolean isProcess) {
-    this.config = config;
+  private Server(Engine engine, RespServer server, boolean isProcess) {
+    settings = engine.context.settings();
     this.engine = engine;
     this.server = server;
     this.isProcess = isProcess;
@@ -82,8 +81,8 @@ public final class Server implements AutoCloseable {
    * Creates the server of a process, which keeps its data in the current directory. It accepts
    * connections; {@link #load} must follow.
    */
-  public static Server listen(Config config) {
-    return listen(config, Clock.system(), randomGenerator(), new FileDisk(), true, null);
+  public static Server listen(Settings settings) {
+    return listen(settings, Clock.system(), randomGenerator(), new FileDisk(), true, null);
   }
 
   /** A generator with a secret seed. */
@@ -94,15 +93,15 @@ public final class Server implements AutoCloseable {
   /**
    * Starts an embedded server.
    *
-   * @param authority shared by the nodes of a cluster within this process; else null
+   * @param quorum shared by the nodes of a cluster within this process; else null
    */
   public static Server start(
       Config config,
       Clock clock,
       RandomGenerator random,
       Disk disk,
-      @Nullable MetadataQuorum authority) {
-    Server server = listen(config, clock, random, disk, false, authority);
+      @Nullable MetadataQuorum quorum) {
+    Server server = listen(new Settings(config), clock, random, disk, false, quorum);
     boolean started = false;
     try {
       started = server.load();
@@ -122,16 +121,16 @@ public final class Server implements AutoCloseable {
   }
 
   private static Server listen(
-      Config config,
+      Settings settings,
       Clock clock,
       RandomGenerator random,
       Disk disk,
       boolean isProcess,
-      @Nullable MetadataQuorum authority) {
-    Settings settings = new Settings(config);
+      @Nullable MetadataQuorum quorum) {
+
     Engine engine =
         new Engine(
-            settings, parts -> commands(config, parts), renamed(config), clock, random, disk);
+            settings, parts -> commands(settings, parts), renamed(settings), clock, random, disk);
     RespServer server = null;
     boolean listens = false;
     try {
@@ -141,13 +140,13 @@ public final class Server implements AutoCloseable {
       if (tls != null) {
         engine.setNetwork(new SocketNetwork(tls.sockets()));
       }
-      server.listen(config, tls);
-      Server hydrion = new Server(config, engine, server, isProcess);
-      if (authority != null) {
-        engine.joinCluster(engine.sources.runId(), authority, server.nodeLinks());
+      server.listen(tls);
+      Server hydrion = new Server(engine, server, isProcess);
+      if (quorum != null) {
+        engine.joinCluster(engine.sources.runId(), quorum, server.nodeLinks());
       } else if (settings.get(CLUSTER_ENABLED)) {
-        boolean keepsFiles = isProcess || config.isExplicit(DIR);
-        hydrion.member = ClusterMember.join(config, engine, server.nodeLinks(), disk, keepsFiles);
+        boolean keepsFiles = isProcess || settings.isExplicit(DIR);
+        hydrion.member = ClusterMember.join(engine, server.nodeLinks(), disk, keepsFiles);
       }
       listens = true;
       return hydrion;
@@ -176,11 +175,11 @@ public final class Server implements AutoCloseable {
       var unused = engine.backend().timers().after(HTTP_DELAY_MS, this::startGatewayEarly);
     }
     try {
-      if (isProcess || config.isExplicit(DIR) || config.isExplicit(APPENDONLY)) {
-        boolean saves = isProcess || config.isExplicit(SAVE);
+      if (isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY)) {
+        boolean saves = isProcess || settings.isExplicit(SAVE);
         engine.persistence.durability().start(saves);
         if (saves) {
-          engine.persistence.saving().enableSavePoints();
+          engine.persistence.rdbSaver().enableSavePoints();
         }
       }
     } catch (IOException e) {
@@ -248,9 +247,9 @@ public final class Server implements AutoCloseable {
     LOG.info("Server initialized");
   }
 
-  private static Map<String, String> renamed(Config config) {
+  private static Map<String, String> renamed(Settings settings) {
     Map<String, String> renamed = new HashMap<>();
-    for (RenameCommand rename : config.renamedCommands()) {
+    for (RenameCommand rename : settings.renamedCommands()) {
       renamed.put(rename.from().toLowerCase(Locale.ROOT), ConfigText.toByteString(rename.to()));
     }
     return renamed;
@@ -259,16 +258,16 @@ public final class Server implements AutoCloseable {
   /**
    * All commands; rejects a configuration that renames an unknown command, or to an existing name.
    */
-  private static List<CommandDefinition> commands(Config config, Engine engine) {
+  private static List<CommandDefinition> commands(Settings settings, Engine engine) {
     List<CommandDefinition> rows = Commands.all(engine);
     Set<String> names = new HashSet<>();
     rows.forEach(row -> names.add(row.command().name()));
-    for (RenameCommand rename : config.renamedCommands()) {
+    for (RenameCommand rename : settings.renamedCommands()) {
       if (!names.contains(rename.from().toLowerCase(Locale.ROOT))) {
-        throw ConfigException.at(rename.origin(), "No such command in rename-command");
+        throw rename.origin().error("No such command in rename-command");
       }
       if (names.contains(rename.to().toLowerCase(Locale.ROOT))) {
-        throw ConfigException.at(rename.origin(), "Target command name already exists");
+        throw rename.origin().error("Target command name already exists");
       }
     }
     return rows;
@@ -281,13 +280,13 @@ public final class Server implements AutoCloseable {
    * @throws IOException when the configured port cannot be opened
    */
   public void startGateway() throws IOException {
-    boolean isConfigured = config.isExplicit(HTTP_PORT);
-    boolean isWanted = config.ephemeralHttpPort() || config.get(HTTP_PORT) != 0;
+    boolean isConfigured = settings.isExplicit(HTTP_PORT);
+    boolean isWanted = settings.isEphemeral(HTTP_PORT) || settings.get(HTTP_PORT) != 0;
     if (isWanted && (isProcess || isConfigured)) {
       synchronized (gatewayLock) {
         if (!isGatewayDone) {
           try {
-            gateway = HttpRoutes.listen(engine, config.get(HTTP_PORT));
+            gateway = HttpRoutes.listen(engine, settings.get(HTTP_PORT));
           } catch (IOException e) {
             if (isConfigured) {
               throw e;
@@ -346,7 +345,7 @@ public final class Server implements AutoCloseable {
    * @return false when the server keeps running because data could not be saved
    */
   public boolean requestStop(Set<ShutdownOption> options) {
-    SlotMigrations moves = engine.moves();
+    SlotMigrations moves = engine.migrations();
     if (moves != null && settings().get(CLUSTER_LEAVE_ON_STOP) && !isStopRequested()) {
       String error = moves.leave(LEAVE_MILLIS_MAX, true);
       if (error != null) {
@@ -362,7 +361,7 @@ public final class Server implements AutoCloseable {
 
   /** Ends the process without waiting for anything. */
   public void halt() {
-    engine.persistence.saving().deleteUnfinished();
+    engine.persistence.rdbSaver().deleteUnfinished();
     Runtime.getRuntime().halt(1);
   }
 
@@ -386,7 +385,7 @@ public final class Server implements AutoCloseable {
     }
     server.close();
     if (!engine.shutdown.isPrepared()) { // otherwise losses may have been accepted
-      engine.persistence.durability().rewriting().awaitLog();
+      engine.persistence.durability().aofRewriter().awaitLog();
     }
     engine.close();
   }

@@ -3,8 +3,8 @@ package io.hydrion.engine;
 import static io.hydrion.config.Directives.LOGFILE;
 import static io.hydrion.config.Directives.LOGLEVEL;
 
-import io.hydrion.config.ConfigView;
-import io.hydrion.config.LogLevel;
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.LogLevel;
 import java.util.List;
 import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.core.appender.ConsoleAppender;
@@ -39,12 +39,12 @@ public final class ServerLog {
   private ServerLog() {}
 
   /** Starts logging. */
-  public static void start(ConfigView config) {
+  public static void start(Settings settings) {
     ConfigurationBuilder<BuiltConfiguration> builder =
         ConfigurationBuilderFactory.newConfigurationBuilder();
     builder.setStatusLevel(Level.ERROR);
     builder.setShutdownHook("disable");
-    String file = config.get(LOGFILE);
+    String file = settings.get(LOGFILE);
     AppenderComponentBuilder sink =
         file.isEmpty()
             ? builder
@@ -52,18 +52,18 @@ public final class ServerLog {
                 .addAttribute("target", ConsoleAppender.Target.SYSTEM_OUT)
             : builder
                 .newAppender("sink", "File")
-                .addAttribute("fileName", config.resolve(file).toString());
+                .addAttribute("fileName", settings.resolve(file).toString());
     builder.add(sink.add(builder.newLayout("PatternLayout").addAttribute("pattern", PATTERN)));
     builder.add(
         builder
             .newAppender("async", "Async")
             .addAttribute("bufferSize", QUEUE_LENGTH)
             .addComponent(builder.newAppenderRef("sink")));
-    if (config.get(LOGLEVEL) != LogLevel.DEBUG && config.get(LOGLEVEL) != LogLevel.NOTHING) {
+    if (settings.get(LOGLEVEL) != LogLevel.DEBUG && settings.get(LOGLEVEL) != LogLevel.NOTHING) {
       TALKATIVE.forEach(library -> builder.add(builder.newLogger(library, Level.ERROR)));
     }
     builder.add(
-        builder.newRootLogger(level(config.get(LOGLEVEL))).add(builder.newAppenderRef("async")));
+        builder.newRootLogger(level(settings.get(LOGLEVEL))).add(builder.newAppenderRef("async")));
     Configurator.reconfigure(builder.build());
   }
 

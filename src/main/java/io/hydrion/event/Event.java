@@ -6,7 +6,7 @@ package io.hydrion.event;
  * @param position its place among all events of the store; positions increase, but deletions,
  *     snapshots and scavenging may leave gaps
  * @param stream the stream's name
- * @param version its place in the stream, starting at 0; for a deletion, the version that the next
+ * @param version its replication offset, starting at 0; for a deletion, the version that the next
  *     event would get
  * @param id the id as appended; empty if there is none
  * @param type the type as appended

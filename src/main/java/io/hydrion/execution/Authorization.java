@@ -3,11 +3,12 @@ package io.hydrion.execution;
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.acl.User;
+import io.hydrion.session.ClientInfo;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** Checks commands against the rights of their client's user, and logs what is refused. */
+/** Checks commands against the permissions of their client's user, and logs what is refused. */
 public final class Authorization {
   private Authorization() {}
 

@@ -92,7 +92,7 @@ public final class BackgroundWork {
     try {
       return finish(worker, job, then);
     } finally {
-      workers.giveBack(worker);
+      workers.release(worker);
     }
   }
 

@@ -240,19 +240,19 @@ public final class Blocking {
    * Replies to a client whose wait is over, and resumes its queued commands.
    *
    * @param position the append log position that the reply must wait for; 0: none
-   * @param unconfirmed what it must wait for from replicas; null: nothing
+   * @param pending what it must wait for from replicas; null: nothing
    */
   public static void release(
-      Session session, byte[] reply, long position, @Nullable PendingReplies unconfirmed) {
-    reply(session, reply, position, unconfirmed);
+      Session session, byte[] reply, long position, @Nullable PendingReplies pending) {
+    reply(session, reply, position, pending);
     session.output().resume();
   }
 
   /** Sends a waiting client replies to some of its commands; {@link #release} follows. */
   static void reply(
-      Session session, byte[] replies, long position, @Nullable PendingReplies unconfirmed) {
+      Session session, byte[] replies, long position, @Nullable PendingReplies pending) {
     if (session.replies().takesReplies() && replies.length > 0) {
-      session.output().reply(replies, position, unconfirmed);
+      session.output().reply(replies, position, pending);
     }
   }
 
@@ -282,7 +282,7 @@ public final class Blocking {
     shard.lock();
     try {
       waiting = waiters.of(key);
-      there = isThere(shard, key, entry);
+      there = exists(shard, key, entry);
     } finally {
       shard.unlock();
     }
@@ -291,22 +291,22 @@ public final class Blocking {
       if (reply != null) {
         waiter.session.setWaiter(null);
         release(waiter.session, reply, worker.effects().position(), worker.takeServedUnconfirmed());
-      } else if (there && !isThereNow(shard, key, entry)) {
+      } else if (there && !existsNow(shard, key, entry)) {
         return;
       }
     }
   }
 
-  private static boolean isThereNow(Shard shard, DatabaseKey key, Entry entry) {
+  private static boolean existsNow(Shard shard, DatabaseKey key, Entry entry) {
     shard.lock();
     try {
-      return isThere(shard, key, entry);
+      return exists(shard, key, entry);
     } finally {
       shard.unlock();
     }
   }
 
-  private static boolean isThere(Shard shard, DatabaseKey key, Entry entry) {
+  private static boolean exists(Shard shard, DatabaseKey key, Entry entry) {
     Partition partition = shard.partition(key.database());
     return partition != null && partition.find(entry);
   }

@@ -8,6 +8,13 @@ import org.jspecify.annotations.Nullable;
 
 /** A row of the command table: a command and the code that runs it. */
 public final class CommandDefinition {
+  /** Stands in where there is no command: expiry and eviction change keys on their own. */
+  public static final CommandSpec NONE =
+      row("(none)", -1, "server", "1.0.0", 0, "")
+          .summary("Represents changes that the server makes by itself.")
+          .container()
+          .command();
+
   private final CommandSpec command;
   private final CommandHandler handler;
   private final List<CommandDefinition> subcommands = new ArrayList<>();
@@ -73,10 +80,11 @@ public final class CommandDefinition {
 
     /** Completes the row of a container, which only has subcommands. */
     public CommandDefinition container() {
-      return run(
-          (request, out) -> {
-            throw new IllegalStateException("a container is not run");
-          });
+      return acl()
+          .run(
+              (request, out) -> {
+                throw new IllegalStateException("a container is not run");
+              });
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.protocol.CommandError;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
@@ -47,14 +48,14 @@ public final class CommandExecutor {
    *             further locks are taken as needed. The outer command does steps 5 to 7.
    *   serve     the command of a blocked client, run again because a key has become ready.
    *   finish    a command whose client has waited for background work.
-   *   runAside  a command that may take long, on a thread of its own.
+   *   offload   a command that may take long, on a thread of its own.
    *   runBatch  commands of this server's primary: step 3 on several threads, the others once.
    *   replay    a command of an append log: steps 1 and 3 only.
    *   begin     changes without a command: expiry, eviction, calls of the embedding application.
    */
   private static final Logger LOG = LogManager.getLogger(CommandExecutor.class);
 
-  /** When to try again what the guard holds. */
+  /** When to try again what the interceptor holds. */
   private static final long HELD_MILLIS = 10;
 
   /** How often a command runs again after it has found no memory. */
@@ -84,7 +85,7 @@ public final class CommandExecutor {
   private final WorkerPool workers;
   private final Pause pause;
   private final LocalExpiries localExpiries;
-  private volatile @Nullable CommandInterceptor guard;
+  private volatile @Nullable CommandInterceptor interceptor;
   private volatile @Nullable DirectReclaim reclaim;
 
   public CommandExecutor(ServerContext context, Pause pause, Scheduler timers) {
@@ -151,16 +152,16 @@ public final class CommandExecutor {
 
   /** Sets a check for every command under its locks; null: none. */
   public void setInterceptor(@Nullable CommandInterceptor value) {
-    guard = value;
+    interceptor = value;
   }
 
   /**
-   * Asks the guard about a client's command before all other checks.
+   * Asks the interceptor about a client's command before all other checks.
    *
    * @return the error to reply; null when it may run
    */
   public @Nullable String refusal(Worker worker, Request request) {
-    CommandInterceptor current = guard;
+    CommandInterceptor current = interceptor;
     if (current == null || request.session().isPrimary()) {
       return null;
     }
@@ -172,9 +173,9 @@ public final class CommandExecutor {
     }
   }
 
-  /** Lets another server run a command that the guard has refused; false when none can. */
+  /** Lets another server run a command that the interceptor has refused; false when none can. */
   public boolean forward(Request request, String refusal) {
-    CommandInterceptor current = guard;
+    CommandInterceptor current = interceptor;
     boolean isPassedOn =
         current != null && request.mayOffload() && current.forward(request, refusal);
     boolean runsAgain = request.session().halt() == Session.Halt.POSTPONED;
@@ -184,9 +185,9 @@ public final class CommandExecutor {
     return isPassedOn;
   }
 
-  /** Whether another server can run a command that the guard has refused. */
-  public boolean mayPassOn(Request request, String refusal) {
-    CommandInterceptor current = guard;
+  /** Whether another server can run a command that the interceptor has refused. */
+  public boolean mayForward(Request request, String refusal) {
+    CommandInterceptor current = interceptor;
     return current != null && request.mayOffload() && current.mayForward(request, refusal);
   }
 
@@ -221,7 +222,7 @@ public final class CommandExecutor {
 
   private Outcome runUnderMany(Worker worker, Request request, int restrictions) {
     HeldLocks locks = worker.locks();
-    if (request.does(CommandFlags.LONG) && request.mayOffload()) {
+    if (request.hasFlag(CommandFlags.LONG) && request.mayOffload()) {
       String refusal = refusal(worker, request);
       if (refusal == null) {
         worker.setLongTurn(longCommands.begin(request));
@@ -230,7 +231,7 @@ public final class CommandExecutor {
       }
       return Outcome.DONE;
     }
-    if (!locks.holdAll(shards(worker, request), request.does(CommandFlags.UNDECLARED_KEYS))) {
+    if (!locks.holdAll(shards(worker, request), request.hasFlag(CommandFlags.UNDECLARED_KEYS))) {
       return Outcome.BUSY;
     }
     Outcome outcome;
@@ -254,16 +255,16 @@ public final class CommandExecutor {
   public boolean joinLongTurn(Worker worker, Request request) {
     LongCommands.Turn turn = worker.longTurn();
     return turn != null
-        && request.does(CommandFlags.LONG)
+        && request.hasFlag(CommandFlags.LONG)
         && refusal(worker, request) == null
         && turn.add(request);
   }
 
   /** The shards that a command needs; for EXEC those of the queued commands and watched keys. */
   private long shards(Worker worker, Request request) {
-    Transaction t = request.session().transaction();
-    return t != null && request.command().has(CommandFlags.LOCKS_QUEUED)
-        ? Transactions.shards(worker, request.session(), t)
+    Transaction transaction = request.session().transaction();
+    return transaction != null && request.command().has(CommandFlags.LOCKS_QUEUED)
+        ? Transactions.shards(worker, request.session(), transaction)
         : request.shardSet();
   }
 
@@ -328,7 +329,7 @@ public final class CommandExecutor {
       Request request = worker.servingRequest();
       request.point(waiter.command, waiter.session);
       request.setRetry();
-      CommandInterceptor current = guard;
+      CommandInterceptor current = interceptor;
       if (current != null && current.isHeld(request)) {
         long soon = context.clock().millis() + HELD_MILLIS;
         waiter.keys.forEach(key -> blocking.tryAgainAt(key, soon));
@@ -390,8 +391,10 @@ public final class CommandExecutor {
   /** Locks the shards of a command at a moment when clients are not paused. */
   private void awaitAllowed(Worker worker, Request request) {
     while (true) {
-      worker.locks().awaitAll(shards(worker, request), request.does(CommandFlags.UNDECLARED_KEYS));
-      CommandInterceptor current = guard;
+      worker
+          .locks()
+          .awaitAll(shards(worker, request), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
+      CommandInterceptor current = interceptor;
       boolean isHeld = current != null && current.isHeld(request);
       if (!isHeld && !pause.holdsBack(request.flags())) {
         return;
@@ -439,9 +442,11 @@ public final class CommandExecutor {
   /** Replays a command of an append log, only for its effects on keys. */
   public void replay(Worker worker, Request request) throws IOException {
     assert worker.isReplaying();
-    worker.locks().awaitAll(request.shardSet(), request.does(CommandFlags.UNDECLARED_KEYS));
+    worker.locks().awaitAll(request.shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     try {
       handlers[request.command().id()].handle(request, worker.out());
+    } catch (CommandError e) {
+      worker.out().error(e.getMessage());
     } catch (StoreFullException e) {
       throw new IOException("Out of memory while running the append only file again", e);
     } finally {
@@ -506,7 +511,7 @@ public final class CommandExecutor {
     if (serverFlags.isWritableReplica()
         && worker.stats().dirty != changes
         && !request.session().isPrimary()) {
-      localExpiries.note(request);
+      localExpiries.track(request);
     }
     if (serverFlags.holdsReplies() && !worker.isNested()) {
       hold(worker, request, out, written, worker.stats().dirty != changes);
@@ -557,7 +562,7 @@ public final class CommandExecutor {
       telemetry.hotKeys().ran(command, request, elapsedNs, request.respLength() + replyBytes);
     }
     if (!request.isRetry()) {
-      telemetry.show(worker, command, request, request.session(), request.db().index());
+      telemetry.feedMonitors(worker, command, request, request.session(), request.db().index());
     }
   }
 
@@ -567,7 +572,8 @@ public final class CommandExecutor {
     if (request.isRetry()) {
       return; // it is already waiting
     }
-    telemetry.show(worker, request.command(), request, request.session(), request.db().index());
+    telemetry.feedMonitors(
+        worker, request.command(), request, request.session(), request.db().index());
     Request.Wait wait = request.waitForKeys();
     Request.Work work = request.work();
     if (wait != null) {
@@ -589,7 +595,7 @@ public final class CommandExecutor {
     long drained = out.drained();
     Session session = request.session();
     try {
-      CommandInterceptor current = guard;
+      CommandInterceptor current = interceptor;
       String refusal = current == null ? null : current.refuse(request);
       if (refusal == null) {
         if (slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
@@ -620,6 +626,8 @@ public final class CommandExecutor {
         return false;
       }
       replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);
+    } catch (CommandError e) {
+      replaceReply(session, out, length, drained, e.getMessage());
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);

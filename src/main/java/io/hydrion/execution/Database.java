@@ -5,9 +5,8 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 
 import io.hydrion.commandspec.CommandFlags;
-import io.hydrion.config.ConfigView;
-import io.hydrion.config.KeyspaceEvents;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.store.AggregateValue;
@@ -47,7 +46,7 @@ public final class Database implements AggregateValue.Owner {
   private final Worker worker;
   private final Settings settings;
   private final ServerFlags flags;
-  private final AccessTracker usage;
+  private final AccessTracker accessTracker;
   private final KeyListeners listeners;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
@@ -74,7 +73,7 @@ public final class Database implements AggregateValue.Owner {
     ServerContext context = worker.context();
     settings = context.settings();
     flags = context.flags();
-    usage = context.usage();
+    accessTracker = context.accessTracker();
     listeners = context.keyListeners();
     waiters = context.waiters();
     keyspace = context.keyspace();
@@ -125,7 +124,7 @@ public final class Database implements AggregateValue.Owner {
 
   private void miss(Entry entry) {
     worker.stats().keyspaceMisses++;
-    noteEvent(entry, KeyspaceEvents.KEY_MISS, "keymiss");
+    notifyEvent(entry, KeyspaceEvents.KEY_MISS, "keymiss");
   }
 
   /** Looks up a key to change it: marks it as used, but counts neither hit nor miss. */
@@ -140,7 +139,7 @@ public final class Database implements AggregateValue.Owner {
   /** Marks a key as used, unless the client has CLIENT NO-TOUCH on. */
   private void used(Entry entry) {
     if (!request.session().isNoTouch() || request.command().name().equals("touch")) {
-      usage.used(entry, worker.nowMillis());
+      accessTracker.used(entry, worker.nowMillis());
     }
   }
 
@@ -161,7 +160,7 @@ public final class Database implements AggregateValue.Owner {
     }
     if (isExpired(entry)) {
       if (removesExpired) {
-        noteExpired(entry);
+        signalExpired(entry);
         partition.delete(entry);
         partition.find(entry); // finds the place for the key
       } else {
@@ -169,7 +168,7 @@ public final class Database implements AggregateValue.Owner {
       }
       return false;
     }
-    if (request.does(CommandFlags.CHANGES)) {
+    if (request.hasFlag(CommandFlags.CHANGES)) {
       partition.beforeChange(entry);
     }
     return true;
@@ -195,7 +194,7 @@ public final class Database implements AggregateValue.Owner {
    *
    * @param lazily whether Redis frees values lazily in this case
    */
-  public void noteFreed(Entry entry, boolean lazily) {
+  public void countLazyFree(Entry entry, boolean lazily) {
     if (lazily
         && entry.exists()
         && entry.encoding() == Encoding.LINKED
@@ -210,41 +209,41 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Publishes that a key's value has replaced one of the given type, unless that is null. */
-  public void noteOverwritten(Entry entry, @Nullable ValueType old) {
+  public void signalOverwritten(Entry entry, @Nullable ValueType old) {
     if (old != null) {
-      noteEvent(entry, KeyspaceEvents.OVERWRITTEN, "overwritten");
+      notifyEvent(entry, KeyspaceEvents.OVERWRITTEN, "overwritten");
       if (old != entry.type()) {
-        noteEvent(entry, KeyspaceEvents.TYPE_CHANGED, "type_changed");
+        notifyEvent(entry, KeyspaceEvents.TYPE_CHANGED, "type_changed");
       }
     }
   }
 
-  private void noteReplaced(Entry entry) {
+  private void signalReplaced(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
+    countLazyFree(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
   }
 
   /** Counts an expired key and publishes its event; the caller removes it. */
-  public void noteExpired(Entry entry) {
+  public void signalExpired(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.get(LAZYFREE_LAZY_EXPIRE));
+    countLazyFree(entry, settings.get(LAZYFREE_LAZY_EXPIRE));
     worker.stats().expiredKeys++;
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EXPIRE);
     signal(entry, Change.EXPIRY, KeyspaceEvents.EXPIRED, "expired");
   }
 
-  /** Notes a key that another node of the cluster has now; the caller removes it. */
-  public void noteMoved(Entry entry) {
+  /** Records a key that another node of the cluster has now; the caller removes it. */
+  public void signalMoved(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
+    countLazyFree(entry, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_SERVER_DEL);
     listeners.keyChanged(index, entry, Change.SLOT_MOVE);
   }
 
   /** Publishes the event of a key that is being evicted; the caller removes it. */
-  public void noteEvicted(Entry entry) {
+  public void signalEvicted(Entry entry) {
     wakeStreamReaders(entry);
-    noteFreed(entry, settings.get(LAZYFREE_LAZY_EVICTION));
+    countLazyFree(entry, settings.get(LAZYFREE_LAZY_EVICTION));
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EVICTION);
     signal(entry, Change.EVICTION, KeyspaceEvents.EVICTED, "evicted");
   }
@@ -256,31 +255,31 @@ public final class Database implements AggregateValue.Owner {
     ValueType old = typeOf(entry);
     store(entry, encoding, len, expireAt, false);
     System.arraycopy(value, off, entry.bytes(), entry.valueOffset(), len);
-    noteOverwritten(entry, old);
+    signalOverwritten(entry, old);
     changedValue(entry);
   }
 
   /**
-   * Sets a key to a string of the given length, which the caller writes, and notes the change. The
-   * old value is lost.
+   * Sets a key to a string of the given length, which the caller writes, and signals the change.
+   * The old value is lost.
    */
   public void newString(Entry entry, int length, Encoding encoding, long expireAt) {
     ValueType old = typeOf(entry);
     store(entry, encoding, length, expireAt, false);
-    noteOverwritten(entry, old);
+    signalOverwritten(entry, old);
     changedValue(entry);
   }
 
   /**
    * Changes the length of a key's string, keeping its first bytes; the caller writes the rest.
-   * Notes the change.
+   * Signals the change.
    */
   public void resizeString(Entry entry, int length, Encoding encoding) {
     resizeQuietly(entry, length, encoding);
     changedValue(entry);
   }
 
-  /** As {@link #resizeString}, but the caller notes the change, if there is one. */
+  /** As {@link #resizeString}, but the caller signals the change, if there is one. */
   public void resizeQuietly(Entry entry, int length, Encoding encoding) {
     store(entry, encoding, length, entry.exists() ? entry.expireAt() : Partition.NEVER, true);
   }
@@ -303,10 +302,10 @@ public final class Database implements AggregateValue.Owner {
     if (!isNew && type != ValueType.STREAM) {
       wakeStreamReaders(entry);
     }
-    int access = isNew ? usage.initial(worker.nowMillis()) : entry.access();
+    int access = isNew ? accessTracker.initial(worker.nowMillis()) : entry.access();
     partition(entry).store(entry, type, encoding, length, expireAt, access, keep);
     if (isNew) {
-      noteEvent(entry, KeyspaceEvents.NEW, "new");
+      notifyEvent(entry, KeyspaceEvents.NEW, "new");
     }
   }
 
@@ -315,16 +314,16 @@ public final class Database implements AggregateValue.Owner {
     return partition(index, entry);
   }
 
-  /** Sets a key to an object, and notes the change. */
+  /** Sets a key to an object, and signals the change. */
   public void setObject(Entry entry, ObjectValue value, long expireAt) {
     ValueType old = typeOf(entry);
     wakeStreamReaders(entry);
-    int access = old == null ? usage.initial(worker.nowMillis()) : entry.access();
+    int access = old == null ? accessTracker.initial(worker.nowMillis()) : entry.access();
     partition(entry).storeObject(entry, value, expireAt, access);
     if (old == null) {
-      noteEvent(entry, KeyspaceEvents.NEW, "new");
+      notifyEvent(entry, KeyspaceEvents.NEW, "new");
     } else if (old != ValueType.OBJECT) {
-      noteOverwritten(entry, old);
+      signalOverwritten(entry, old);
     }
     changedValue(entry);
   }
@@ -337,7 +336,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   @Override
-  public ConfigView limits() {
+  public Settings limits() {
     return settings;
   }
 
@@ -461,8 +460,8 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /**
-   * Notes a change of a collection's elements with an event of its type, and removes the key if the
-   * collection has become empty.
+   * Signals a change of a collection's elements with an event of its type, and removes the key if
+   * the collection has become empty.
    */
   public void changedElements(Entry entry, AggregateValue value, String event) {
     changedElements(entry, value, event, 1);
@@ -472,7 +471,7 @@ public final class Database implements AggregateValue.Owner {
   public void changedElements(Entry entry, AggregateValue value, String event, long changes) {
     changedElements(entry, event, changes);
     if (value.isEmpty()) {
-      deleteToo(entry);
+      deleteEmptied(entry);
     }
   }
 
@@ -481,13 +480,13 @@ public final class Database implements AggregateValue.Owner {
     signalChange(entry, eventClass(entry.type()), event);
   }
 
-  /** Notes the removal of all elements of a collection, and removes its key. */
+  /** Signals the removal of all elements of a collection, and removes its key. */
   public void removedElements(Entry entry, AggregateValue value, String event) {
     changedElements(entry, event, value.size());
-    deleteToo(entry);
+    deleteEmptied(entry);
   }
 
-  private void deleteToo(Entry entry) {
+  private void deleteEmptied(Entry entry) {
     signal(entry, Change.DELETE, KeyspaceEvents.GENERIC, "del");
     partition(entry).delete(entry);
   }
@@ -528,7 +527,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /**
-   * Replaces a key's value with that of a draft, which is consumed, and notes the changes with an
+   * Replaces a key's value with that of a draft, which is consumed, and signals the changes with an
    * event of the value's type.
    *
    * @throws StoreFullException when there is no room; the key keeps its old value
@@ -536,22 +535,22 @@ public final class Database implements AggregateValue.Owner {
   public void storeDraft(Entry to, ValueDraft draft, long expireAt, String event, long changes) {
     ValueType old = typeOf(to);
     storeDraft(to, draft, expireAt);
-    noteOverwritten(to, old);
+    signalOverwritten(to, old);
     changedElements(to, event, changes);
   }
 
-  /** As above, but the caller notes the change. */
+  /** As above, but the caller signals the change. */
   public void storeDraft(Entry to, ValueDraft draft, long expireAt) {
     boolean isNew = !to.exists();
-    noteFreed(to, settings.get(LAZYFREE_LAZY_SERVER_DEL));
+    countLazyFree(to, settings.get(LAZYFREE_LAZY_SERVER_DEL));
     Entry from = draft.entry();
     if (expireAt != Partition.NEVER) {
       draft.partition().setExpiry(from, expireAt);
     }
-    from.setAccess(isNew ? usage.initial(worker.nowMillis()) : to.access());
+    from.setAccess(isNew ? accessTracker.initial(worker.nowMillis()) : to.access());
     partition(to).storeMoved(to, draft.partition(), from);
     if (isNew) {
-      noteEvent(to, KeyspaceEvents.NEW, "new");
+      notifyEvent(to, KeyspaceEvents.NEW, "new");
     }
     ready(to);
   }
@@ -563,7 +562,7 @@ public final class Database implements AggregateValue.Owner {
     }
   }
 
-  /** Notes that fields of a hash have expired and been removed, if there are any. */
+  /** Records that fields of a hash have expired and been removed, if there are any. */
   public void expiredFields(Entry entry, HashValue fields) {
     if (fields.expired() > 0) {
       changedFields(entry, fields, 0, "", null);
@@ -571,8 +570,8 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /**
-   * Notes removed expired fields of a hash, if there are any, and then the given number of changes,
-   * which {@link #changesField} has named; removes the key if the hash has become empty.
+   * Signals removed expired fields of a hash, if there are any, and then the given number of
+   * changes, which {@link #changesField} has named; removes the key if the hash has become empty.
    *
    * @param also a second event for the same changes
    */
@@ -615,9 +614,10 @@ public final class Database implements AggregateValue.Owner {
    * @param fromDatabase the database that the record is in
    */
   public void storeCopy(Entry to, int fromDatabase, Entry from) {
-    noteReplaced(to);
+    signalReplaced(to);
     partition(to)
-        .storeCopy(to, partition(fromDatabase, from), from, usage.initial(worker.nowMillis()));
+        .storeCopy(
+            to, partition(fromDatabase, from), from, accessTracker.initial(worker.nowMillis()));
     stored(to);
   }
 
@@ -626,7 +626,7 @@ public final class Database implements AggregateValue.Owner {
    * too.
    */
   public void storeMoved(Entry to, int fromDatabase, Entry from) {
-    noteReplaced(to);
+    signalReplaced(to);
     partition(to).storeMoved(to, partition(fromDatabase, from), from);
     stored(to);
   }
@@ -636,7 +636,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void stored(Entry to) {
-    noteEvent(to, KeyspaceEvents.NEW, "new");
+    notifyEvent(to, KeyspaceEvents.NEW, "new");
     if (!to.isString()) {
       ready(to);
     }
@@ -650,19 +650,19 @@ public final class Database implements AggregateValue.Owner {
     partition(entry).delete(entry);
   }
 
-  /** Sets when a key expires, and notes it as "expire". */
+  /** Sets when a key expires, and signals it as "expire". */
   public void setExpiry(Entry entry, long expireAt) {
     partition(entry).setExpiry(entry, expireAt);
     changed(entry, KeyspaceEvents.GENERIC, "expire");
   }
 
-  /** Removes a key's expiry, and notes it as "persist". */
+  /** Removes a key's expiry, and signals it as "persist". */
   public void persist(Entry entry) {
     partition(entry).setExpiry(entry, Partition.NEVER);
     changed(entry, KeyspaceEvents.GENERIC, "persist");
   }
 
-  /** Notes a change of a value with the event of the command's row. */
+  /** Signals a change of a value with the event of the command's row. */
   public void changedValue(Entry entry) {
     changed(entry, eventClass(entry.type()), request.command().event());
   }
@@ -686,7 +686,7 @@ public final class Database implements AggregateValue.Owner {
     };
   }
 
-  /** Notes a change of a key. */
+  /** Signals a change of a key. */
   public void changed(Entry entry, int eventClass, String event) {
     worker.stats().dirty++;
     signalChange(entry, eventClass, event);
@@ -695,7 +695,7 @@ public final class Database implements AggregateValue.Owner {
   private void signalChange(Entry entry, String event, List<byte[]> fields) {
     if (flags.isObserved()) {
       listeners.keyChanged(index, entry, Change.WRITE);
-      noteEvent(entry, event, fields);
+      notifyEvent(entry, event, fields);
     }
   }
 
@@ -707,21 +707,22 @@ public final class Database implements AggregateValue.Owner {
   private void signal(Entry entry, Change change, int eventClass, String event) {
     if (flags.isObserved()) {
       listeners.keyChanged(index, entry, change);
-      noteEvent(entry, eventClass, event);
+      notifyEvent(entry, eventClass, event);
     }
   }
 
   /**
-   * Notes a change of a stream's groups with an event (empty: none); it does not invalidate WATCH.
+   * Signals a change of a stream's groups with an event (empty: none); it does not invalidate
+   * WATCH.
    */
   public void changedGroups(Entry entry, String event) {
     worker.stats().dirty++;
     if (!event.isEmpty()) {
-      noteEvent(entry, KeyspaceEvents.STREAM, event);
+      notifyEvent(entry, KeyspaceEvents.STREAM, event);
     }
   }
 
-  private void noteEvent(Entry entry, int eventClass, String event) {
+  private void notifyEvent(Entry entry, int eventClass, String event) {
     if ((flags.notifiedClasses() & eventClass) != 0) {
       worker
           .changes()
@@ -730,7 +731,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** Publishes an event of a hash with the names of its fields. */
-  private void noteEvent(Entry entry, String event, List<byte[]> fields) {
+  private void notifyEvent(Entry entry, String event, List<byte[]> fields) {
     if ((flags.notifiedClasses() & KeyspaceEvents.HASH) != 0) {
       List<byte[]> names = List.copyOf(fields);
       worker

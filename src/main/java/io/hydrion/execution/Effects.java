@@ -197,7 +197,7 @@ public final class Effects {
   }
 
   /** Tells replicas of a command that changes no key, and thus is not logged. */
-  void tell(Request request) {
+  void propagateToReplicas(Request request) {
     if (!journal.hasReaders()) {
       return;
     }
@@ -215,7 +215,7 @@ public final class Effects {
       for (int i = 0; i < request.argc(); i++) {
         command.bulk(request.bytes(), request.offset(i), request.length(i));
       }
-      journal.tell(command.toBytes());
+      journal.propagateToReplicas(command.toBytes());
     }
   }
 
@@ -290,14 +290,14 @@ public final class Effects {
   }
 
   /** Adds an argument of the current command. */
-  public Effects argument(Arguments q, int i) {
-    return bytes(q.bytes(), q.offset(i), q.length(i));
+  public Effects argument(Arguments arguments, int i) {
+    return bytes(arguments.bytes(), arguments.offset(i), arguments.length(i));
   }
 
   /** Adds arguments of the current command. */
-  public Effects arguments(Arguments q, int from, int to) {
+  public Effects arguments(Arguments arguments, int from, int to) {
     for (int i = from; i < to; i++) {
-      argument(q, i);
+      argument(arguments, i);
     }
     return this;
   }

@@ -1,6 +1,6 @@
 package io.hydrion.execution;
 
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.session.MessageSender;
 import io.hydrion.session.PubSub;
 import io.hydrion.util.Bytes;

@@ -26,8 +26,8 @@ public final class LocalExpiries {
     this.keyspace = keyspace;
   }
 
-  /** Notes those keys of a command that have an expiry; their locks are held. */
-  void note(Request request) {
+  /** Records those keys of a command that have an expiry; their locks are held. */
+  void track(Request request) {
     Entry entry = new Entry();
     int database = request.db().index();
     boolean unused =

@@ -83,7 +83,8 @@ public final class LongCommands {
      */
     boolean add(Request request) {
       boolean fits =
-          commands.size() < COMMANDS_MAX && request.does(CommandFlags.UNDECLARED_KEYS) == reaches;
+          commands.size() < COMMANDS_MAX
+              && request.hasFlag(CommandFlags.UNDECLARED_KEYS) == reaches;
       if (fits) {
         commands.add(request.queue());
       }
@@ -97,7 +98,7 @@ public final class LongCommands {
 
   /** Makes a client wait for a command that has passed the checks; no lock is held. */
   Turn begin(Request request) {
-    Turn turn = new Turn(request.session(), request.does(CommandFlags.UNDECLARED_KEYS));
+    Turn turn = new Turn(request.session(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     turn.add(request);
     request.session().setHalt(Session.Halt.BLOCKED);
     return turn;
@@ -108,7 +109,7 @@ public final class LongCommands {
     Worker worker = workers.take();
     ByteArrayOutputStream replies = new ByteArrayOutputStream();
     long position = 0;
-    PendingReplies unconfirmed = null;
+    PendingReplies pending = null;
     long began = context.clock().nanos();
     for (QueuedCommand command : turn.commands) {
       if (session.isClosing() || threads.isShutdown()) {
@@ -116,29 +117,29 @@ public final class LongCommands {
       }
       byte[] reply = run(worker, session, command);
       if (reply.length > JOINED_MAX) {
-        Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
+        Blocking.reply(session, replies.toByteArray(), position, pending);
         replies.reset();
-        unconfirmed = null;
+        pending = null;
         Blocking.reply(
             session, reply, worker.effects().takePosition(), worker.takePendingReplies());
         reply = Bytes.EMPTY;
       }
       position = Math.max(position, worker.effects().takePosition());
-      unconfirmed = PendingReplies.join(unconfirmed, worker.takePendingReplies(), replies.size());
+      pending = PendingReplies.join(pending, worker.takePendingReplies(), replies.size());
       replies.writeBytes(reply);
       long now = context.clock().nanos();
       // Nobody waits for the next command's end to learn of this one's.
       if (now - began > REPLY_DELAY_NS || !worker.changes().isEmpty()) {
-        Blocking.reply(session, replies.toByteArray(), position, unconfirmed);
+        Blocking.reply(session, replies.toByteArray(), position, pending);
         replies.reset();
         position = 0;
-        unconfirmed = null;
+        pending = null;
         began = now;
         executor.settle(worker);
       }
     }
-    Blocking.release(session, replies.toByteArray(), position, unconfirmed);
-    workers.giveBack(worker);
+    Blocking.release(session, replies.toByteArray(), position, pending);
+    workers.release(worker);
   }
 
   private byte[] run(Worker worker, Session session, QueuedCommand command) {

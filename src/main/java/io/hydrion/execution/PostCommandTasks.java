@@ -37,7 +37,7 @@ public final class PostCommandTasks {
     notices.add(notice);
   }
 
-  /** Notes that blocked clients may now be served from a key. */
+  /** Records that blocked clients may now be served from a key. */
   void addReady(DatabaseKey key) {
     if (!ready.contains(key)) {
       ready.add(key);

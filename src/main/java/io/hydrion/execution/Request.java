@@ -9,6 +9,7 @@ import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.DatabaseKey;
+import io.hydrion.session.InternalSession;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
@@ -77,7 +78,7 @@ public final class Request implements Arguments {
   Request(Worker worker) {
     this.worker = worker;
     database = new Database(this, worker);
-    command = NoCommand.COMMAND;
+    command = CommandDefinition.NONE;
     session = InternalSession.SESSION;
   }
 
@@ -155,9 +156,9 @@ public final class Request implements Arguments {
     int known = flags;
     if (known == UNKNOWN) {
       known = command.flags(this);
-      Transaction t = session.transaction();
-      if (t != null && command.has(CommandFlags.LOCKS_QUEUED)) {
-        known = t.flagsOfExec(known);
+      Transaction transaction = session.transaction();
+      if (transaction != null && command.has(CommandFlags.LOCKS_QUEUED)) {
+        known = transaction.flagsOfExec(known);
       }
       flags = known;
     }
@@ -165,7 +166,7 @@ public final class Request implements Arguments {
   }
 
   /** Whether this call has any of these flags. */
-  public boolean does(int anyOf) {
+  public boolean hasFlag(int anyOf) {
     return (flags() & anyOf) != 0;
   }
 
@@ -235,7 +236,7 @@ public final class Request implements Arguments {
 
   /** Access statistics of keys. */
   public AccessTracker usage() {
-    return worker.context().usage();
+    return worker.context().accessTracker();
   }
 
   public Worker worker() {
@@ -310,7 +311,7 @@ public final class Request implements Arguments {
 
   /** Runs the command on replicas too, although it changes no key. */
   public void runOnReplicas() {
-    worker.effects().tell(this);
+    worker.effects().propagateToReplicas(this);
   }
 
   /** Whether the command's effects are logged. */
@@ -361,7 +362,7 @@ public final class Request implements Arguments {
   }
 
   /** Runs a task after the command: what it sends to the client follows the reply. */
-  public void follow(Runnable task) {
+  public void afterReply(Runnable task) {
     worker.changes().add(new PostCommandTasks.AfterReplyTask(task));
   }
 
@@ -673,14 +674,14 @@ public final class Request implements Arguments {
    * those of all queued commands.
    */
   public void route(Route to) {
-    Transaction t = session.transaction();
-    if (t == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
+    Transaction transaction = session.transaction();
+    if (transaction == null || !command.has(CommandFlags.LOCKS_QUEUED)) {
       boolean unused = command.route(this, (i, keyFlags) -> to.add(this, i));
       return;
     }
     Request queued = worker.beginNested();
     try {
-      for (QueuedCommand next : t.commands()) {
+      for (QueuedCommand next : transaction.commands()) {
         queued.point(next, session);
         queued.route(to);
       }
@@ -701,7 +702,7 @@ public final class Request implements Arguments {
 
   /** Whether this call writes; for EXEC whether any queued command does. */
   public boolean isWrite() {
-    return does(CommandFlags.WRITE);
+    return hasFlag(CommandFlags.WRITE);
   }
 
   /** A copy that outlives the read, for MULTI to queue. */

@@ -27,7 +27,7 @@ public record ServerContext(
     ServerFlags flags,
     Users users,
     Sessions sessions,
-    AccessTracker usage,
+    AccessTracker accessTracker,
     KeyListeners keyListeners,
     Watches watches,
     BlockedClients waiters,

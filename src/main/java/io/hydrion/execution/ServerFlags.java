@@ -12,8 +12,8 @@ import static io.hydrion.config.Directives.NOTIFY_KEYSPACE_EVENTS;
 import static io.hydrion.config.Directives.SLOWLOG_LOG_SLOWER_THAN;
 
 import io.hydrion.config.Directive;
-import io.hydrion.config.KeyspaceEvents;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.store.KeyListener;
@@ -83,7 +83,7 @@ public final class ServerFlags {
   private volatile boolean timesEachCommand;
   private volatile boolean tracksKeys;
   private volatile boolean skipsChecksums;
-  private volatile boolean letsScriptsCallAll;
+  private volatile boolean areScriptChecksDisabled;
 
   public ServerFlags(Settings settings) {
     this.settings = settings;
@@ -91,7 +91,7 @@ public final class ServerFlags {
   }
 
   /** Computes everything now and after each change of a setting. */
-  public void followSettings() {
+  public void listenToSettings() {
     settings.addListener(this::updateObserved, NOTIFY_KEYSPACE_EVENTS);
     settings.addListener(() -> tracksLatency = settings.get(LATENCY_TRACKING), LATENCY_TRACKING);
     settings.addListener(this::updateHolding, MIN_REPLICAS_SYNC, CLUSTER_ACKS);
@@ -284,12 +284,12 @@ public final class ServerFlags {
   }
 
   /** Whether scripts may run commands that are not for them, for tests. */
-  public boolean letsScriptsCallAll() {
-    return letsScriptsCallAll;
+  public boolean areScriptChecksDisabled() {
+    return areScriptChecksDisabled;
   }
 
-  public void setLetsScriptsCallAll(boolean value) {
-    letsScriptsCallAll = value;
+  public void setScriptChecksDisabled(boolean value) {
+    areScriptChecksDisabled = value;
   }
 
   public void setSkipsChecksums(boolean value) {

@@ -59,21 +59,22 @@ public final class Transactions {
    * @return false when there is no memory for it; no reply has been written then
    */
   @SuppressWarnings("NonAtomicVolatileUpdate") // only the session's own thread writes it
-  public boolean add(Session session, Transaction t, Request request) {
-    if (t.hasFailed() || session.watched().isDirty()) {
+  public boolean add(Session session, Transaction transaction, Request request) {
+    if (transaction.hasFailed() || session.watched().isDirty()) {
       return true;
     }
-    if (t.memory() + request.byteCount() > LARGE && !Heap.hasRoomFor(request.byteCount())) {
+    if (transaction.memory() + request.byteCount() > LARGE
+        && !Heap.hasRoomFor(request.byteCount())) {
       return false;
     }
-    t.add(request.queue());
+    transaction.add(request.queue());
     if (request.byteCount()
         > LARGE) { // its query buffer is about to be released, and must not count too
       session.buffers().queryCapacity =
           Math.max(0, session.buffers().queryCapacity - request.byteCount());
     }
     clientMemory.update(session);
-    if (t.memory() > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
+    if (transaction.memory() > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that queued too much in a transaction", session.address());
       session.closeAfterReply();
     }
@@ -113,15 +114,15 @@ public final class Transactions {
   }
 
   /** The shards whose locks EXEC needs. */
-  static long shards(Worker worker, Session session, Transaction t) {
+  static long shards(Worker worker, Session session, Transaction transaction) {
     ServerContext context = worker.context();
     long set = context.watches().shards(session);
-    if (t.hasFailed() || session.watched().isDirty()) {
+    if (transaction.hasFailed() || session.watched().isDirty()) {
       return set;
     }
     Request request = worker.beginNested();
     try {
-      for (QueuedCommand command : t.commands()) {
+      for (QueuedCommand command : transaction.commands()) {
         if (command.command().mayWalk()) {
           return context.keyspace().allShards();
         }
@@ -137,24 +138,24 @@ public final class Transactions {
   /** Runs a client's queued commands, under the locks of {@link #shards}. */
   public void exec(Request request, RespWriter out) {
     Session session = request.session();
-    Transaction t = session.transaction();
-    if (t == null) {
+    Transaction transaction = session.transaction();
+    if (transaction == null) {
       out.error("ERR EXEC without MULTI");
       return;
     }
     request.worker().readClock();
     try {
-      if (t.hasFailed()) {
+      if (transaction.hasFailed()) {
         out.error(Errors.EXEC_ABORT);
       } else if (session.watched().isDirty() || watches.anyExpired(session, request.now())) {
         out.nilArray();
       } else {
         watches.unwatchAll(session);
-        run(request.worker(), session, t, out);
+        run(request.worker(), session, transaction, out);
       }
     } finally {
       discard(session);
-      t.commands().forEach(command -> BufferPool.release(command.bytes()));
+      transaction.commands().forEach(command -> BufferPool.release(command.bytes()));
     }
   }
 
@@ -167,11 +168,11 @@ public final class Transactions {
     };
   }
 
-  private void run(Worker worker, Session session, Transaction t, RespWriter out) {
-    out.array(t.size());
+  private void run(Worker worker, Session session, Transaction transaction, RespWriter out) {
+    out.array(transaction.size());
     Request request = worker.beginNested();
     try {
-      for (QueuedCommand command : t.commands()) {
+      for (QueuedCommand command : transaction.commands()) {
         request.point(command, session);
         Denial denial = Authorization.check(session, request, AclLog.Context.MULTI);
         if (denial == null) {

@@ -48,7 +48,7 @@ public final class Worker implements MessageSender {
   private final List<byte[]> ownMessages = new ArrayList<>();
 
   /** Which of the replies in {@link #out} have to wait for replicas; null: none. */
-  private @Nullable PendingReplies unconfirmed;
+  private @Nullable PendingReplies pendingReplies;
 
   /** The same for the reply in {@link #servingOut}. */
   private @Nullable PendingReplies servedUnconfirmed;
@@ -227,7 +227,7 @@ public final class Worker implements MessageSender {
     }
     depth = 0;
     holdsMessages = false;
-    unconfirmed = null;
+    pendingReplies = null;
   }
 
   /** Ends what {@link #begin} began. */
@@ -294,7 +294,7 @@ public final class Worker implements MessageSender {
   /** The client's latest command, which may still be running; null: none yet. */
   public @Nullable CommandSpec running() {
     CommandSpec command = request.command();
-    return command == NoCommand.COMMAND ? null : command;
+    return command == CommandDefinition.NONE ? null : command;
   }
 
   /** How many bytes of commands the current client has in its buffer. */
@@ -357,19 +357,19 @@ public final class Worker implements MessageSender {
   // ---- replies that wait for replicas
 
   /**
-   * Notes that the latest reply tells of what replicas have to confirm.
+   * Records that the latest reply tells of what replicas have to confirm.
    *
    * @param written where it begins, counted from the writer's first byte
    */
   void holdReply(RespWriter to, long written, long offset, boolean isChange, boolean needsAll) {
     boolean isServed = to == servingOut;
-    PendingReplies held = isServed ? servedUnconfirmed : unconfirmed;
+    PendingReplies held = isServed ? servedUnconfirmed : pendingReplies;
     if (held == null) {
       held = new PendingReplies();
       if (isServed) {
         servedUnconfirmed = held;
       } else {
-        unconfirmed = held;
+        pendingReplies = held;
       }
     }
     held.add((int) (written - to.drained()), to.length(), offset, isChange, needsAll);
@@ -380,9 +380,9 @@ public final class Worker implements MessageSender {
    * forgets it.
    */
   public @Nullable PendingReplies takePendingReplies() {
-    PendingReplies taken = unconfirmed;
+    PendingReplies taken = pendingReplies;
     if (taken != null) {
-      unconfirmed = null;
+      pendingReplies = null;
     }
     return taken;
   }

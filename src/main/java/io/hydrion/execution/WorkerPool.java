@@ -24,7 +24,7 @@ public final class WorkerPool {
     return kept == null ? new Worker(context) : kept;
   }
 
-  public void giveBack(Worker worker) {
+  public void release(Worker worker) {
     if (!idle.offer(worker)) {
       worker.retire();
     }
@@ -36,7 +36,7 @@ public final class WorkerPool {
       Worker worker = idle.poll();
       if (worker != null) {
         worker.forgetValues();
-        giveBack(worker);
+        release(worker);
       }
     }
   }

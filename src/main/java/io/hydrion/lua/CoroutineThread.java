@@ -59,7 +59,7 @@ final class CoroutineThread {
         last = new Message(null, e, null);
       }
       body = null;
-      hand(last);
+      transfer(last);
       awaitTurn();
     }
   }
@@ -120,7 +120,7 @@ final class CoroutineThread {
       assert answer != null;
       if (answer.request == null) {
         if (answer.error != null) {
-          throw sneak(answer.error);
+          throw sneakyThrow(answer.error);
         }
         return answer.value;
       }
@@ -149,7 +149,7 @@ final class CoroutineThread {
   }
 
   private @Nullable Object exchange(Message out) {
-    hand(out);
+    transfer(out);
     awaitTurn();
     if (isAbandoned) {
       throw new Abandoned();
@@ -157,12 +157,12 @@ final class CoroutineThread {
     Message in = message;
     assert in != null;
     if (in.error != null) {
-      throw sneak(in.error);
+      throw sneakyThrow(in.error);
     }
     return in.value;
   }
 
-  private void hand(Message out) {
+  private void transfer(Message out) {
     message = out;
     Thread waiting = resumer;
     isStrandsTurn = false;
@@ -186,7 +186,7 @@ final class CoroutineThread {
   }
 
   @SuppressWarnings("unchecked")
-  private static <T extends Throwable> RuntimeException sneak(Throwable e) throws T {
+  private static <T extends Throwable> RuntimeException sneakyThrow(Throwable e) throws T {
     throw (T) e;
   }
 }

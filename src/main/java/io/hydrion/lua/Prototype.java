@@ -10,7 +10,7 @@ public final class Prototype {
   public Code code;
 
   /** The number of calls and loop iterations so far. */
-  private int heat;
+  private int countInvocations;
 
   public Prototype(Syntax.Function function, Code code) {
     this.function = function;
@@ -18,10 +18,10 @@ public final class Prototype {
   }
 
   /** Counts calls and loop iterations; a function that becomes hot is compiled. */
-  public void heat(int count) {
-    int before = heat;
-    heat = before + count;
-    if (before < HOT && heat >= HOT) {
+  public void countInvocations(int count) {
+    int before = countInvocations;
+    countInvocations = before + count;
+    if (before < HOT && countInvocations >= HOT) {
       code.onHot(this);
     }
   }

@@ -170,7 +170,7 @@ public final class Heap {
     }
   }
 
-  /** Notes that objects which no holder counts, and which may have grown old, are garbage now. */
+  /** Records that objects which no holder counts, and which may have grown old, are garbage now. */
   public static void recordFreed(long bytes) {
     synchronized (LOCK) {
       foreign = Math.max(0, foreign - bytes);

@@ -50,7 +50,7 @@ public final class HeapTrimmer {
     isRequested = true;
   }
 
-  /** Notes that large arrays have been dropped. */
+  /** Records that large arrays have been dropped. */
   static void recordGarbage(long bytes) {
     DROPPED.addAndGet(bytes);
   }

@@ -106,17 +106,17 @@ public final class CommandLog {
     return arguments;
   }
 
-  private static byte[] argument(Arguments q, int i) {
-    if (q.isRedacted(i)) {
+  private static byte[] argument(Arguments arguments, int i) {
+    if (arguments.isRedacted(i)) {
       return Bytes.of("(redacted)");
     }
-    int length = q.length(i);
+    int length = arguments.length(i);
     if (length <= ARGUMENT_BYTES_MAX) {
-      return Bytes.copy(q.bytes(), q.offset(i), length);
+      return Bytes.copy(arguments.bytes(), arguments.offset(i), length);
     }
     byte[] more = Bytes.of("... (" + (length - ARGUMENT_BYTES_MAX) + " more bytes)");
     byte[] cut = new byte[ARGUMENT_BYTES_MAX + more.length];
-    System.arraycopy(q.bytes(), q.offset(i), cut, 0, ARGUMENT_BYTES_MAX);
+    System.arraycopy(arguments.bytes(), arguments.offset(i), cut, 0, ARGUMENT_BYTES_MAX);
     System.arraycopy(more, 0, cut, ARGUMENT_BYTES_MAX, more.length);
     return cut;
   }

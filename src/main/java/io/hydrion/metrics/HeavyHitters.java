@@ -25,7 +25,7 @@ public final class HeavyHitters {
   static final int KEY_BYTES_MAX = 4096;
 
   /** A key and its sum of weights. */
-  public record Heavy(byte[] key, long sum) {}
+  public record Hitter(byte[] key, long sum) {}
 
   private static final class Sum {
     final long floorBefore;
@@ -68,14 +68,14 @@ public final class HeavyHitters {
   }
 
   /** The keys with the largest sums, in descending order. */
-  List<Heavy> top(int most) {
+  List<Hitter> top(int most) {
     return sums.entrySet().stream()
         .sorted(
             Comparator.comparingLong((Map.Entry<ByteBuffer, Sum> e) -> e.getValue().weights)
                 .reversed()
                 .thenComparing(Map.Entry::getKey))
         .limit(most)
-        .map(e -> new Heavy(e.getKey().array(), e.getValue().weights))
+        .map(e -> new Hitter(e.getKey().array(), e.getValue().weights))
         .toList();
   }
 }

@@ -41,8 +41,8 @@ public final class HotKeys {
       long bytes,
       CpuTime cpuTime,
       long sampledBytes,
-      List<HeavyHitters.Heavy> byNanos,
-      List<HeavyHitters.Heavy> byBytes) {}
+      List<HeavyHitters.Hitter> byNanos,
+      List<HeavyHitters.Hitter> byBytes) {}
 
   private static final class Tracking {
     final Options options;
@@ -123,9 +123,9 @@ public final class HotKeys {
     }
   }
 
-  private void end(Tracking t, long millis) {
-    t.endMillis = millis;
-    t.cpuTime = ProcessStats.cpuTime();
+  private void end(Tracking tracking, long millis) {
+    tracking.endMillis = millis;
+    tracking.cpuTime = ProcessStats.cpuTime();
     activate(false);
   }
 
@@ -135,9 +135,9 @@ public final class HotKeys {
   }
 
   /** Charges a command to its keys, in equal parts. */
-  public void ran(CommandSpec command, Arguments q, long elapsedNs, long bytes) {
+  public void ran(CommandSpec command, Arguments arguments, long elapsedNs, long bytes) {
     int[] keys = {0};
-    command.keys(q, (i, flags) -> keys[0]++);
+    command.keys(arguments, (i, flags) -> keys[0]++);
     if (keys[0] == 0) {
       return;
     }
@@ -155,13 +155,15 @@ public final class HotKeys {
       }
       t.sampledBytes += bytes;
       command.keys(
-          q,
+          arguments,
           (i, flags) -> {
             if (t.options.cpu) {
-              t.byNanos.add(q.bytes(), q.offset(i), q.length(i), elapsedNs / keys[0]);
+              t.byNanos.add(
+                  arguments.bytes(), arguments.offset(i), arguments.length(i), elapsedNs / keys[0]);
             }
             if (t.options.net) {
-              t.byBytes.add(q.bytes(), q.offset(i), q.length(i), bytes / keys[0]);
+              t.byBytes.add(
+                  arguments.bytes(), arguments.offset(i), arguments.length(i), bytes / keys[0]);
             }
           });
     }

@@ -67,7 +67,7 @@ public final class InstantaneousMetrics {
     exceededMs = 0;
   }
 
-  public synchronized void noteMemory(long bytes) {
+  public synchronized void recordMemory(long bytes) {
     peakMemory = Math.max(peakMemory, bytes);
   }
 

@@ -27,7 +27,7 @@ public final class LatencyMonitor {
 
   private final Map<String, Events> byEvent = new TreeMap<>();
 
-  /** Notes a spike. */
+  /** Records a spike. */
   public synchronized void add(String event, long seconds, long millis) {
     Events events = byEvent.computeIfAbsent(event, name -> new Events());
     events.max = Math.max(events.max, millis);

@@ -64,14 +64,14 @@ public final class Monitors {
    * MONITOR.
    */
   public void feed(
-      MessageSender messenger, Arguments q, Session by, int database, CommandSpec command) {
+      MessageSender messenger, Arguments arguments, Session by, int database, CommandSpec command) {
     if (!isEmpty() && !command.has(CommandFlags.SKIP_MONITOR) && !command.has(CommandFlags.ADMIN)) {
-      feed(messenger, q, by, database);
+      feed(messenger, arguments, by, database);
     }
   }
 
   /** Shows a command. */
-  public void feed(MessageSender messenger, Arguments q, Session by, int database) {
+  public void feed(MessageSender messenger, Arguments arguments, Session by, int database) {
     long micros = clock.micros();
     StringBuilder line = new StringBuilder("+");
     line.append(micros / 1_000_000).append('.');
@@ -82,16 +82,16 @@ public final class Monitors {
       line.append("unix:");
     }
     line.append(by.address().isEmpty() ? "lua" : by.address()).append(']'); // scripts have none
-    long bytesInAll = byteCount(q);
+    long bytesInAll = byteCount(arguments);
     boolean whole = fits(bytesInAll);
-    int shown = whole ? q.argc() : Math.min(q.argc(), CUT_ARGUMENTS);
+    int shown = whole ? arguments.argc() : Math.min(arguments.argc(), CUT_ARGUMENTS);
     for (int i = 0; i < shown; i++) {
       line.append(' ');
-      if (q.isRedacted(i)) {
+      if (arguments.isRedacted(i)) {
         line.append("\"(redacted)\"");
       } else {
-        int length = whole ? q.length(i) : Math.min(q.length(i), CUT_BYTES);
-        quote(line, q.bytes(), q.offset(i), length);
+        int length = whole ? arguments.length(i) : Math.min(arguments.length(i), CUT_BYTES);
+        quote(line, arguments.bytes(), arguments.offset(i), length);
       }
     }
     if (!whole) {
@@ -103,10 +103,10 @@ public final class Monitors {
     }
   }
 
-  private static long byteCount(Arguments q) {
+  private static long byteCount(Arguments arguments) {
     long sum = 0;
-    for (int i = 0; i < q.argc(); i++) {
-      sum += q.length(i);
+    for (int i = 0; i < arguments.argc(); i++) {
+      sum += arguments.length(i);
     }
     return sum;
   }

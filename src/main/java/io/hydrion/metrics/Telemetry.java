@@ -65,19 +65,25 @@ public final class Telemetry {
   }
 
   /** Records the duration of a command that was timed alone. */
-  public void ran(CommandSpec command, Arguments q, Session by, long nowMillis, long elapsedNs) {
+  public void ran(
+      CommandSpec command, Arguments arguments, Session by, long nowMillis, long elapsedNs) {
     if (!command.has(CommandFlags.SKIP_SLOWLOG)) {
-      log(Kind.SLOW).add(q, by, nowMillis, elapsedNs / 1000);
+      log(Kind.SLOW).add(arguments, by, nowMillis, elapsedNs / 1000);
     }
     took(command.has(CommandFlags.FAST) ? "fast-command" : "command", elapsedNs);
   }
 
   /** Records the lengths of a command's request and reply, in bytes. */
   public void carried(
-      CommandSpec command, Arguments q, Session by, long nowMillis, long request, long reply) {
+      CommandSpec command,
+      Arguments arguments,
+      Session by,
+      long nowMillis,
+      long request,
+      long reply) {
     if (!command.has(CommandFlags.SKIP_SLOWLOG)) {
-      log(Kind.LARGE_REQUEST).add(q, by, nowMillis, request);
-      log(Kind.LARGE_REPLY).add(q, by, nowMillis, reply);
+      log(Kind.LARGE_REQUEST).add(arguments, by, nowMillis, request);
+      log(Kind.LARGE_REPLY).add(arguments, by, nowMillis, reply);
     }
   }
 
@@ -91,8 +97,8 @@ public final class Telemetry {
   }
 
   /** Shows a command to MONITOR clients. */
-  public void show(
-      MessageSender messenger, CommandSpec command, Arguments q, Session by, int database) {
-    monitors.feed(messenger, q, by, database, command);
+  public void feedMonitors(
+      MessageSender messenger, CommandSpec command, Arguments arguments, Session by, int database) {
+    monitors.feed(messenger, arguments, by, database, command);
   }
 }

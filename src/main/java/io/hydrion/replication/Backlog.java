@@ -180,7 +180,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** Starts a block, and checks the limits: doing so for every record would slow writers down. */
   @GuardedBy("this")
   private byte[] addBlock() {
-    giveUpSlow();
+    dropSlowReaders();
     trim();
     byte[] block = free.isEmpty() ? new byte[BLOCK] : free.pop();
     blocks.put(end / BLOCK, block);
@@ -217,11 +217,11 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** Drops the positions that lag beyond the limit. */
   @GuardedBy("this")
-  private void giveUpSlow() {
+  private void dropSlowReaders() {
     long allowed = diskLimit > 0 ? diskLimit : limit;
     boolean hasRoom = hasRoom();
     int before = positions.size();
-    giveUp(end - Math.max(size, hasRoom ? allowed : 0));
+    dropReader(end - Math.max(size, hasRoom ? allowed : 0));
     if (positions.size() < before) {
       LOG.warn(
           "A replica needs a full sync: {}.",
@@ -233,7 +233,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   /** Drops the positions before an offset. */
   @GuardedBy("this")
-  private void giveUp(long least) {
+  private void dropReader(long least) {
     positions.removeIf(
         position -> {
           position.isLost |= position.offset < least;
@@ -286,7 +286,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     position.offset = Math.max(position.offset, offset);
   }
 
-  /** Notes how much of the stream has arrived at the reader of a position. */
+  /** Records how much of the stream has arrived at the reader of a position. */
   synchronized void acknowledge(Position position, long offset) {
     position.acknowledged = offset;
     trim();
@@ -380,7 +380,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @Override
   public synchronized void close() {
     isClosed = true;
-    giveUp(Long.MAX_VALUE);
+    dropReader(Long.MAX_VALUE);
     notifyAll();
   }
 
@@ -404,9 +404,9 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private void loseDisk() {
     isWorking = false;
-    giveUp(onDisk * BLOCK);
+    dropReader(onDisk * BLOCK);
     first = Math.max(first, onDisk * BLOCK);
-    giveUpSlow(); // the lag limit is lower without the disk
+    dropSlowReaders(); // the lag limit is lower without the disk
     trim();
   }
 

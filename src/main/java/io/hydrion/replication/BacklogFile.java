@@ -56,7 +56,7 @@ record BacklogFile(Disk disk, Path path) {
    * @return null if there is no file, or it does not match
    * @throws IOException when it is damaged
    */
-  @Nullable Backlog read(RdbFileWriter.Replication place, Supplier<Backlog> empty)
+  @Nullable Backlog read(RdbFileWriter.Replication replicationOffset, Supplier<Backlog> empty)
       throws IOException {
     if (!disk.exists(path)) {
       return null;
@@ -70,9 +70,9 @@ record BacklogFile(Disk disk, Path path) {
       }
       long first = Long.parseLong(words[4]);
       long length = in.size() - HEAD - SUM;
-      if (!words[3].equals(place.id())
-          || place.offset() < first
-          || place.offset() > first + length) {
+      if (!words[3].equals(replicationOffset.id())
+          || replicationOffset.offset() < first
+          || replicationOffset.offset() > first + length) {
         return null;
       }
       CRC32C crc = new CRC32C();
@@ -84,7 +84,7 @@ record BacklogFile(Disk disk, Path path) {
         int n = (int) Math.min(piece.length, first + length - at);
         fill(in, piece, n);
         crc.update(piece, 0, n);
-        int wanted = Math.clamp(place.offset() - at, 0, n);
+        int wanted = Math.clamp(replicationOffset.offset() - at, 0, n);
         if (wanted > 0) {
           filled.take(piece, 0, wanted, at + wanted);
         }

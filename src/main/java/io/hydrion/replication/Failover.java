@@ -117,7 +117,7 @@ public final class Failover {
         return;
       }
       LOG.info("Failover target is {}:{}", next.address(), next.port());
-      replication.handOver(next.address(), next.port());
+      replication.failOverTo(next.address(), next.port());
     } catch (RuntimeException | Error e) {
       LOG.error("Failover has failed", e);
       boolean unused = abort();

@@ -158,9 +158,9 @@ public final class PrimaryLink implements Runnable {
   /** Ends the connection for good, and waits until no more of it will be applied. */
   void close() {
     isClosed = true;
-    ReplicationApplier follower = applying;
-    if (follower != null) {
-      follower.stop();
+    ReplicationApplier applier = applying;
+    if (applier != null) {
+      applier.stop();
     }
     disconnect();
     LockSupport.unpark(thread); // an interrupt would close the files that it writes
@@ -218,7 +218,7 @@ public final class PrimaryLink implements Runnable {
 
   private void enter(State next) {
     state = next;
-    replication.updateConditions();
+    replication.updateServerFlags();
   }
 
   private int timeoutMillis() {
@@ -234,21 +234,21 @@ public final class PrimaryLink implements Runnable {
       ReplicationHandshake handshake =
           new ReplicationHandshake(new RespClient(opened), replication);
       Session primary = begin(opened);
-      ReplicationApplier follower = replication.newFollower(primary);
+      ReplicationApplier applier = replication.newApplier(primary);
       replication.sessions().add(primary);
-      applying = follower;
+      applying = applier;
       try {
         if (isClosed) {
           return;
         }
         if (replication.history().isOwn()) { // the offset must not move once the primary has it
-          follower.runAlone(replication.history()::follow);
+          applier.runAlone(replication.history()::follow);
         }
-        follow(introduce(handshake), handshake, follower, primary, opened);
+        follow(introduce(handshake), handshake, applier, primary, opened);
       } finally {
         replication.sessions().remove(primary);
-        follower.close();
-        if (follower.hasDiverged()) {
+        applier.close();
+        if (applier.hasDiverged()) {
           replication.requireFullSync();
         }
       }
@@ -264,7 +264,7 @@ public final class PrimaryLink implements Runnable {
     boolean worked = false;
     try {
       ReplicationHandshake.Answer answer = handshake.begin(true);
-      worked = true; // also with a full copy, which follows when FORCE has left changes behind
+      worked = true; // also with a full sync, which follows when FORCE has left changes behind
       return answer;
     } finally {
       handsOver = false;
@@ -295,7 +295,7 @@ public final class PrimaryLink implements Runnable {
   private void follow(
       ReplicationHandshake.Answer answer,
       ReplicationHandshake handshake,
-      ReplicationApplier follower,
+      ReplicationApplier applier,
       Session primary,
       Network.Link opened)
       throws IOException {
@@ -308,34 +308,38 @@ public final class PrimaryLink implements Runnable {
       LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
       try {
         DatasetLoader.Copy copy =
-            replication.loading().loadInBackground(transfer.input(), copyBytes, this::receiveNote);
+            replication
+                .loading()
+                .loadInBackground(transfer.input(), copyBytes, this::receiveAuxField);
         stream = transfer.end(copy.rest());
-        replication.replaceKeys(follower, copy, answer);
+        replication.replaceKeys(applier, copy, answer);
         primary.selectDatabase(copy.database());
         retryMillis = RETRY_MILLIS_MIN;
       } catch (IOException e) {
         if (e.getCause() instanceof StoreFullException) {
-          replication.makeRoomForCopy(follower);
+          replication.makeRoomForCopy(applier);
         }
         throw e;
       } finally {
         replication.context().keyspace().dropLoaded(); // or what has been replaced
-        replication.companion().drop();
+        replication.replicatedState().drop();
       }
     } else {
       replication.resume(answer.id());
       LOG.info("Successful partial resynchronization with master.");
     }
-    receive(stream, follower, handshake, opened);
+    receive(stream, applier, handshake, opened);
   }
 
-  private void receiveNote(RdbString name, RdbString value) {
-    replication.companion().receive(name.text(), value.bytes(), value.offset(), value.length());
+  private void receiveAuxField(RdbString name, RdbString value) {
+    replication
+        .replicatedState()
+        .receive(name.text(), value.bytes(), value.offset(), value.length());
   }
 
   /** Applies changes until the connection ends. */
   private void receive(
-      Disk.Input stream, ReplicationApplier follower, ReplicationHandshake to, Network.Link opened)
+      Disk.Input stream, ReplicationApplier applier, ReplicationHandshake to, Network.Link opened)
       throws IOException {
     lastContactMillis = clock.millis();
     enter(State.CONNECTED);
@@ -361,7 +365,7 @@ public final class PrimaryLink implements Runnable {
       if (n > 0) {
         awaitUnpaused(to);
         lastContactMillis = clock.millis();
-        follower.receive(piece, 0, n);
+        applier.receive(piece, 0, n);
         recordPosition();
         unacknowledgedBytes += n;
       } else if (now - lastContactMillis > timeoutMillis()) {

@@ -161,7 +161,7 @@ public final class Replica {
     return lastContactMillis;
   }
 
-  /** Notes that it has used SYNC, whose clients do not acknowledge anything. */
+  /** Records that it has used SYNC, whose clients do not acknowledge anything. */
   void expectNoAcknowledgements() {
     acknowledges = false;
   }
@@ -204,7 +204,7 @@ public final class Replica {
     position = from;
   }
 
-  /** Skips ahead to the stream offset of the full copy. */
+  /** Skips ahead to the stream offset of the full sync. */
   void skip(long offset) {
     Backlog from = backlog;
     Position at = position;

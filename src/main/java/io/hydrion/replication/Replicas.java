@@ -10,8 +10,8 @@ import static io.hydrion.config.Directives.REPL_LOG_RETENTION;
 import static io.hydrion.config.Directives.REPL_PING_REPLICA_PERIOD;
 import static io.hydrion.config.Directives.REPL_TIMEOUT;
 
-import io.hydrion.config.OutputBufferLimits.Limit;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.OutputBufferLimits.Limit;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
@@ -75,7 +75,7 @@ public final class Replicas {
   /** The deadline for replicas during shutdown, in ms since the epoch. */
   private volatile long endMillis;
 
-  private volatile ReplicatedState companion = ReplicatedState.NONE;
+  private volatile ReplicatedState replicatedState = ReplicatedState.NONE;
   private volatile long pingedMillis;
 
   /** How much of the stream replicas have been asked to confirm. */
@@ -99,11 +99,11 @@ public final class Replicas {
     journal = context.journal();
     neededMillis = now();
     pingedMillis = neededMillis;
-    settings.addListener(this::countGood, MIN_REPLICAS_TO_WRITE, MIN_REPLICAS_MAX_LAG);
+    settings.addListener(this::countGoodReplicas, MIN_REPLICAS_TO_WRITE, MIN_REPLICAS_MAX_LAG);
   }
 
   void setReplicatedState(ReplicatedState value) {
-    companion = value;
+    replicatedState = value;
   }
 
   /** Whether the stream should include events; false if there are only non-Hydrion replicas. */
@@ -154,7 +154,7 @@ public final class Replicas {
   }
 
   /** Called when a replica resumes or gets a full sync. */
-  private void forgetAway(Replica back) {
+  private void expireDisconnected(Replica back) {
     Replica before = away.remove(name(back));
     if (before != null) {
       before.free();
@@ -162,7 +162,7 @@ public final class Replicas {
   }
 
   /** Stops keeping the stream for replicas that have been away for longer than repl-backlog-ttl. */
-  private void forgetAway(List<Replica> connected, long now) {
+  private void expireDisconnected(List<Replica> connected, long now) {
     long millisMax = settings.get(REPL_BACKLOG_TTL) * 1000;
     away.forEach(
         (name, replica) -> {
@@ -257,7 +257,7 @@ public final class Replicas {
    */
   public void copyTo(Replica replica, boolean tellsPlace) {
     Session session = replica.session();
-    Copied copied = new Copied(replica, tellsPlace);
+    SyncResult copied = new SyncResult(replica, tellsPlace);
     session.setPeer(Session.Peer.REPLICA);
     replica.enter(Replica.State.WAITING);
     if (!tellsPlace) {
@@ -281,12 +281,12 @@ public final class Replicas {
   }
 
   /** A replica that gets a copy of all keys. */
-  private final class Copied implements SnapshotService.Taker {
+  private final class SyncResult implements SnapshotService.Taker {
     private final Replica replica;
     private final boolean tellsPlace;
     private final boolean findsEnd;
 
-    Copied(Replica replica, boolean tellsPlace) {
+    SyncResult(Replica replica, boolean tellsPlace) {
       findsEnd = replica.findsEnd() && settings.get(REPL_DISKLESS_SYNC);
       this.replica = replica;
       this.tellsPlace = tellsPlace;
@@ -309,7 +309,7 @@ public final class Replicas {
 
     @Override
     public void writeRest(RdbFileWriter to) throws IOException {
-      companion.write(to::note);
+      replicatedState.write(to::writeAuxField);
     }
 
     @Override
@@ -356,7 +356,7 @@ public final class Replicas {
       return false;
     }
     replica.setSource(backlog, position);
-    forgetAway(replica);
+    expireDisconnected(replica);
     return true;
   }
 
@@ -367,7 +367,7 @@ public final class Replicas {
     Position position = backlog.open(journal.takenOffset());
     assert position != null;
     replica.setSource(backlog, position);
-    forgetAway(replica);
+    expireDisconnected(replica);
   }
 
   private void begin(Replica replica, boolean isReady) {
@@ -375,7 +375,7 @@ public final class Replicas {
     update();
     replica.wake(); // for data added before the replica was registered
     if (replica.knowsEvents()) {
-      companion.notifyEnd();
+      replicatedState.notifyEnd();
     }
   }
 
@@ -392,7 +392,7 @@ public final class Replicas {
       if (replica.acknowledge(offset, synced, now())) {
         LOG.info("Synchronization with replica {} succeeded", session.address());
       }
-      countGood();
+      countGoodReplicas();
       serveWaiting();
       onAcknowledged.run();
     }
@@ -440,7 +440,7 @@ public final class Replicas {
         .execute( // once it is blocked
             () -> {
               waiting.put(client, isReached);
-              journal.tell(GETACK);
+              journal.propagateToReplicas(GETACK);
               serveWaiting();
             });
   }
@@ -472,7 +472,7 @@ public final class Replicas {
     long until = now() + millisMax;
     endMillis = until;
     isEnding = true;
-    journal.tell(GETACK);
+    journal.propagateToReplicas(GETACK);
     long offset = journal.offset();
     while (isEnding && now() < until && count(offset, Replica::acknowledged) < online.length) {
       LockSupport.parkNanos(WAIT_NANOS);
@@ -514,7 +514,7 @@ public final class Replicas {
 
   /** Requests an acknowledgement from all replicas. */
   public void askAll() {
-    journal.tell(GETACK);
+    journal.propagateToReplicas(GETACK);
   }
 
   /**
@@ -523,7 +523,7 @@ public final class Replicas {
   public void askFor(long offset) {
     if (askedOffset < offset || history.offset() < askedOffset) { // another stream
       askedOffset = journal.changedOffset();
-      journal.tell(GETACK);
+      journal.propagateToReplicas(GETACK);
     }
   }
 
@@ -556,15 +556,15 @@ public final class Replicas {
       if (now - pingedMillis >= settings.get(REPL_PING_REPLICA_PERIOD) * 1000) {
         pingedMillis = now;
         if (mayPing && !isEnding) {
-          journal.tell(PING);
+          journal.propagateToReplicas(PING);
         }
       }
     } else if (settings.get(REPL_BACKLOG_TTL) > 0
         && now - neededMillis > settings.get(REPL_BACKLOG_TTL) * 1000) {
       history.expire();
     }
-    forgetAway(all, now);
-    countGood();
+    expireDisconnected(all, now);
+    countGoodReplicas();
     serveWaiting();
   }
 
@@ -598,11 +598,11 @@ public final class Replicas {
 
   private synchronized void update() {
     online = bySession.values().stream().filter(Replica::isOnline).toArray(Replica[]::new);
-    countGood();
+    countGoodReplicas();
   }
 
   /** Refuses writes while there are fewer replicas than min-replicas-to-write demands. */
-  void countGood() {
+  void countGoodReplicas() {
     long wanted = settings.get(MIN_REPLICAS_TO_WRITE);
     boolean isWanted = wanted > 0 && settings.get(MIN_REPLICAS_MAX_LAG) > 0 && history.isOwn();
     context.flags().restrict(ServerFlags.LACKS_REPLICAS, isWanted && good() < wanted);

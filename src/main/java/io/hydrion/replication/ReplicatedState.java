@@ -4,12 +4,12 @@ import java.io.IOException;
 
 /**
  * Replicated state other than keys, namely the events. Its changes travel in the same replication
- * stream. Thread-safe; a full copy is received by one thread.
+ * stream. Thread-safe; a full sync is received by one thread.
  */
 public interface ReplicatedState {
-  /** Accepts named notes to include in a full copy alongside the keys. */
+  /** Accepts auxiliary fields to include in a full sync alongside the keys. */
   @FunctionalInterface
-  interface Notes {
+  interface AuxFields {
     void add(String name, byte[] value) throws IOException;
   }
 
@@ -17,7 +17,7 @@ public interface ReplicatedState {
   ReplicatedState NONE =
       new ReplicatedState() {
         @Override
-        public void write(Notes copy) {}
+        public void write(AuxFields copy) {}
 
         @Override
         public void notifyEnd() {}
@@ -33,24 +33,28 @@ public interface ReplicatedState {
       };
 
   /**
-   * Writes notes into a replica's full copy, covering at least the state at the time of the call.
+   * Writes auxiliary fields into a replica's full sync, covering at least the state at the time of
+   * the call.
    */
-  void write(Notes copy) throws IOException;
+  void write(AuxFields copy) throws IOException;
 
   /**
-   * Announces the end position, so that a replica with missing data requests a full copy. Does not
+   * Announces the end position, so that a replica with missing data requests a full sync. Does not
    * block.
    */
   void notifyEnd();
 
   /**
-   * Accepts a note from an incoming full copy, if {@link #write} produced it.
+   * Accepts an auxiliary field from an incoming full sync, if {@link #write} produced it.
    *
    * @throws java.io.UncheckedIOException when it can't be stored
    */
   void receive(String name, byte[] a, int off, int len);
 
-  /** Replaces the current state with the received one; does nothing if the copy has no notes. */
+  /**
+   * Replaces the current state with the received one; does nothing if the copy has no auxiliary
+   * fields.
+   */
   void replace() throws IOException;
 
   /** Discards the received state. */

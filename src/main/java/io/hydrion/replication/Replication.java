@@ -53,8 +53,8 @@ public final class Replication implements AutoCloseable {
   /** Keeps the thread of an old link from overwriting the conditions of a new role. */
   private final Object conditionsLock = new Object();
 
-  private volatile ReplicatedState companion = ReplicatedState.NONE;
-  private final ReplicaAckTracker confirmations;
+  private volatile ReplicatedState replicatedState = ReplicatedState.NONE;
+  private final ReplicaAckTracker ackTracker;
   private volatile @Nullable PrimaryLink link;
   private volatile Consumer<Boolean> onRole = isReplica -> {};
   private volatile @Nullable String primaryNode;
@@ -93,25 +93,25 @@ public final class Replication implements AutoCloseable {
             this::wakeReplicas,
             () -> new BacklogSpill(disk, () -> settings.resolve("temp-backlog-" + newId.get())));
     replicas = new Replicas(context, executor, snapshots, history);
-    confirmations = new ReplicaAckTracker(settings, context.clock(), timers, replicas);
-    replicas.onAcknowledged(confirmations::check);
-    snapshots.setPlace(this::place);
+    ackTracker = new ReplicaAckTracker(settings, context.clock(), timers, replicas);
+    replicas.onAcknowledged(ackTracker::check);
+    snapshots.setReplicationOffset(this::place);
     durability.onEnd(() -> history.save(backlogFile()));
     failover = new Failover(this, replicas, pause, context.clock());
     timers.every(CHECK_MILLIS, this::check);
-    settings.addListener(this::updateConditions, REPLICA_READ_ONLY, REPLICA_SERVE_STALE_DATA);
+    settings.addListener(this::updateServerFlags, REPLICA_READ_ONLY, REPLICA_SERVE_STALE_DATA);
   }
 
   // ---- the parts
 
   /** Sets what is replicated besides the keys. */
   public void setReplicatedState(ReplicatedState value) {
-    companion = value;
+    replicatedState = value;
     replicas.setReplicatedState(value);
   }
 
-  ReplicatedState companion() {
-    return companion;
+  ReplicatedState replicatedState() {
+    return replicatedState;
   }
 
   ServerContext context() {
@@ -134,7 +134,7 @@ public final class Replication implements AutoCloseable {
     return durability;
   }
 
-  ReplicationApplier newFollower(Session session) {
+  ReplicationApplier newApplier(Session session) {
     return new ReplicationApplier(context, executor, transactions, session, true);
   }
 
@@ -149,8 +149,8 @@ public final class Replication implements AutoCloseable {
   }
 
   /** The replies that wait for replicas. */
-  public ReplicaAckTracker confirmations() {
-    return confirmations;
+  public ReplicaAckTracker ackTracker() {
+    return ackTracker;
   }
 
   /** The handover of this server's role to a replica. */
@@ -202,10 +202,10 @@ public final class Replication implements AutoCloseable {
 
   /** Continues the stream of the files that have been loaded, before any key changes. */
   public void restore() {
-    updateConditions();
-    RdbFileWriter.Replication place = loading.place();
-    if (!place.id().isEmpty()) {
-      history.restore(place, settings.get(REPLICAOF).isEmpty(), backlogFile());
+    updateServerFlags();
+    RdbFileWriter.Replication replicationOffset = loading.replicationOffset();
+    if (!replicationOffset.id().isEmpty()) {
+      history.restore(replicationOffset, settings.get(REPLICAOF).isEmpty(), backlogFile());
     }
   }
 
@@ -218,7 +218,7 @@ public final class Replication implements AutoCloseable {
     String primary = settings.get(REPLICAOF);
     int space = primary.indexOf(' ');
     if (space > 0) {
-      follow(primary.substring(0, space), Integer.parseInt(primary.substring(space + 1)));
+      replicaOf(primary.substring(0, space), Integer.parseInt(primary.substring(space + 1)));
     }
   }
 
@@ -227,14 +227,14 @@ public final class Replication implements AutoCloseable {
    *
    * @return false if it already replicates that server
    */
-  public boolean follow(String host, int port) {
-    return follow(host, port, false);
+  public boolean replicaOf(String host, int port) {
+    return replicaOf(host, port, false);
   }
 
   /** Becomes a replica of a cluster node, and of no other server that appears at its address. */
-  public synchronized void followNode(String id, String host, int port) {
+  public synchronized void replicaOfNode(String id, String host, int port) {
     primaryNode = id;
-    boolean unused = follow(host, port);
+    boolean unused = replicaOf(host, port);
   }
 
   /** The id that the primary must have; null outside clusters. */
@@ -243,11 +243,11 @@ public final class Replication implements AutoCloseable {
   }
 
   /** Becomes the replica of a replica, which is told to take over. */
-  void handOver(String host, int port) {
-    boolean unused = follow(host, port, true);
+  void failOverTo(String host, int port) {
+    boolean unused = replicaOf(host, port, true);
   }
 
-  private synchronized boolean follow(String host, int port, boolean handsOver) {
+  private synchronized boolean replicaOf(String host, int port, boolean handsOver) {
     PrimaryLink old = link;
     if (isClosed || (old != null && old.host().equalsIgnoreCase(host) && old.port() == port)) {
       return false;
@@ -259,9 +259,9 @@ public final class Replication implements AutoCloseable {
     PrimaryLink next = new PrimaryLink(this, host, port, database, handsOver);
     link = next;
     settings.update(REPLICAOF, host + " " + port);
-    updateConditions();
+    updateServerFlags();
     sessions.all().forEach(session -> executor.blocking().refuse(session, UNBLOCKED));
-    confirmations.refuseAll();
+    ackTracker.refuseAll();
     next.start();
     LOG.info("REPLICAOF {}:{} enabled", host, port);
     return true;
@@ -281,9 +281,9 @@ public final class Replication implements AutoCloseable {
     replicas.disconnect(); // they can resume, but must learn the new id
     history.lead();
     link = null;
-    replicas.countGood();
+    replicas.countGoodReplicas();
     settings.update(REPLICAOF, "no one");
-    updateConditions();
+    updateServerFlags();
     LOG.info("MASTER MODE enabled");
   }
 
@@ -297,7 +297,7 @@ public final class Replication implements AutoCloseable {
   }
 
   /** Applies what the role and the settings demand of every command. */
-  void updateConditions() {
+  void updateServerFlags() {
     synchronized (conditionsLock) {
       PrimaryLink current = link;
       ServerFlags flags = context.flags();
@@ -355,7 +355,7 @@ public final class Replication implements AutoCloseable {
    * Called when the primary's keys did not fit beside this replica's. A cache that may evict any
    * key drops its outdated ones for the next attempt; other data is never given up unasked.
    */
-  void makeRoomForCopy(ReplicationApplier follower) throws IOException {
+  void makeRoomForCopy(ReplicationApplier applier) throws IOException {
     if (context.keyspace().isEmpty()) {
       return;
     }
@@ -369,18 +369,18 @@ public final class Replication implements AutoCloseable {
     LOG.warn("There is no room for the primary's keys beside this replica's, which are evicted.");
     context.keyspace().dropLoaded();
     replicas.disconnect();
-    durability.replaceKeys(() -> follower.replaceKeys(history::forget));
+    durability.replaceKeys(() -> applier.replaceKeys(history::forget));
   }
 
   /** Replaces all keys by the primary's, and continues its stream from there. */
   void replaceKeys(
-      ReplicationApplier follower, DatasetLoader.Copy copy, ReplicationHandshake.Answer from)
+      ReplicationApplier applier, DatasetLoader.Copy copy, ReplicationHandshake.Answer from)
       throws IOException {
     replicas.disconnect(); // theirs have to be replaced, too
-    companion.replace(); // first, so that the next attempt starts over if it fails
+    replicatedState.replace(); // first, so that the next attempt starts over if it fails
     durability.replaceKeys(
         () ->
-            follower.replaceKeys(
+            applier.replaceKeys(
                 () -> {
                   copy.replaceFunctions();
                   history.adopt(from.id(), from.offset(), copy.database());

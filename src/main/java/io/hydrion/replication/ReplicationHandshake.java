@@ -41,7 +41,7 @@ final class ReplicationHandshake {
    *
    * @param isFull true for a full sync, false if only the missing changes follow
    * @param id its replication id
-   * @param offset the stream offset of the full copy
+   * @param offset the stream offset of the full sync
    */
   record Answer(boolean isFull, String id, long offset) {}
 

@@ -194,15 +194,20 @@ public final class ReplicationHistory {
    *
    * @param isPrimary whether this server's own changes follow
    */
-  synchronized void restore(RdbFileWriter.Replication place, boolean isPrimary, BacklogFile file) {
+  synchronized void restore(
+      RdbFileWriter.Replication replicationOffset, boolean isPrimary, BacklogFile file) {
     Backlog saved = null;
     try {
-      saved = file.read(place, this::newBacklog);
+      saved = file.read(replicationOffset, this::newBacklog);
     } catch (IOException e) {
       LOG.warn("Cannot read {}: {}", file.path(), e.toString());
     }
-    int database = Math.max(0, place.database());
-    adopt(place.id(), place.offset(), database, saved == null ? newBacklog() : saved);
+    int database = Math.max(0, replicationOffset.database());
+    adopt(
+        replicationOffset.id(),
+        replicationOffset.offset(),
+        database,
+        saved == null ? newBacklog() : saved);
     if (isPrimary) {
       lead();
     }

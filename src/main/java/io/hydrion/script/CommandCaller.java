@@ -61,7 +61,7 @@ final class CommandCaller {
     Worker w = current.caller.worker();
     worker = w;
     request = w.beginNested();
-    session.actFor(current.session);
+    session.impersonate(current.session);
     session.selectDatabase(current.session.database());
     session.setNoTouch(current.session.isNoTouch());
     session.cluster().setReadsFromReplicas(current.session.cluster().readsFromReplicas());
@@ -162,7 +162,7 @@ final class CommandCaller {
       return "ERR Unknown Redis command called from script";
     } else if (!command.accepts(argc)) {
       return "ERR Wrong number of args calling Redis command from script";
-    } else if (command.has(CommandFlags.NOSCRIPT) && !context.flags().letsScriptsCallAll()) {
+    } else if (command.has(CommandFlags.NOSCRIPT) && !context.flags().areScriptChecksDisabled()) {
       return "ERR This Redis command is not allowed from script";
     }
     ServerFlags flags = context.flags();

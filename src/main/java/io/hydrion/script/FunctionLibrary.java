@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record FunctionLibrary(
     String name, byte[] code, Map<String, Function> functions, long memory) {
-
   /** A function that FCALL runs. */
   public record Function(
       String name, LuaFunction callback, @Nullable String description, Set<ScriptFlag> flags) {}

@@ -221,14 +221,15 @@ public final class Functions {
    *
    * @param base the flags of the command
    */
-  public int flags(Arguments q, int base) {
-    Function function = find(q);
+  public int flags(Arguments arguments, int base) {
+    Function function = find(arguments);
     // A missing function may have been loaded by the time the call runs.
     return Scripts.flags(base | CommandFlags.LONG, function == null ? null : function.flags());
   }
 
-  private @Nullable Function find(Arguments q) {
-    return state.function(Bytes.string(q.bytes(), q.offset(1), q.length(1)));
+  private @Nullable Function find(Arguments arguments) {
+    return state.function(
+        Bytes.string(arguments.bytes(), arguments.offset(1), arguments.length(1)));
   }
 
   /**
@@ -237,7 +238,7 @@ public final class Functions {
    * @param isReadOnly whether writes are forbidden
    */
   public void call(Request request, RespWriter out, boolean isReadOnly) {
-    scripts.show(request);
+    scripts.feedMonitors(request);
     Function function = find(request);
     LuaHost host = state.host;
     if (function == null || host == null) {

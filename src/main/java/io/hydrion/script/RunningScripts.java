@@ -54,7 +54,7 @@ final class RunningScripts {
     if (isClosed) {
       run.kill(KILLED);
     }
-    lookLater();
+    scheduleWatchdog();
   }
 
   void end(ScriptRun run) {
@@ -67,19 +67,19 @@ final class RunningScripts {
     }
   }
 
-  private void lookLater() {
+  private void scheduleWatchdog() {
     if (!isWatched.get() && isWatched.compareAndSet(false, true)) {
-      Future<?> unused = timers.after(LOOK_MS, this::look);
+      Future<?> unused = timers.after(LOOK_MS, this::runWatchdog);
     }
   }
 
-  private void look() {
+  private void runWatchdog() {
     isWatched.set(false); // first, so that a script that begins meanwhile is not missed
     findSlow();
     stopIfHeapIsExhausted();
     // A slow script may have ended before it was marked as slow; the next check detects that.
     if (!running.isEmpty() || slow != null) {
-      lookLater();
+      scheduleWatchdog();
     }
   }
 

@@ -57,7 +57,7 @@ final class ScriptAnalysis {
     return new ScriptTraits(keepsToKeys, isBrief && current.steps() <= FunctionCost.STEPS_MAX);
   }
 
-  private void giveUp() {
+  private void abandon() {
     keepsToKeys = false;
     isBrief = false;
   }
@@ -66,7 +66,7 @@ final class ScriptAnalysis {
 
   private void read(Block block) {
     if (++depth > DEPTH_MAX) {
-      giveUp();
+      abandon();
     }
     for (Statement statement : block.statements()) {
       if (!keepsToKeys && !isBrief) {
@@ -114,7 +114,7 @@ final class ScriptAnalysis {
         AbstractValue step = s.step() == null ? new Literal(1.0) : value(s.step());
         List.of(start, limit, step).forEach(this::release);
         bind(s.variable(), Kind.PLAIN);
-        readLoop(turns(start, limit, step), s.body());
+        readLoop(iterations(start, limit, step), s.body());
       }
       case Syntax.GenericFor s -> genericFor(s);
       case Syntax.Return s -> release(s.values());
@@ -156,7 +156,7 @@ final class ScriptAnalysis {
         release(i.key());
         write(i.object());
       }
-      default -> giveUp(); // a global
+      default -> abandon(); // a global
     }
   }
 
@@ -182,7 +182,7 @@ final class ScriptAnalysis {
     current.endLoop(outer);
   }
 
-  private static long turns(AbstractValue start, AbstractValue limit, AbstractValue step) {
+  private static long iterations(AbstractValue start, AbstractValue limit, AbstractValue step) {
     double by = bound(step);
     double from = bound(start);
     double to = bound(limit);
@@ -262,11 +262,11 @@ final class ScriptAnalysis {
     switch (value) {
       case Kind k -> {
         if (k == Kind.KEYS || k == Kind.COMMAND_CALL) {
-          giveUp();
+          abandon();
         }
         isBrief &= k != Kind.ARGV;
       }
-      case AbstractValue.Library l -> giveUp();
+      case AbstractValue.Library l -> abandon();
       case AbstractValue.LibraryFunction f -> isBrief = false;
       case AbstractValue.Defined d -> isBrief = false;
       case Literal l -> {}
@@ -288,7 +288,7 @@ final class ScriptAnalysis {
   /** Reads an expression. */
   private AbstractValue value(Expression e) {
     if (depth >= DEPTH_MAX) {
-      giveUp();
+      abandon();
     }
     if (!keepsToKeys && !isBrief) {
       return Kind.ANY;
@@ -388,12 +388,12 @@ final class ScriptAnalysis {
   }
 
   private AbstractValue global(String name) {
-    return orGiveUp(LibraryFacts.global(name));
+    return orAbandon(LibraryFacts.global(name));
   }
 
-  private AbstractValue orGiveUp(@Nullable AbstractValue value) {
+  private AbstractValue orAbandon(@Nullable AbstractValue value) {
     if (value == null) {
-      giveUp();
+      abandon();
       return Kind.ANY;
     }
     return value;
@@ -404,7 +404,7 @@ final class ScriptAnalysis {
         && key instanceof Literal l
         && l.value() instanceof LuaString name
         && name.length() <= DeclaredKeys.NAME_MAX) {
-      return orGiveUp(LibraryFacts.member(library.name(), name.toString()));
+      return orAbandon(LibraryFacts.member(library.name(), name.toString()));
     }
     release(key);
     if (object == Kind.KEYS) {

@@ -81,10 +81,10 @@ public final class Scripts {
    * @param isSha whether the script is named by its SHA-1, not its text
    * @param base the flags of the command
    */
-  public int flags(Arguments q, boolean isSha, int base) {
+  public int flags(Arguments arguments, boolean isSha, int base) {
     Script script;
     try {
-      script = find(q, isSha);
+      script = find(arguments, isSha);
     } catch (InvalidScriptException e) {
       return base & ~CommandFlags.UNDECLARED_KEYS; // reported when the command runs
     }
@@ -110,12 +110,13 @@ public final class Scripts {
   }
 
   /** The script that a call names by its text or its SHA-1; null if the SHA-1 is unknown. */
-  private @Nullable Script find(Arguments q, boolean isSha) throws InvalidScriptException {
+  private @Nullable Script find(Arguments arguments, boolean isSha) throws InvalidScriptException {
     if (!isSha) {
-      return cache.get(Bytes.copy(q.bytes(), q.offset(1), q.length(1)), false);
+      return cache.get(
+          Bytes.copy(arguments.bytes(), arguments.offset(1), arguments.length(1)), false);
     }
-    return q.length(1) == SHA_LENGTH
-        ? cache.find(Bytes.string(q.bytes(), q.offset(1), SHA_LENGTH))
+    return arguments.length(1) == SHA_LENGTH
+        ? cache.find(Bytes.string(arguments.bytes(), arguments.offset(1), SHA_LENGTH))
         : null;
   }
 
@@ -126,7 +127,7 @@ public final class Scripts {
    * @param isReadOnly whether writes are forbidden
    */
   public void eval(Request request, RespWriter out, boolean isSha, boolean isReadOnly) {
-    show(request);
+    feedMonitors(request);
     Script script;
     try {
       script = find(request, isSha);
@@ -166,7 +167,7 @@ public final class Scripts {
   }
 
   /** Sends a call to MONITOR clients, ahead of the script's commands. */
-  void show(Request request) {
+  void feedMonitors(Request request) {
     Monitors monitors = context.telemetry().monitors();
     if (!monitors.isEmpty()) {
       monitors.feed(request.worker(), request, request.session(), request.db().index());

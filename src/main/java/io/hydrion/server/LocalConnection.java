@@ -47,7 +47,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /*
    * Everything but the queue of calls belongs to the executor, which runs one task at a time: the
    * session, the worker, the current call. A blocked or postponed call leaves the thread; its
-   * outlet is told when to resume.
+   * output is told when to resume.
    */
   /** Up to this size, replies are not counted as the client's memory. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
@@ -80,7 +80,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     long position;
 
     /** Which of the replies wait for replicas; null: none. */
-    @Nullable PendingReplies unconfirmed;
+    @Nullable PendingReplies pendingReplies;
 
     Call(byte[] request, int length) {
       this.length = length;
@@ -196,13 +196,13 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   }
 
   /** Takes replies to a call. */
-  private void take(Call call, byte[] bytes, int length, @Nullable PendingReplies unconfirmed) {
+  private void take(Call call, byte[] bytes, int length, @Nullable PendingReplies pending) {
     ByteArrayOutputStream replies = call.replies;
-    if (unconfirmed != null) {
-      if (call.unconfirmed == null) {
-        call.unconfirmed = new PendingReplies();
+    if (pending != null) {
+      if (call.pendingReplies == null) {
+        call.pendingReplies = new PendingReplies();
       }
-      call.unconfirmed.add(unconfirmed, replies.size());
+      call.pendingReplies.add(pending, replies.size());
     }
     if (repliesMax != 0) {
       if (replies.size() + (long) length > repliesMax) {
@@ -223,19 +223,19 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private void completeWhenSafe(Call call) {
     repliesBytes = 0;
     byte[] replies = call.replies.toByteArray();
-    PendingReplies unconfirmed = call.unconfirmed;
+    PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && replies.length == 0)) {
       fail(call);
-    } else if (unconfirmed == null) {
+    } else if (pending == null) {
       completeWhenLogged(call, replies);
     } else {
       backend
           .replication()
-          .confirmations()
+          .ackTracker()
           .await(
-              unconfirmed,
+              pending,
               isConfirmed ->
-                  completeWhenLogged(call, isConfirmed ? replies : unconfirmed.refuse(replies)));
+                  completeWhenLogged(call, isConfirmed ? replies : pending.refuse(replies)));
     }
   }
 
@@ -266,10 +266,10 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   // ---- called by others for this client
 
   @Override
-  public void reply(byte[] bytes, long position, @Nullable PendingReplies unconfirmed) {
+  public void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
     synchronized (this) {
       int before = served == null ? 0 : served.length;
-      servedUnconfirmed = PendingReplies.join(servedUnconfirmed, unconfirmed, before);
+      servedUnconfirmed = PendingReplies.join(servedUnconfirmed, pending, before);
       served = served == null ? bytes : Bytes.concat(served, bytes);
       servedPosition = Math.max(servedPosition, position);
     }

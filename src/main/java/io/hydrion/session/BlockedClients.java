@@ -26,8 +26,8 @@ public final class BlockedClients {
   private final AtomicInteger count = new AtomicInteger();
   private final NavigableSet<BlockedClient> timed =
       new ConcurrentSkipListSet<>(
-          Comparator.comparingLong((BlockedClient w) -> w.deadlineMillis)
-              .thenComparingLong(w -> w.order));
+          Comparator.comparingLong((BlockedClient waiter) -> waiter.deadlineMillis)
+              .thenComparingLong(waiter -> waiter.order));
 
   public BlockedClients(Keyspace keyspace) {
     this.keyspace = keyspace;

@@ -18,7 +18,7 @@ public final class BufferStats {
   private long replyPeakMillis;
 
   /** Records how many bytes of replies one read has produced. */
-  public void noteReplies(long bytes, long nowMillis, long peakResetMs) {
+  public void recordReplies(long bytes, long nowMillis, long peakResetMs) {
     if (bytes >= replyPeak || (peakResetMs >= 0 && nowMillis - replyPeakMillis > peakResetMs)) {
       replyPeak = bytes;
       replyPeakMillis = nowMillis;

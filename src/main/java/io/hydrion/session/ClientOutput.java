@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /** Sends replies and messages to a client. Any thread may call it. */
 public interface ClientOutput {
   /** The place of a reply that is still to come. */
-  interface Place {
+  interface Slot {
     /** Puts the reply there. Any thread may call it. */
     void fill(byte[] reply);
   }
@@ -18,7 +18,7 @@ public interface ClientOutput {
    *
    * @return null when the client has to wait instead
    */
-  default @Nullable Place reserve() {
+  default @Nullable Slot reserve() {
     return null;
   }
 
@@ -34,9 +34,9 @@ public interface ClientOutput {
    * Sends the reply to a command that was blocked; {@link #resume} follows.
    *
    * @param position the append log position that the reply has to wait for; 0: none
-   * @param unconfirmed what it has to wait for from replicas; null: nothing
+   * @param pending what it has to wait for from replicas; null: nothing
    */
-  default void reply(byte[] bytes, long position, @Nullable PendingReplies unconfirmed) {
+  default void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
     send(bytes);
   }
 

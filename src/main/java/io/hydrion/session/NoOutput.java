@@ -1,6 +1,6 @@
 package io.hydrion.session;
 
-/** The outlet of the server's own session, which has no connection. */
+/** The output of the server's own session, which has no connection. */
 public class NoOutput implements ClientOutput {
   @Override
   public void send(byte[] bytes) {}

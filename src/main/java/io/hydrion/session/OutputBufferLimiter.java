@@ -2,8 +2,8 @@ package io.hydrion.session;
 
 import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
 
-import io.hydrion.config.OutputBufferLimits;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.OutputBufferLimits;
 import io.hydrion.time.Clock;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;

@@ -227,7 +227,7 @@ public final class Session {
   }
 
   /** Gives this session of a script the user of the client that runs the script. */
-  public void actFor(Session client) {
+  public void impersonate(Session client) {
     if (account != client.account) {
       account = client.account;
     }
@@ -240,7 +240,7 @@ public final class Session {
     updatePermissions();
   }
 
-  /** Applies the current rights of the client's user. Any thread may call it. */
+  /** Applies the current permissions of the client's user. Any thread may call it. */
   public synchronized void updatePermissions() {
     User current = account;
     restrict(LIMITED, current != null && current.isLimited());

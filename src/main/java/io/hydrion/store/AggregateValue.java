@@ -1,6 +1,6 @@
 package io.hydrion.store;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DefragCursor;
 import io.hydrion.store.arena.StoreFullException;
@@ -21,21 +21,21 @@ public abstract class AggregateValue implements Value {
     void store(Entry entry, ValueType type, Encoding encoding, int n);
 
     /** The limits of packed values. */
-    ConfigView limits();
+    Settings limits();
   }
 
   protected final ValueType type;
   protected final Owner owner;
   protected Partition partition;
-  protected Entry e;
-  protected OverflowBlocks parts;
+  protected Entry keyEntry;
+  protected OverflowBlocks overflow;
 
   public AggregateValue(ValueType type, Owner owner, Partition partition, Entry entry) {
     this.type = type;
     this.owner = owner;
     this.partition = partition;
-    this.e = entry;
-    parts = new OverflowBlocks(partition, entry);
+    this.keyEntry = entry;
+    overflow = new OverflowBlocks(partition, entry);
   }
 
   /** For values that are only read or freed. */
@@ -47,7 +47,7 @@ public abstract class AggregateValue implements Value {
         }
 
         @Override
-        public ConfigView limits() {
+        public Settings limits() {
           throw new IllegalStateException();
         }
       };
@@ -62,8 +62,8 @@ public abstract class AggregateValue implements Value {
   /** The value of a copied record, whose blocks are in an arena that does not change. */
   static AggregateValue of(Partition partition, Entry copy, Arena blocks) {
     AggregateValue value = partition.types().create(NO_OWNER, partition, copy);
-    value.parts.build(partition, blocks, copy.valueLength);
-    System.arraycopy(copy.chunk, copy.valueOffset, value.parts.root(), 0, copy.valueLength);
+    value.overflow.build(partition, blocks, copy.valueLength);
+    System.arraycopy(copy.chunk, copy.valueOffset, value.overflow.root(), 0, copy.valueLength);
     return value;
   }
 
@@ -73,17 +73,17 @@ public abstract class AggregateValue implements Value {
     if (partition != ofPartition) {
       partition = ofPartition;
     }
-    if (e != ofEntry) {
-      e = ofEntry;
+    if (keyEntry != ofEntry) {
+      keyEntry = ofEntry;
     }
     if (isLinked()) {
-      parts.open(partition, e);
+      overflow.open(partition, keyEntry);
     }
   }
 
   /** The entry passed to the last {@link #open}. */
   public final Entry entry() {
-    return e;
+    return keyEntry;
   }
 
   /** How many elements there are. */
@@ -93,7 +93,7 @@ public abstract class AggregateValue implements Value {
     return size() == 0;
   }
 
-  /** Notes that the number of elements has grown, or shrunk, by this many. */
+  /** Records that the number of elements has grown, or shrunk, by this many. */
   protected final void grew(long elements) {
     long now = size();
     partition.sizes().change(type, now - elements, now);
@@ -124,17 +124,17 @@ public abstract class AggregateValue implements Value {
   public abstract void freeBuilt(OverflowBlocks built);
 
   protected boolean isLinked() {
-    return e.exists() && e.isLinked();
+    return keyEntry.exists() && keyEntry.isLinked();
   }
 
   /** The array that contains the record. */
   protected byte[] record() {
-    return e.chunk;
+    return keyEntry.chunk;
   }
 
   /** Creates the value's record, or changes its length. */
   protected void resize(Encoding encoding, int n) {
-    owner.store(e, type, encoding, n);
+    owner.store(keyEntry, type, encoding, n);
   }
 
   /**
@@ -149,15 +149,15 @@ public abstract class AggregateValue implements Value {
 
   private void putRoot(OverflowBlocks built) {
     byte[] root = built.root();
-    System.arraycopy(root, 0, record(), e.valueOffset, root.length);
-    parts.open(partition, e);
+    System.arraycopy(root, 0, record(), keyEntry.valueOffset, root.length);
+    overflow.open(partition, keyEntry);
   }
 
   /** Moves a value that has grown to an arena of its own, or one that has shrunk out of it. */
   protected void settle() {
-    if (parts.isOwn()
-        ? parts.bytes() < OverflowBlocks.OWN_UNTIL
-        : parts.bytes() > OverflowBlocks.OWN_FROM) {
+    if (overflow.isOwn()
+        ? overflow.bytes() < OverflowBlocks.OWN_UNTIL
+        : overflow.bytes() > OverflowBlocks.OWN_FROM) {
       try {
         moveParts();
       } catch (StoreFullException full) { // it stays where it is
@@ -166,9 +166,9 @@ public abstract class AggregateValue implements Value {
   }
 
   private void moveParts() {
-    OverflowBlocks built = new OverflowBlocks(partition, e);
-    if (parts.isOwn()) {
-      int own = OverflowBlocks.ownArena(record(), e.valueOffset);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
+    if (overflow.isOwn()) {
+      int own = OverflowBlocks.ownArena(record(), keyEntry.valueOffset);
       built.build(partition, partition.arena(), rootBytes());
       copyTo(built);
       putRoot(built);
@@ -184,8 +184,8 @@ public abstract class AggregateValue implements Value {
 
   /** Frees everything outside the record, which is about to be overwritten or deleted. */
   void release() {
-    if (parts.isOwn()) {
-      partition.dropOwnArena(OverflowBlocks.ownArena(record(), e.valueOffset));
+    if (overflow.isOwn()) {
+      partition.dropOwnArena(OverflowBlocks.ownArena(record(), keyEntry.valueOffset));
     } else {
       freeParts();
     }

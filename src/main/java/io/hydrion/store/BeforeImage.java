@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public final class BeforeImage {
   private final int database;
   private final Partition partition;
-  private final Entry e = new Entry();
+  private final Entry imageEntry = new Entry();
   private final byte[] key;
   private byte[] record;
   private final long bytes;
@@ -29,13 +29,12 @@ public final class BeforeImage {
     this.record = record;
     key = of.copyKey();
     System.arraycopy(of.chunk, of.base, record, 0, bytes);
-    e.load(record, 0, of.element());
+    imageEntry.load(record, 0, of.element());
     value = of.isObject() ? partition.object(of).capture() : null;
     this.bytes = bytes + (of.isLinked() ? partition.arenaOf(of).reservedBytes() : 0);
   }
 
   private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
-
     int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
     byte[] record = BufferPool.tryTake(bytes);
     return record == null ? null : new BeforeImage(database, partition, entry, bytes, record);
@@ -49,7 +48,7 @@ public final class BeforeImage {
     BeforeImage image = ofRecord(database, partition, entry);
     if (image != null && entry.isLinked()) {
       image.blocks = partition.arenaOf(entry).newImage(true);
-      image.value = AggregateValue.of(partition, image.e, image.blocks.blocks());
+      image.value = AggregateValue.of(partition, image.imageEntry, image.blocks.blocks());
     }
     return image;
   }
@@ -88,7 +87,7 @@ public final class BeforeImage {
       if (!blocks.copyAll(between)) {
         return false;
       }
-      value = AggregateValue.of(partition, e, blocks.blocks());
+      value = AggregateValue.of(partition, imageEntry, blocks.blocks());
     }
     return true;
   }
@@ -100,7 +99,7 @@ public final class BeforeImage {
 
   /** The key with its expiry and access data; for a string also the value. */
   public Entry entry() {
-    return e;
+    return imageEntry;
   }
 
   /** The value; null for a string. */

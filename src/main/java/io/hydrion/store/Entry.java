@@ -364,7 +364,6 @@ public final class Entry {
       long expireAt,
       long fieldsExpireAt,
       int epoch) {
-
     int flags = flagsFor(keyLength, n, expireAt, fieldsExpireAt) | epoch;
     boolean wide = (flags & WIDE) != 0;
     long h =
@@ -403,7 +402,7 @@ public final class Entry {
   }
 
   /** Flips one of the bits of {@link #EPOCHS}, or {@link #NEWER}. */
-  void turn(int flag) {
+  void flipFlag(int flag) {
     header ^= (long) flag << FLAGS_SHIFT;
     Bytes.putLong(chunk, base, header);
   }

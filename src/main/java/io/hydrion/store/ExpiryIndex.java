@@ -74,11 +74,11 @@ final class ExpiryIndex {
     }
     to.insert(toSlot, element);
     size++;
-    note(toSlot, at);
+    lowerDeadline(toSlot, at);
   }
 
   /** Lowers the earliest deadline for a key that is already present. */
-  void note(int ofSlot, long at) {
+  void lowerDeadline(int ofSlot, long at) {
     if (at < soonest[ofSlot]) {
       soonest[ofSlot] = at;
     }
@@ -154,7 +154,7 @@ final class ExpiryIndex {
       cursor = index.scan(at, cursor, sieve);
       done++;
       if (cursor == 0) {
-        note(at, min);
+        lowerDeadline(at, min);
         nextSlot();
         steps++;
       }

@@ -32,7 +32,7 @@ public final class OverflowBlocks {
   private static final int BYTES = 4;
 
   private Partition partition;
-  private Entry e;
+  private Entry ownerEntry;
   private Arena arena;
 
   /** The root of a value without a record. */
@@ -42,7 +42,7 @@ public final class OverflowBlocks {
 
   public OverflowBlocks(Partition partition, Entry entry) {
     this.partition = partition;
-    this.e = entry;
+    this.ownerEntry = entry;
     arena = partition.arena();
   }
 
@@ -52,14 +52,14 @@ public final class OverflowBlocks {
     if (partition != ofPartition) {
       partition = ofPartition;
     }
-    if (e != ofEntry) {
-      e = ofEntry;
+    if (ownerEntry != ofEntry) {
+      ownerEntry = ofEntry;
     }
     if (root != Bytes.EMPTY) {
       root = Bytes.EMPTY;
     }
     hasRecord = true;
-    Arena of = partition.arenaOf(e);
+    Arena of = partition.arenaOf(ownerEntry);
     if (arena != of) {
       arena = of;
     }
@@ -138,33 +138,37 @@ public final class OverflowBlocks {
     }
   }
 
-  /** Notes that only Redis 8.8 and later can read the value. */
-  public void noteNewer() {
+  /** Records that only Redis 8.8 and later can read the value. */
+  public void markNewer() {
     if (hasRecord) {
-      partition.setNewer(e, true);
+      partition.setNewer(ownerEntry, true);
     }
   }
 
   /** A field of the root, by its offset. */
   public int getInt(int field) {
-    return hasRecord ? Bytes.getInt(e.chunk, e.valueOffset + field) : Bytes.getInt(root, field);
+    return hasRecord
+        ? Bytes.getInt(ownerEntry.chunk, ownerEntry.valueOffset + field)
+        : Bytes.getInt(root, field);
   }
 
   public void putInt(int field, int value) {
     if (hasRecord) {
-      Bytes.putInt(e.chunk, e.valueOffset + field, value);
+      Bytes.putInt(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
     } else {
       Bytes.putInt(root, field, value);
     }
   }
 
   public long getLong(int field) {
-    return hasRecord ? Bytes.getLong(e.chunk, e.valueOffset + field) : Bytes.getLong(root, field);
+    return hasRecord
+        ? Bytes.getLong(ownerEntry.chunk, ownerEntry.valueOffset + field)
+        : Bytes.getLong(root, field);
   }
 
   public void putLong(int field, long value) {
     if (hasRecord) {
-      Bytes.putLong(e.chunk, e.valueOffset + field, value);
+      Bytes.putLong(ownerEntry.chunk, ownerEntry.valueOffset + field, value);
     } else {
       Bytes.putLong(root, field, value);
     }

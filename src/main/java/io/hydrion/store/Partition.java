@@ -116,10 +116,10 @@ public final class Partition {
     return newer;
   }
 
-  /** Notes whether only Redis 8.8 and later can read an entry's value. */
+  /** Records whether only Redis 8.8 and later can read an entry's value. */
   public void setNewer(Entry entry, boolean value) {
     if (entry.exists() && entry.isNewer() != value) {
-      entry.turn(Entry.NEWER);
+      entry.flipFlag(Entry.NEWER);
       newer += value ? 1 : -1;
     }
   }
@@ -173,7 +173,7 @@ public final class Partition {
   }
 
   /** Frees everything that an entry's value has outside its record. */
-  private void releaseParts(Entry entry) {
+  private void releaseOverflow(Entry entry) {
     if (!entry.isObject()) {
       AggregateValue.of(this, entry).release();
     } else if (entry.handle() != ObjectTable.NONE) {
@@ -263,7 +263,7 @@ public final class Partition {
         + (entry.hasExpiry() ? expiries.shareBytes(local) : 0)
         + (entry.hasFieldExpiry() ? fieldExpiries.shareBytes(local) : 0)
         + (entry.isObject() ? objects.bytes(entry.handle()) : 0)
-        + (entry.isLinked() ? AggregateValue.of(this, entry).parts.bytes() : 0);
+        + (entry.isLinked() ? AggregateValue.of(this, entry).overflow.bytes() : 0);
   }
 
   /*
@@ -416,17 +416,17 @@ public final class Partition {
     boolean releases = !keep && (entry.isLinked() || entry.isObject());
     if (entry.flags() == flags && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)) {
       if (releases) {
-        releaseParts(entry);
+        releaseOverflow(entry);
       }
 
       entry.reshape(layout, n);
       if (expireAt != NEVER) {
         entry.storeExpireAt(expireAt);
-        expiries.note(entry.slot & slotMask, expireAt);
+        expiries.lowerDeadline(entry.slot & slotMask, expireAt);
       }
       if (fieldsExpireAt != NEVER) {
         entry.storeFieldsExpireAt(fieldsExpireAt);
-        fieldExpiries.note(entry.slot & slotMask, fieldsExpireAt);
+        fieldExpiries.lowerDeadline(entry.slot & slotMask, fieldsExpireAt);
       }
       return;
     }
@@ -440,7 +440,7 @@ public final class Partition {
       return;
     }
     if (releases) {
-      releaseParts(entry);
+      releaseOverflow(entry);
     }
     replace(entry, layout, n, expireAt, fieldsExpireAt, address, oldBytes, keep);
   }
@@ -617,7 +617,7 @@ public final class Partition {
     assert keys.at(local, entry.position) == entry.element();
     sizes.change(entry.type(), SizeHistogram.sizeOf(this, entry), SizeHistogram.NONE);
     if (entry.isLinked() || entry.isObject()) {
-      releaseParts(entry);
+      releaseOverflow(entry);
     }
     removeDeadlines(entry.slot, entry.element(), entry.hasExpiry(), entry.hasFieldExpiry());
     keys.remove(local, entry.position);
@@ -894,7 +894,7 @@ public final class Partition {
           assert found;
           int looked = visitor.fieldsExpired(entry);
           if (find(entry) && entry.hasFieldExpiry()) { // it may not have reached the end
-            fieldExpiries.note(local, entry.fieldsExpireAt());
+            fieldExpiries.lowerDeadline(local, entry.fieldsExpireAt());
           }
           return looked;
         });
@@ -934,11 +934,11 @@ public final class Partition {
     }
     AggregateValue value = AggregateValue.of(fromPartition, from);
     OverflowBlocks built = new OverflowBlocks(this, to);
-    built.build(this, value.parts.isOwn() ? newArena() : arena, value.rootBytes());
+    built.build(this, value.overflow.isOwn() ? newArena() : arena, value.rootBytes());
     try {
       value.copyTo(built);
     } catch (StoreFullException full) { // nothing has changed, and the whole copy needs room
-      throw StoreFullException.beforeChanges(value.parts.bytes());
+      throw StoreFullException.beforeChanges(value.overflow.bytes());
     }
     try {
       int n = value.rootBytes();

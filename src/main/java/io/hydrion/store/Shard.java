@@ -170,7 +170,7 @@ public final class Shard extends ShardLock {
     if (listener != null
         && (entry.epochsBehind(partition.epochs()) & epoch) != 0
         && listener.take(partition, entry)) {
-      entry.turn(epoch);
+      entry.flipFlag(epoch);
     }
   }
 

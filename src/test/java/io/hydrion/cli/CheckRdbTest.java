@@ -58,7 +58,7 @@ class CheckRdbTest {
     try (Disk.Output file = new FileDisk().create(path)) {
       RdbFileWriter writer = new RdbFileWriter(file, true);
       writer.head(RdbWriter.VERSION);
-      writer.note("redis-ver", "7.0.15");
+      writer.writeAuxField("redis-ver", "7.0.15");
       writer.function(Bytes.of("#!lua name=x"));
       byte[] bytes = Bytes.of(keys);
       writer.append(bytes, 0, bytes.length);

@@ -12,6 +12,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.MappingIterator;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -37,10 +38,11 @@ class DeploymentTest {
   }
 
   private static void assertFindsOthers(Config config, String service) {
-    assertThat(config.get(CLUSTER_ENABLED)).isTrue();
-    assertThat(config.get(CLUSTER_SEEDS)).isEqualTo(service + ":" + config.get(PORT));
-    assertThat(config.get(PROTECTED_MODE)).isFalse();
-    assertThat(config.get(BIND)).contains("*");
+    assertThat(new Settings(config).get(CLUSTER_ENABLED)).isTrue();
+    assertThat(new Settings(config).get(CLUSTER_SEEDS))
+        .isEqualTo(service + ":" + new Settings(config).get(PORT));
+    assertThat(new Settings(config).get(PROTECTED_MODE)).isFalse();
+    assertThat(new Settings(config).get(BIND)).contains("*");
   }
 
   @Test
@@ -105,6 +107,6 @@ class DeploymentTest {
     Config config = load(arguments, environment);
 
     assertFindsOthers(config, name);
-    assertThat(config.get(CLUSTER_SECRET)).isEqualTo("x");
+    assertThat(new Settings(config).get(CLUSTER_SECRET)).isEqualTo("x");
   }
 }

@@ -302,7 +302,7 @@ class MainTest {
   void unknownCommand_isStatus1() throws Exception {
     launch("srever");
     assertThat(exitStatus()).isEqualTo(1);
-    assertThat(output()).contains("unknown command 'srever'");
+    assertThat(output()).contains("'srever'", "Did you mean: hydrion server");
   }
 
   @Test

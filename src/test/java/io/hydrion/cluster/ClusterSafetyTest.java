@@ -216,7 +216,9 @@ class ClusterSafetyTest extends TwoNodes {
     call(first, "SET c 1");
     authority.propose(new TopologyChange.Assign(slots("c"), id(second), true)).join();
     authority.propose(new TopologyChange.Receive(slots("b"), id(second))).join();
-    authority.propose(new TopologyChange.HandOver(slots("b"), id(first), id(second), true)).join();
+    authority
+        .propose(new TopologyChange.CommitMigration(slots("b"), id(first), id(second), true))
+        .join();
 
     await().atMost(PATIENCE).until(() -> count(first, "b").equals("0"));
     assertThat(count(first, "c")).as("the only copy").isEqualTo("1");
@@ -230,7 +232,8 @@ class ClusterSafetyTest extends TwoNodes {
 
     await().atMost(PATIENCE).until(() -> count(first, "b").equals("0"));
     assertThat(
-            authority.propose(new TopologyChange.HandOver(slots("b"), id(second), id(first), true)))
+            authority.propose(
+                new TopologyChange.CommitMigration(slots("b"), id(second), id(first), true)))
         .isCompletedExceptionally();
   }
 

@@ -80,10 +80,10 @@ class ClusterFileTest {
             .set("cluster-announce-ip", "10.0.0.9")
             .build();
 
-    assertThat(config.get(PORT)).isEqualTo(7002);
-    assertThat(config.get(CLUSTER_ENABLED)).isTrue();
-    assertThat(config.get(CLUSTER_SEEDS)).isEqualTo("10.0.0.1:7001 10.0.0.1:7002");
-    assertThat(config.get(CLUSTER_ANNOUNCE_IP)).isEqualTo("10.0.0.9");
+    assertThat(new Settings(config).get(PORT)).isEqualTo(7002);
+    assertThat(new Settings(config).get(CLUSTER_ENABLED)).isTrue();
+    assertThat(new Settings(config).get(CLUSTER_SEEDS)).isEqualTo("10.0.0.1:7001 10.0.0.1:7002");
+    assertThat(new Settings(config).get(CLUSTER_ANNOUNCE_IP)).isEqualTo("10.0.0.9");
   }
 
   @Test

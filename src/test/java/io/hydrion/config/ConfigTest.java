@@ -21,6 +21,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.hydrion.config.value.LogLevel;
+import io.hydrion.config.value.MaxmemoryPolicy;
+import io.hydrion.config.value.OutputBufferLimits;
+import io.hydrion.config.value.SavePoint;
+import io.hydrion.config.value.Transport;
 import io.hydrion.util.text.ConfigText;
 import java.io.ByteArrayInputStream;
 import java.io.InputStream;
@@ -54,32 +59,33 @@ class ConfigTest {
   @Test
   void defaults_areThoseOfRedis() {
     Config config = Config.defaults();
-    assertThat(config.get(PORT)).isEqualTo(6379);
-    assertThat(config.get(BIND)).containsExactly("*", "-::*");
-    assertThat(config.get(MAXMEMORY_POLICY)).isEqualTo(MaxmemoryPolicy.NOEVICTION);
-    assertThat(config.get(LOGLEVEL)).isEqualTo(LogLevel.NOTICE);
-    assertThat(config.get(TRANSPORT)).isEqualTo(Transport.AUTO);
-    assertThat(config.getOrNull(REQUIREPASS)).isNull();
-    assertThat(config.get(SAVE))
+    assertThat(new Settings(config).get(PORT)).isEqualTo(6379);
+    assertThat(new Settings(config).get(BIND)).containsExactly("*", "-::*");
+    assertThat(new Settings(config).get(MAXMEMORY_POLICY)).isEqualTo(MaxmemoryPolicy.NOEVICTION);
+    assertThat(new Settings(config).get(LOGLEVEL)).isEqualTo(LogLevel.NOTICE);
+    assertThat(new Settings(config).get(TRANSPORT)).isEqualTo(Transport.AUTO);
+    assertThat(new Settings(config).getOrNull(REQUIREPASS)).isNull();
+    assertThat(new Settings(config).get(SAVE))
         .containsExactly(
             new SavePoint(3600, 1), new SavePoint(300, 100), new SavePoint(60, 10_000));
-    assertThat(config.get(CLIENT_OUTPUT_BUFFER_LIMIT)).isEqualTo(OutputBufferLimits.DEFAULT);
-    assertThat(config.get(DIR)).isAbsolute();
+    assertThat(new Settings(config).get(CLIENT_OUTPUT_BUFFER_LIMIT))
+        .isEqualTo(OutputBufferLimits.DEFAULT);
+    assertThat(new Settings(config).get(DIR)).isAbsolute();
     assertThat(config.warnings()).isEmpty();
     assertThat(config.file()).isNull();
-    assertThat(config.get(ENABLE_DEBUG_COMMAND).allows(true)).isFalse();
+    assertThat(new Settings(config).get(ENABLE_DEBUG_COMMAND).allows(true)).isFalse();
   }
 
   @Test
   void builder_setsAndChecks() {
     Config config =
         Config.builder().port(0).set("maxmemory", "100mb").bind("127.0.0.1").maxmemory(5).build();
-    assertThat(config.get(PORT)).isZero();
-    assertThat(config.ephemeralPort()).isTrue();
-    assertThat(config.get(MAXMEMORY)).isEqualTo(5);
-    assertThat(config.isExplicit(MAXMEMORY)).isTrue();
-    assertThat(config.isExplicit(TIMEOUT)).isFalse();
-    assertThat(Config.builder().set("port", "0").build().ephemeralPort()).isFalse();
+    assertThat(new Settings(config).get(PORT)).isZero();
+    assertThat(new Settings(config).isEphemeral(PORT)).isTrue();
+    assertThat(new Settings(config).get(MAXMEMORY)).isEqualTo(5);
+    assertThat(new Settings(config).isExplicit(MAXMEMORY)).isTrue();
+    assertThat(new Settings(config).isExplicit(TIMEOUT)).isFalse();
+    assertThat(new Settings(Config.builder().set("port", "0").build()).isEphemeral(PORT)).isFalse();
     assertThatThrownBy(() -> Config.builder().set("maxmemory", "x").build())
         .isInstanceOf(ConfigException.class)
         .hasMessage("argument must be a memory value");
@@ -117,8 +123,9 @@ class ConfigTest {
     Files.write(file, "requirepass \"\\xff\\xc3\\xa4".getBytes(StandardCharsets.ISO_8859_1));
     Files.write(file, new byte[] {(byte) 0xfe, '"', '\n'}, java.nio.file.StandardOpenOption.APPEND);
     Config config = Config.builder().file(file).build();
-    assertThat(ConfigText.encode(config.get(REQUIREPASS))).containsExactly(0xff, 0xc3, 0xa4, 0xfe);
-    assertThat(config.getOrNull(REQUIREPASS)).contains("ä");
+    assertThat(ConfigText.encode(new Settings(config).get(REQUIREPASS)))
+        .containsExactly(0xff, 0xc3, 0xa4, 0xfe);
+    assertThat(new Settings(config).getOrNull(REQUIREPASS)).contains("ä");
   }
 
   @Test
@@ -129,9 +136,9 @@ class ConfigTest {
     Files.writeString(directory.resolve("d/3.yaml"), "hz: 33\n");
     Config config =
         load("maxmemory 5\ninclude d/*.conf\ninclude d/3.yaml\ninclude none*\nmaxmemory 7\n");
-    assertThat(config.get(TIMEOUT)).isEqualTo(2);
-    assertThat(config.get(MAXMEMORY)).isEqualTo(7);
-    assertThat(config.get(HZ)).isEqualTo(33);
+    assertThat(new Settings(config).get(TIMEOUT)).isEqualTo(2);
+    assertThat(new Settings(config).get(MAXMEMORY)).isEqualTo(7);
+    assertThat(new Settings(config).get(HZ)).isEqualTo(33);
   }
 
   @Test
@@ -156,17 +163,17 @@ class ConfigTest {
             .stdin(stdin)
             .environment(Map.of("HYDRION_TIMEOUT", "3", "HYDRION_HZ", "3"))
             .build();
-    assertThat(config.get(TIMEOUT)).isEqualTo(4);
-    assertThat(config.get(HZ)).isEqualTo(3);
-    assertThat(config.get(LFU_LOG_FACTOR)).isEqualTo(2);
-    assertThat(config.get(MAXMEMORY)).isEqualTo(1);
+    assertThat(new Settings(config).get(TIMEOUT)).isEqualTo(4);
+    assertThat(new Settings(config).get(HZ)).isEqualTo(3);
+    assertThat(new Settings(config).get(LFU_LOG_FACTOR)).isEqualTo(2);
+    assertThat(new Settings(config).get(MAXMEMORY)).isEqualTo(1);
   }
 
   @Test
   void load_fileAsFirstArgument_isReadRelativeToTheDirectory() throws Exception {
     Files.writeString(directory.resolve("x.conf"), "timeout 9\n");
     Config config = Config.builder().baseDirectory(directory).arguments(List.of("x.conf")).build();
-    assertThat(config.get(TIMEOUT)).isEqualTo(9);
+    assertThat(new Settings(config).get(TIMEOUT)).isEqualTo(9);
     assertThat(config.file()).isEqualTo(directory.resolve("x.conf"));
   }
 
@@ -187,16 +194,16 @@ class ConfigTest {
                     "HYDRION_NOSUCH", "1",
                     "OTHER", "x"))
             .build();
-    assertThat(config.get(BIND)).containsExactly("127.0.0.1", "-::1");
-    assertThat(config.get(SAVE)).isEmpty();
-    assertThat(config.text(CLIENT_OUTPUT_BUFFER_LIMIT))
+    assertThat(new Settings(config).get(BIND)).containsExactly("127.0.0.1", "-::1");
+    assertThat(new Settings(config).get(SAVE)).isEmpty();
+    assertThat(new Settings(config).text(CLIENT_OUTPUT_BUFFER_LIMIT))
         .isEqualTo("normal 1 2 3 slave 268435456 67108864 60 pubsub 4 5 6");
-    assertThat(config.renamedCommands())
+    assertThat(new Settings(config).renamedCommands())
         .extracting(RenameCommand::from, RenameCommand::to)
         .containsExactly(
             org.assertj.core.groups.Tuple.tuple("CONFIG", "c2"),
             org.assertj.core.groups.Tuple.tuple("DEBUG", ""));
-    assertThat(config.get(PORT)).isEqualTo(6379);
+    assertThat(new Settings(config).get(PORT)).isEqualTo(6379);
     assertThat(config.warnings()).hasSize(2).allMatch(w -> w.contains("is ignored"));
   }
 
@@ -238,15 +245,18 @@ class ConfigTest {
     Config first = builder("a.yaml", yaml).build();
     Config second = builder("a.JSON", json).build();
     for (Directive<?> directive : Directive.all()) {
-      assertThat(first.value(directive)).as(directive.name()).isEqualTo(second.value(directive));
+      assertThat(new Settings(first).value(directive))
+          .as(directive.name())
+          .isEqualTo(new Settings(second).value(directive));
     }
-    assertThat(first.get(UNIXSOCKETPERM)).isEqualTo(0770);
-    assertThat(first.get(PROTECTED_MODE)).isFalse();
-    assertThat(first.get(ALWAYS_SHOW_LOGO)).isTrue();
-    assertThat(first.getOrNull(REQUIREPASS)).isEqualTo("0123");
-    assertThat(first.get(SAVE)).containsExactly(new SavePoint(900, 1), new SavePoint(300, 10));
+    assertThat(new Settings(first).get(UNIXSOCKETPERM)).isEqualTo(0770);
+    assertThat(new Settings(first).get(PROTECTED_MODE)).isFalse();
+    assertThat(new Settings(first).get(ALWAYS_SHOW_LOGO)).isTrue();
+    assertThat(new Settings(first).getOrNull(REQUIREPASS)).isEqualTo("0123");
+    assertThat(new Settings(first).get(SAVE))
+        .containsExactly(new SavePoint(900, 1), new SavePoint(300, 10));
     for (Config config : List.of(first, second)) {
-      assertThat(config.renamedCommands())
+      assertThat(new Settings(config).renamedCommands())
           .extracting(RenameCommand::from, RenameCommand::to)
           .containsExactly(
               org.assertj.core.groups.Tuple.tuple("FLUSHALL", ""),
@@ -265,7 +275,7 @@ class ConfigTest {
     assertThat(fault(builder("a.yml", "port: [1, 2]\n"))).hasMessage("wrong number of arguments");
     assertThat(fault(builder("a.json", "{\"port\": "))).isNotNull();
     assertThat(fault(builder("a.json", "{} {}"))).isNotNull();
-    assertThat(builder("empty.yaml", "").build().get(PORT)).isEqualTo(6379);
+    assertThat(new Settings(builder("empty.yaml", "").build()).get(PORT)).isEqualTo(6379);
   }
 
   @Test
@@ -294,8 +304,9 @@ class ConfigTest {
   void dir_isResolvedWhereItStands() throws Exception {
     Files.createDirectories(directory.resolve("a/b"));
     Config config = load("dir a\ndir b\n");
-    assertThat(config.get(DIR)).isEqualTo(directory.toRealPath().resolve("a/b"));
-    assertThat(config.resolve("x.log")).isEqualTo(config.get(DIR).resolve("x.log"));
+    assertThat(new Settings(config).get(DIR)).isEqualTo(directory.toRealPath().resolve("a/b"));
+    assertThat(new Settings(config).resolve("x.log"))
+        .isEqualTo(new Settings(config).get(DIR).resolve("x.log"));
     assertThat(fault(builder("test.conf", "dir test.conf\n"))).hasMessage("Not a directory");
   }
 
@@ -304,7 +315,7 @@ class ConfigTest {
     Config.Builder builder = builder("test.conf", "rename-command get a\nrename-command GET b\n");
     assertThat(fault(builder)).hasMessage("No such command in rename-command");
     ConfigException e =
-        ConfigException.at(load("rename-command x y").renamedCommands().getFirst().origin(), "m");
+        new Settings(load("rename-command x y")).renamedCommands().getFirst().origin().error("m");
     assertThat(e.report("x")).contains("at line 1 of", ">>> 'rename-command x y'\nm\n");
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.config.value.OutputBufferLimits;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;

@@ -18,10 +18,10 @@ class HydrionConfTest {
   void file_starts_withoutWarningAndOnlyOnLoopback() {
     Config config = Config.builder().file(FILE).build();
     assertThat(config.warnings()).isEmpty();
-    assertThat(config.get(BIND)).containsExactly("127.0.0.1", "-::1");
+    assertThat(new Settings(config).get(BIND)).containsExactly("127.0.0.1", "-::1");
     for (Directive<?> directive : Directive.all()) {
       if (!directive.name().equals("bind") && !directive.name().equals("dir")) {
-        assertThat(config.value(directive))
+        assertThat(new Settings(config).value(directive))
             .as(directive.name())
             .isEqualTo(directive.defaultValue());
       }

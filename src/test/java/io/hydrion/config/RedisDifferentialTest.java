@@ -443,10 +443,10 @@ class RedisDifferentialTest {
       all.addAll(List.of("--port", "" + port, "--dir", "."));
       try (RealRedis theirs = RealRedis.start(directory, port, all.toArray(String[]::new))) {
         Config config = Config.builder().baseDirectory(directory).arguments(all).build();
-        if (config.getOrNull(REQUIREPASS) != null) {
-          theirs.call("AUTH", Objects.requireNonNull(config.getOrNull(REQUIREPASS)));
+        if (new Settings(config).getOrNull(REQUIREPASS) != null) {
+          theirs.call("AUTH", Objects.requireNonNull(new Settings(config).getOrNull(REQUIREPASS)));
         }
-        assertThat(config.get(PORT)).isEqualTo(port);
+        assertThat(new Settings(config).get(PORT)).isEqualTo(port);
         assertThat(known(new Settings(config), theirs))
             .as(Arrays.toString(args))
             .isEqualTo(pairs(theirs.call("CONFIG", "GET", "*")));
@@ -530,7 +530,7 @@ class RedisDifferentialTest {
     List<String> userLines = new ArrayList<>();
     ours.rewriteLines(USER, () -> userLines);
     try (RealRedis theirs = RealRedis.start(directory, port, theirFile.toString())) {
-      String password = config.getOrNull(REQUIREPASS);
+      String password = new Settings(config).getOrNull(REQUIREPASS);
       if (password != null) {
         theirs.call("AUTH", password);
       }

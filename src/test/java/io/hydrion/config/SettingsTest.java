@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.util.io.ProcessStats;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +29,7 @@ class SettingsTest {
     assertThat(settings.get(MAXMEMORY)).isEqualTo(1 << 20);
     assertThat(settings.get(MAXMEMORY_POLICY)).isEqualTo(MaxmemoryPolicy.ALLKEYS_LRU);
     assertThat(settings.get(List.of("maxmemory"))).containsExactly("maxmemory", "1048576");
-    assertThat(settings.snapshot().get(MAXMEMORY)).isEqualTo(1 << 20);
+    assertThat(settings.get(MAXMEMORY)).isEqualTo(1 << 20);
   }
 
   @Test
@@ -254,7 +255,9 @@ class SettingsTest {
         .contains("\ntimeout 3\n", "\nhz 20\n");
     Config again = Config.builder().file(file).baseDirectory(directory).build();
     for (Directive<?> directive : Directive.all()) {
-      assertThat(again.value(directive)).as(directive.name()).isEqualTo(live.value(directive));
+      assertThat(new Settings(again).value(directive))
+          .as(directive.name())
+          .isEqualTo(live.value(directive));
     }
     assertThat(live.rewrite()).isNull();
     assertThat(Files.readString(file).strip()).isEqualTo(content.strip());

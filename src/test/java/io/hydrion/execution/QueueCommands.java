@@ -3,7 +3,7 @@ package io.hydrion.execution;
 import static io.hydrion.commandspec.CommandFlags.BLOCKING;
 import static io.hydrion.commandspec.CommandFlags.WRITE;
 
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;

@@ -16,7 +16,7 @@ class HeavyHittersTest {
     keys.add(Bytes.of(key), 0, key.length(), weight);
   }
 
-  private static List<String> names(List<HeavyHitters.Heavy> top) {
+  private static List<String> names(List<HeavyHitters.Hitter> top) {
     return top.stream().map(heavy -> Bytes.string(heavy.key())).toList();
   }
 
@@ -29,7 +29,7 @@ class HeavyHittersTest {
     add("free", 0);
     add("x".repeat(HeavyHitters.KEY_BYTES_MAX + 1), 100);
     assertThat(names(keys.top(10))).containsExactly("b", "c", "a");
-    assertThat(keys.top(2)).extracting(HeavyHitters.Heavy::sum).containsExactly(7L, 7L);
+    assertThat(keys.top(2)).extracting(HeavyHitters.Hitter::sum).containsExactly(7L, 7L);
   }
 
   /** A hundred times as many keys as fit; each heavy one has one in 200 of all weights. */
@@ -46,9 +46,9 @@ class HeavyHittersTest {
       add(key, weight);
       exact.merge(key, weight, Long::sum);
     }
-    List<HeavyHitters.Heavy> top = keys.top(10);
+    List<HeavyHitters.Hitter> top = keys.top(10);
     assertThat(names(top)).allMatch(name -> name.startsWith("heavy:")).hasSize(10);
-    for (HeavyHitters.Heavy heavy : top) {
+    for (HeavyHitters.Hitter heavy : top) {
       long real = exact.get(Bytes.string(heavy.key()));
       assertThat(heavy.sum()).isBetween(real * 9 / 10, real);
     }

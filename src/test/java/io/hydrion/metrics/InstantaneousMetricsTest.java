@@ -28,9 +28,9 @@ class InstantaneousMetricsTest {
   @Test
   void peakMemory_keepsTheHighest() {
     InstantaneousMetrics metrics = new InstantaneousMetrics(0);
-    metrics.noteMemory(7);
-    metrics.noteMemory(9);
-    metrics.noteMemory(3);
+    metrics.recordMemory(7);
+    metrics.recordMemory(9);
+    metrics.recordMemory(3);
     assertThat(metrics.peakMemory()).isEqualTo(9);
   }
 }

@@ -132,9 +132,9 @@ class ReplicationSimulationTest {
     for (int step = 0; step < STEPS; step++) {
       change();
       switch (random.nextInt(10)) {
-        case 0 -> middle.replication().follow("primary", PRIMARY);
-        case 1 -> last.replication().follow("primary", PRIMARY);
-        case 2 -> last.replication().follow("middle", MIDDLE);
+        case 0 -> middle.replication().replicaOf("primary", PRIMARY);
+        case 1 -> last.replication().replicaOf("primary", PRIMARY);
+        case 2 -> last.replication().replicaOf("middle", MIDDLE);
         case 3 -> {
           middle.replication().lead();
           middle.client.call("SET", "own", "" + step); // has to go when it follows again
@@ -150,9 +150,9 @@ class ReplicationSimulationTest {
       last.prefix();
     }
     network.work();
-    middle.replication().follow("primary", PRIMARY);
+    middle.replication().replicaOf("primary", PRIMARY);
     boolean isChain = random.nextBoolean();
-    last.replication().follow(isChain ? "middle" : "primary", isChain ? MIDDLE : PRIMARY);
+    last.replication().replicaOf(isChain ? "middle" : "primary", isChain ? MIDDLE : PRIMARY);
     awaitSame();
   }
 

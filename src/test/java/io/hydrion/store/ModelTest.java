@@ -1,7 +1,7 @@
 package io.hydrion.store;
 
 import io.hydrion.config.Config;
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.memory.Fragmentation;
 import io.hydrion.store.type.ValueTypes;
 import io.hydrion.util.Bytes;
@@ -16,7 +16,7 @@ public abstract class ModelTest implements AggregateValue.Owner {
   public Partition partition;
   public final Entry entry = new Entry();
   public byte[] key = Bytes.of("k");
-  public ConfigView limits = Config.defaults();
+  public Settings limits = new Settings(Config.defaults());
   public Random random = new Random();
 
   @BeforeEach
@@ -40,7 +40,7 @@ public abstract class ModelTest implements AggregateValue.Owner {
   }
 
   @Override
-  public ConfigView limits() {
+  public Settings limits() {
     return limits;
   }
 

@@ -29,7 +29,7 @@ public final class GeoHash {
 
   private GeoHash() {}
 
-  public static boolean isPlace(double longitude, double latitude) {
+  public static boolean isValidPosition(double longitude, double latitude) {
     return Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX;
   }
 

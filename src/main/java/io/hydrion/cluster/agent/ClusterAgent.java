@@ -153,7 +153,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final SerialExecutor delivery = new SerialExecutor("hydrion-topology");
 
   private final Membership membership;
-  private final Heartbeats reports;
+  private final Heartbeats heartbeats;
   private final Voters voting;
   private final Proposals proposals;
   private final Discovery discovery;
@@ -202,7 +202,7 @@ public final class ClusterAgent implements AutoCloseable {
       NodeInfo info,
       int port,
       Settings settings,
-      PeerAuthenticator trust,
+      PeerAuthenticator authenticator,
       Clock clock,
       RandomGenerator random,
       Disk disk,
@@ -220,14 +220,16 @@ public final class ClusterAgent implements AutoCloseable {
     id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
     isNew = identity.cluster() == null;
-    bus = new ClusterBus(id, trust, ClusterTls.of(settings), clock);
+    bus = new ClusterBus(id, authenticator, ClusterTls.of(settings), clock);
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);
       hasAnyPort = info.busPort() == 0;
       this.info = withPort(info);
       gossip =
-          new Gossip((to, message) -> bus.tell(to, Kind.GOSSIP, membership.label(message)), card());
+          new Gossip(
+              (to, message) -> bus.sendOneWay(to, Kind.GOSSIP, membership.label(message)),
+              metadata());
       isOpen = true;
     } finally {
       if (!isOpen) {
@@ -244,7 +246,7 @@ public final class ClusterAgent implements AutoCloseable {
             membership::cluster,
             this::leaseMillis,
             this::accept);
-    reports =
+    heartbeats =
         new Heartbeats(
             id,
             bus,
@@ -254,14 +256,15 @@ public final class ClusterAgent implements AutoCloseable {
             () -> leadership,
             this::topology,
             this::address,
-            this::anybody);
+            this::anyAddress);
     proposals =
-        new Proposals(bus, clock, loop, () -> leadership, reports::leaderAddress, this::accept);
-    bus.serve(Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(card())));
+        new Proposals(bus, clock, loop, () -> leadership, heartbeats::leaderAddress, this::accept);
+    bus.serve(
+        Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(metadata())));
     bus.serve(
         Kind.TOPOLOGY, question -> CompletableFuture.completedFuture(ClusterJson.write(topology)));
-    bus.serve(Kind.REPORT, question -> loop.call(() -> reports.answer(question)));
-    bus.serve(Kind.GOSSIP, this::hearGossip);
+    bus.serve(Kind.REPORT, question -> loop.call(() -> heartbeats.answer(question)));
+    bus.serve(Kind.GOSSIP, this::onGossip);
     bus.serve(Kind.MEET, question -> loop.call(() -> answerMeeting(question)));
     bus.serve(Kind.PROPOSE, proposals::answer);
     bus.serve(Kind.VOTE, voting::answer);
@@ -329,7 +332,7 @@ public final class ClusterAgent implements AutoCloseable {
         !settings.get(CLUSTER_ACKS).equals("in-sync"));
   }
 
-  private MemberMetadata card() {
+  private MemberMetadata metadata() {
     String own = membership.cluster();
     return new MemberMetadata(
         id, info, own, own == null && membership.usesSeeds(), membership.isDetached());
@@ -405,7 +408,7 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   long offset(String node) {
-    return reports.offset(node);
+    return heartbeats.offset(node);
   }
 
   List<MetadataQuorum.Link> links() {
@@ -427,10 +430,10 @@ public final class ClusterAgent implements AutoCloseable {
       }
       if (now - announcedNanos > ANNOUNCE_NANOS) {
         announcedNanos = now;
-        gossip.update(card());
-        greetMissing();
+        gossip.update(metadata());
+        contactMissing();
       }
-      if (phase.isShuttingDown() && (!hasSuccessor() || reports.leader() == null)) {
+      if (phase.isShuttingDown() && (!hasSuccessor() || heartbeats.leader() == null)) {
         replaced.complete(null);
       }
     } catch (IOException | RuntimeException e) {
@@ -447,7 +450,7 @@ public final class ClusterAgent implements AutoCloseable {
   // ---- finding a cluster
 
   /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
-  private void greetMissing() {
+  private void contactMissing() {
     if (leadership != null) {
       List<Node> missing =
           topology.nodes().stream()
@@ -511,7 +514,7 @@ public final class ClusterAgent implements AutoCloseable {
       membership.join(to);
       Thread.startVirtualThread(() -> voting.end(own));
       lead(); // steps down
-      reports.forgetLeader();
+      heartbeats.forgetLeader();
       lease.end();
       isMoving = true;
       broughtSlots = broughtSlots == null ? slots : broughtSlots; // it may move twice in a row
@@ -525,20 +528,21 @@ public final class ClusterAgent implements AutoCloseable {
 
   CompletableFuture<Void> meet(String host, int port, int busPort) {
     String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
-    return bus.ask(address, Kind.MEET, ClusterJson.write(card()), ANSWER_MILLIS)
-        .thenCompose(json -> loop.call(() -> welcome(json)))
+    return bus.ask(address, Kind.MEET, ClusterJson.write(metadata()), ANSWER_MILLIS)
+        .thenCompose(json -> loop.call(() -> acceptMeeting(json)))
         .thenCompose(other -> merger.awaitUnion(other.id(), address));
   }
 
   private byte[] answerMeeting(byte[] question) throws IOException {
-    welcome(question);
-    return ClusterJson.write(card());
+    acceptMeeting(question);
+    return ClusterJson.write(metadata());
   }
 
   /**
-   * Reads the card of the other node of a CLUSTER MEET, which undoes a removal from its cluster.
+   * Reads the metadata of the other node of a CLUSTER MEET, which undoes a removal from its
+   * cluster.
    */
-  private MemberMetadata welcome(byte[] json) throws IOException {
+  private MemberMetadata acceptMeeting(byte[] json) throws IOException {
     MemberMetadata other = ClusterJson.read(json, MemberMetadata.class);
     String theirs = other.cluster();
     if (theirs != null && membership.invite(theirs)) {
@@ -549,7 +553,7 @@ public final class ClusterAgent implements AutoCloseable {
     return other;
   }
 
-  private CompletableFuture<byte[]> hearGossip(byte[] labeled) {
+  private CompletableFuture<byte[]> onGossip(byte[] labeled) {
     byte[] message = membership.admit(labeled);
     return message == null
         ? CompletableFuture.completedFuture(new byte[0])
@@ -558,9 +562,9 @@ public final class ClusterAgent implements AutoCloseable {
 
   /** The bus address of a node: where gossip has seen it, or where the topology says it is. */
   private @Nullable String address(String node) {
-    MemberMetadata card = gossip.find(node);
-    if (card != null) {
-      return card.address();
+    MemberMetadata metadata = gossip.find(node);
+    if (metadata != null) {
+      return metadata.address();
     }
     Node listed = topology.node(node);
     return listed == null ? null : listed.info().busAddress();
@@ -609,16 +613,17 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   private void report(long now) {
-    reports.send(this::report, now, leaseMillis() / 3, verdict -> obey(now, verdict));
+    heartbeats.send(this::report, now, leaseMillis() / 3, verdict -> applyVerdict(now, verdict));
   }
 
   /** The address of any node of this cluster: it may know the leader. */
-  private @Nullable String anybody() {
+  private @Nullable String anyAddress() {
     List<String> others =
         Stream.concat(gossip.others().stream(), seeds.reached().stream())
             .filter(
-                card ->
-                    !card.id().equals(id) && Objects.equals(card.cluster(), membership.cluster()))
+                metadata ->
+                    !metadata.id().equals(id)
+                        && Objects.equals(metadata.cluster(), membership.cluster()))
             .map(MemberMetadata::address)
             .toList();
     if (others.isEmpty()) {
@@ -627,7 +632,7 @@ public final class ClusterAgent implements AutoCloseable {
     return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
   }
 
-  private void obey(long askedNanos, Heartbeats.Verdict verdict) {
+  private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
     if (verdict.topology() != null) {
       accept(verdict.topology()); // before the lease: it is for this topology
     }

@@ -13,13 +13,13 @@ import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The authority over nodes in many processes. A {@link ClusterAgent} does the work. A reset
+ * The metadata quorum of nodes in many processes. A {@link ClusterAgent} does the work. A reset
  * replaces it, so that no state of the old cluster survives. Thread-safe.
  */
 public final class RaftQuorum implements MetadataQuorum {
   private static final Logger LOG = LogManager.getLogger(RaftQuorum.class);
 
-  /** Starts a participant from the node's directory. */
+  /** Starts an agent from the node's directory. */
   @FunctionalInterface
   public interface Starter {
     ClusterAgent start(int port) throws IOException;
@@ -49,10 +49,10 @@ public final class RaftQuorum implements MetadataQuorum {
     this.port = first.port();
     first.onChange(this::tell);
     first.awaitOwnCluster();
-    var unused = first.rejected().thenRunAsync(() -> startOver(first), Thread::startVirtualThread);
+    var unused = first.rejected().thenRunAsync(() -> restart(first), Thread::startVirtualThread);
   }
 
-  private synchronized void startOver(ClusterAgent rejected) {
+  private synchronized void restart(ClusterAgent rejected) {
     try {
       if (current == rejected && !isClosed) {
         reset(id(), id());

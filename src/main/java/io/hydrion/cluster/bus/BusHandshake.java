@@ -38,7 +38,7 @@ final class BusHandshake extends ByteToMessageDecoder {
   private static final int TIMEOUT_SECONDS = 5;
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  private final PeerAuthenticator trust;
+  private final PeerAuthenticator authenticator;
   private final boolean accepts;
   private final Consumer<SocketAddress> onRefusal;
   private final byte[] own = new byte[NONCE];
@@ -49,9 +49,10 @@ final class BusHandshake extends ByteToMessageDecoder {
    * @param accepts whether the other end has connected to this one
    * @param onRefusal is told the other address when either end refuses the other
    */
-  BusHandshake(PeerAuthenticator trust, boolean accepts, Consumer<SocketAddress> onRefusal) {
+  BusHandshake(
+      PeerAuthenticator authenticator, boolean accepts, Consumer<SocketAddress> onRefusal) {
     this.onRefusal = onRefusal;
-    this.trust = trust;
+    this.authenticator = authenticator;
     this.accepts = accepts;
     RANDOM.nextBytes(own);
   }
@@ -105,7 +106,7 @@ final class BusHandshake extends ByteToMessageDecoder {
   protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
     Channel channel = context.channel();
     String secret =
-        trust.secret(Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
+        authenticator.secret(Addresses.isLocal(channel.remoteAddress(), channel.localAddress()));
     if (secret == null) {
       refuse(context, in);
     } else if (accepts) {

@@ -110,7 +110,7 @@ public final class ClusterBus implements AutoCloseable {
 
   private final byte[] name;
   private final Clock clock;
-  private final PeerAuthenticator trust;
+  private final PeerAuthenticator authenticator;
   private final @Nullable ClusterTls tls;
   private final MultiThreadIoEventLoopGroup loops;
   private final Map<Kind, Service> services = new ConcurrentHashMap<>();
@@ -123,10 +123,11 @@ public final class ClusterBus implements AutoCloseable {
   /** Confined to the event loop. */
   private long nextWarningMillis = Long.MIN_VALUE;
 
-  public ClusterBus(String id, PeerAuthenticator trust, @Nullable ClusterTls tls, Clock clock) {
+  public ClusterBus(
+      String id, PeerAuthenticator authenticator, @Nullable ClusterTls tls, Clock clock) {
     name = id.getBytes(UTF_8);
     this.clock = clock;
-    this.trust = trust;
+    this.authenticator = authenticator;
     this.tls = tls;
     loops =
         new MultiThreadIoEventLoopGroup(
@@ -180,7 +181,7 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   /** Sends a message that may get lost. */
-  public void tell(String address, Kind kind, byte[] body) {
+  public void sendOneWay(String address, Kind kind, byte[] body) {
     connection(address).send(kind, 0, body);
   }
 
@@ -217,7 +218,7 @@ public final class ClusterBus implements AutoCloseable {
           pipeline.addLast(tls.handler(channel.alloc(), accepts));
         }
         pipeline.addLast(
-            new BusHandshake(trust, accepts, ClusterBus.this::warnOfRefusal),
+            new BusHandshake(authenticator, accepts, ClusterBus.this::warnOfRefusal),
             new LengthFieldBasedFrameDecoder(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
             last.get());
       }
@@ -236,7 +237,7 @@ public final class ClusterBus implements AutoCloseable {
     }
   }
 
-  /** Notes who is at the other end; false if that is known already. */
+  /** Records who is at the other end; false if that is known already. */
   private boolean identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
     Peer peer = new Peer(new String(body(frame), UTF_8), isOutgoing, clock.millis());
     boolean isNew = peers.putIfAbsent(channel, peer) == null;

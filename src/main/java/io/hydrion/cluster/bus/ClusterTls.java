@@ -6,7 +6,6 @@ import static io.hydrion.config.Directives.TLS_CLUSTER;
 import static io.hydrion.config.Directives.TLS_KEY_FILE;
 import static io.hydrion.config.Directives.TLS_KEY_FILE_PASS;
 
-import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.netty.buffer.ByteBufAllocator;
@@ -53,7 +52,7 @@ public record ClusterTls(SslContext accepting, SslContext connecting) {
   private static File file(Settings settings, Directive<String> directive) {
     String path = settings.get(directive);
     if (path.isEmpty()) {
-      throw ConfigException.of(directive.name(), "tls-cluster needs " + directive);
+      throw directive.error("tls-cluster needs " + directive);
     }
     return settings.resolve(path).toFile();
   }

@@ -62,7 +62,7 @@ public final class Controller {
       long leaseNanos, int replicas, boolean places, boolean rebalances, boolean mayLose) {}
 
   /** What is known of a node. */
-  private static final class Seen {
+  private static final class NodeState {
     @Nullable Heartbeat report;
     long heardNanos;
     long leaseEndNanos;
@@ -78,7 +78,7 @@ public final class Controller {
   }
 
   private final long startNanos;
-  private final Map<String, Seen> nodes = new HashMap<>();
+  private final Map<String, NodeState> nodes = new HashMap<>();
   private Rules rules;
   private int known;
   private long joinedNanos;
@@ -96,11 +96,11 @@ public final class Controller {
     this.rules = rules;
   }
 
-  private Seen seen(String id) {
+  private NodeState seen(String id) {
     return nodes.computeIfAbsent(
         id,
         node -> {
-          Seen seen = new Seen();
+          NodeState seen = new NodeState();
           seen.heardNanos = startNanos;
           seen.leaseEndNanos = startNanos + longest(rules.leaseNanos);
           return seen;
@@ -118,27 +118,28 @@ public final class Controller {
    * @return how long the node may serve, in ns from when it sent the report; 0: its lease is
    *     unchanged; {@link #STOP}: it must stop
    */
-  public long hear(Heartbeat report, Topology topology, long confirmedNanos, long nowNanos) {
-    Seen seen = seen(report.id());
+  public long onHeartbeat(
+      Heartbeat heartbeat, Topology topology, long confirmedNanos, long nowNanos) {
+    NodeState seen = seen(heartbeat.id());
     seen.heardNanos = nowNanos;
-    seen.report = report;
-    seen.isRestarted |= report.isRestarted();
-    if (report.isLeaving()) {
+    seen.report = heartbeat;
+    seen.isRestarted |= heartbeat.isRestarted();
+    if (heartbeat.isLeaving()) {
       seen.leaseEndNanos = nowNanos;
       return STOP;
     }
-    if (!report.hasLease() && (seen.isRevoked || seen.isRestarted)) {
+    if (!heartbeat.hasLease() && (seen.isRevoked || seen.isRestarted)) {
       // Only the leader before this one may still renew it, and not for long.
       seen.leaseEndNanos = Math.max(nowNanos, startNanos + longest(rules.leaseNanos));
     }
-    Node node = topology.node(report.id());
-    if (topology.hasSlots(report.id())) {
+    Node node = topology.node(heartbeat.id());
+    if (topology.hasSlots(heartbeat.id())) {
       seen.ownedNanos = nowNanos;
     }
     if (seen.isRevoked || (node != null && hasLostWrites(node, topology, nowNanos))) {
       return STOP;
     }
-    boolean isUpToDate = report.hasLease() || report.epoch() >= topology.epoch();
+    boolean isUpToDate = heartbeat.hasLease() || heartbeat.epoch() >= topology.epoch();
     long left = confirmedNanos + rules.leaseNanos - nowNanos;
     if (node == null || !isUpToDate || left <= 0 || awaitsReplica(node, topology, nowNanos)) {
       return 0;
@@ -174,10 +175,10 @@ public final class Controller {
 
   /** Whether a node has been silent for the given number of leases. */
   private boolean isSilent(String id, long nowNanos, int leases) {
-    Seen seen = seen(id);
-    Heartbeat report = seen.report;
+    NodeState seen = seen(id);
+    Heartbeat heartbeat = seen.report;
     return nowNanos - seen.heardNanos > leases * longest(rules.leaseNanos)
-        || (report != null && report.isLeaving());
+        || (heartbeat != null && heartbeat.isLeaving());
   }
 
   /**
@@ -191,7 +192,7 @@ public final class Controller {
     if (node == null || node.primary() == null) {
       return true; // and will be refused
     }
-    Seen old = seen(node.primary());
+    NodeState old = seen(node.primary());
     boolean hasEnded = old.leaseEndNanos - nowNanos <= 0;
     old.isRevoked |= hasEnded || insists;
     return hasEnded;
@@ -205,15 +206,15 @@ public final class Controller {
   /** The changes that are due. */
   public List<TopologyChange> decide(Topology topology, long nowNanos) {
     List<TopologyChange> changes = new ArrayList<>();
-    for (Seen seen : nodes.values()) {
-      Heartbeat report = seen.report;
-      Node node = report == null ? null : topology.node(report.id());
-      boolean isOut = node == null && report != null && topology.left().contains(report.id());
-      if (report != null
-          && !isSilent(report.id(), nowNanos, 1)
+    for (NodeState seen : nodes.values()) {
+      Heartbeat heartbeat = seen.report;
+      Node node = heartbeat == null ? null : topology.node(heartbeat.id());
+      boolean isOut = node == null && heartbeat != null && topology.left().contains(heartbeat.id());
+      if (heartbeat != null
+          && !isSilent(heartbeat.id(), nowNanos, 1)
           && !isOut
-          && (node == null || !node.info().equals(report.info()))) {
-        changes.add(new TopologyChange.Join(report.id(), report.info()));
+          && (node == null || !node.info().equals(heartbeat.info()))) {
+        changes.add(new TopologyChange.Join(heartbeat.id(), heartbeat.info()));
       }
     }
     if (known != topology.nodes().size()) {
@@ -255,8 +256,8 @@ public final class Controller {
   }
 
   private boolean serves(String id, long nowNanos) {
-    Heartbeat report = seen(id).report;
-    return report != null && report.hasLease() && !isSilent(id, nowNanos, 1);
+    Heartbeat heartbeat = seen(id).report;
+    return heartbeat != null && heartbeat.hasLease() && !isSilent(id, nowNanos, 1);
   }
 
   /** The replication offsets that the nodes have last reported, by id. */
@@ -268,8 +269,8 @@ public final class Controller {
 
   /** States which replicas are in sync, as their primary says. */
   private void updateReplicas(Node primary, Topology topology, List<TopologyChange> changes) {
-    Heartbeat report = seen(primary.id()).report;
-    if (report == null || seen(primary.id()).isRestarted) {
+    Heartbeat heartbeat = seen(primary.id()).report;
+    if (heartbeat == null || seen(primary.id()).isRestarted) {
       return; // a restarted primary has no replicas yet, but they may have what it has lost
     }
     Set<String> stated = new HashSet<>();
@@ -278,7 +279,7 @@ public final class Controller {
       if (replica.isInSync()) {
         stated.add(replica.id());
       }
-      if (report.inSync().contains(replica.id())) {
+      if (heartbeat.inSync().contains(replica.id())) {
         actual.add(replica.id());
       }
     }
@@ -325,8 +326,8 @@ public final class Controller {
   }
 
   private long offset(String id) {
-    Heartbeat report = seen(id).report;
-    return report == null ? -1 : report.offset();
+    Heartbeat heartbeat = seen(id).report;
+    return heartbeat == null ? -1 : heartbeat.offset();
   }
 
   /** Gives a new cluster its slots, and nodes without slots to primaries that lack replicas. */
@@ -379,7 +380,7 @@ public final class Controller {
       // With cluster-replicas 0, only an operator can have added a replica.
       boolean lacksPrimary =
           rules.replicas > 0 && shards < Placement.primaryCount(alive.size(), rules.replicas);
-      evenOut(topology, primaries, lacksPrimary, changes);
+      rebalanceReplicas(topology, primaries, lacksPrimary, changes);
     }
   }
 
@@ -392,7 +393,7 @@ public final class Controller {
   }
 
   /** Moves a surplus replica to a primary that lacks one, or else makes it a new primary. */
-  private void evenOut(
+  private void rebalanceReplicas(
       Topology topology, List<Node> primaries, boolean lacksPrimary, List<TopologyChange> changes) {
     for (Node primary : primaries) {
       List<Node> replicas =

@@ -68,7 +68,7 @@ public final class ClusterMerger {
     }
     List<MemberMetadata> strangers =
         gossip.others().stream()
-            .filter(card -> card.cluster() != null && !own.equals(card.cluster()))
+            .filter(metadata -> metadata.cluster() != null && !own.equals(metadata.cluster()))
             .toList();
     if (!strangers.isEmpty()) {
       isAsking = true;
@@ -84,13 +84,13 @@ public final class ClusterMerger {
   }
 
   private boolean isThere(String cluster) {
-    return gossip.others().stream().anyMatch(card -> cluster.equals(card.cluster()));
+    return gossip.others().stream().anyMatch(metadata -> cluster.equals(metadata.cluster()));
   }
 
   /** Whether a node appears to belong to a cluster. */
   private boolean stays(String node, String cluster) {
-    MemberMetadata card = gossip.find(node);
-    return card == null || cluster.equals(card.cluster());
+    MemberMetadata metadata = gossip.find(node);
+    return metadata == null || cluster.equals(metadata.cluster());
   }
 
   private boolean isLarger(Home theirs, String own) {

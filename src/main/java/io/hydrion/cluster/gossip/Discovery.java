@@ -81,8 +81,8 @@ public final class Discovery {
       return;
     }
     Map<String, MemberMetadata> there = new HashMap<>();
-    gossip.others().forEach(card -> there.put(card.id(), card));
-    seeds.reached().forEach(card -> there.put(card.id(), card));
+    gossip.others().forEach(metadata -> there.put(metadata.id(), metadata));
+    seeds.reached().forEach(metadata -> there.put(metadata.id(), metadata));
     there.remove(id);
     boolean isFirst = true;
     for (MemberMetadata other : there.values()) {

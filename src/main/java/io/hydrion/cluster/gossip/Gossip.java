@@ -74,11 +74,11 @@ public final class Gossip implements AutoCloseable {
    *
    * @param member its process: a node that has restarted is another member
    */
-  private record Known(String member, MemberMetadata card) {}
+  private record KnownMember(String member, MemberMetadata card) {}
 
   private final BiConsumer<String, byte[]> network;
   private final BusTransport transport = new BusTransport();
-  private final Map<String, Known> others = new ConcurrentHashMap<>();
+  private final Map<String, KnownMember> others = new ConcurrentHashMap<>();
   private final ClusterImpl members;
   private volatile MemberMetadata own;
   private volatile boolean hasJoined;
@@ -133,21 +133,21 @@ public final class Gossip implements AutoCloseable {
 
   /** The other live nodes. */
   public List<MemberMetadata> others() {
-    return others.values().stream().map(Known::card).toList();
+    return others.values().stream().map(KnownMember::card).toList();
   }
 
   /** Another node, as it describes itself; null when it is not there. */
   public @Nullable MemberMetadata find(String id) {
-    Known known = others.get(id);
+    KnownMember known = others.get(id);
     return known == null ? null : known.card;
   }
 
   /** Tells all nodes something new about this one. */
-  public void update(MemberMetadata card) {
-    if (!card.equals(own)) {
-      own = card;
+  public void update(MemberMetadata metadata) {
+    if (!metadata.equals(own)) {
+      own = metadata;
       members
-          .updateMetadata(ClusterJson.write(card))
+          .updateMetadata(ClusterJson.write(metadata))
           .subscribe(done -> {}, failure -> LOG.debug("Not told yet", failure));
     }
   }
@@ -179,7 +179,7 @@ public final class Gossip implements AutoCloseable {
         try {
           others.put(
               event.member().alias(),
-              new Known(member, ClusterJson.read(bytes(card), MemberMetadata.class)));
+              new KnownMember(member, ClusterJson.read(bytes(card), MemberMetadata.class)));
         } catch (IOException e) {
           LOG.warn("Cannot read the metadata of node {}: {}", event.member(), e.getMessage());
         }

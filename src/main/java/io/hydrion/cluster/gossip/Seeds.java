@@ -76,7 +76,8 @@ public final class Seeds {
   public void watch() {
     while (!Thread.currentThread().isInterrupted()) {
       try {
-        Set<String> found = membership.usesSeeds() ? lookUp(settings.get(CLUSTER_SEEDS)) : Set.of();
+        Set<String> found =
+            membership.usesSeeds() ? resolve(settings.get(CLUSTER_SEEDS)) : Set.of();
         loop.execute(() -> greet(found));
       } catch (RuntimeException e) {
         LOG.warn("Cannot look up cluster-seeds: {}", e.toString());
@@ -90,7 +91,7 @@ public final class Seeds {
   }
 
   /** The bus addresses of all seeds at this moment. */
-  static Set<String> lookUp(String seeds) {
+  static Set<String> resolve(String seeds) {
     Set<String> found = new LinkedHashSet<>();
     for (String seed : split(seeds)) {
       int colon = seed.lastIndexOf(':');
@@ -125,7 +126,7 @@ public final class Seeds {
     if (!gossip.others().isEmpty()
         && reached.size() == found.size()
         && !found.isEmpty()
-        && reached.values().stream().allMatch(card -> card.cluster() != null)) {
+        && reached.values().stream().allMatch(metadata -> metadata.cluster() != null)) {
       asked = List.of(asked.get(random.nextInt(asked.size()))); // gossip may have lost this one
     }
     for (String address : asked) {
@@ -136,12 +137,12 @@ public final class Seeds {
 
   private void greeted(String address, byte @Nullable [] json) {
     try {
-      MemberMetadata card = json == null ? null : ClusterJson.read(json, MemberMetadata.class);
-      if (card == null || card.isDetached()) {
+      MemberMetadata metadata = json == null ? null : ClusterJson.read(json, MemberMetadata.class);
+      if (metadata == null || metadata.isDetached()) {
         reached.remove(address);
       } else {
-        reached.put(address, card);
-        if (greetings < GREETINGS_MAX && gossip.greet(card.id(), address)) {
+        reached.put(address, metadata);
+        if (greetings < GREETINGS_MAX && gossip.greet(metadata.id(), address)) {
           greetings++;
         }
       }

@@ -15,7 +15,7 @@ import io.hydrion.util.Scheduler;
 /** The parts of this server that moves of slots need. */
 public record MigrationContext(
     Cluster cluster,
-    MetadataQuorum authority,
+    MetadataQuorum quorum,
     ServerContext context,
     CommandExecutor executor,
     Transactions transactions,

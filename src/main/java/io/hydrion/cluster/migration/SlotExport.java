@@ -126,7 +126,7 @@ public final class SlotExport {
       if (!worked) {
         var unused =
             server
-                .authority()
+                .quorum()
                 .ask(
                     to,
                     new MigrationMessage(Kind.DROP, number, new byte[0]).toBytes(),
@@ -145,7 +145,7 @@ public final class SlotExport {
   private void warmUp() throws IOException {
     String id = server.cluster().id();
     String error =
-        server.cluster().change(new TopologyChange.HandOver(new BitSet(), id, to, false));
+        server.cluster().change(new TopologyChange.CommitMigration(new BitSet(), id, to, false));
     if (error != null) {
       throw new IOException(error);
     }
@@ -170,7 +170,7 @@ public final class SlotExport {
       settle();
       catchUp(changes, filter);
       state = State.HANDING_OVER;
-      handOver(changes, filter);
+      commit(changes, filter);
     } finally {
       filter.close();
     }
@@ -239,14 +239,15 @@ public final class SlotExport {
     return state == State.HANDING_OVER ? TAKE_MILLIS : ANSWER_MILLIS;
   }
 
-  private void handOver(BacklogReader changes, SlotFilter filter) throws IOException {
-    TopologyChange change = new TopologyChange.HandOver(slots, server.cluster().id(), to, isPinned);
+  private void commit(BacklogReader changes, SlotFilter filter) throws IOException {
+    TopologyChange change =
+        new TopologyChange.CommitMigration(slots, server.cluster().id(), to, isPinned);
     long began = server.context().clock().nanos();
     server.cluster().beginSwitchover(slots);
     try {
       send(changes, filter, changes.behind());
       settle(); // the last changes were acknowledged to clients too
-      String refusal = server.cluster().handOver(change);
+      String refusal = server.cluster().commitMigration(change);
       if (refusal != null) {
         throw new IOException(refusal);
       }
@@ -275,7 +276,7 @@ public final class SlotExport {
   private void ask(MigrationMessage message, long timeoutMillis) throws IOException {
     try {
       server
-          .authority()
+          .quorum()
           .ask(to, message.toBytes(), timeoutMillis)
           .get(timeoutMillis, TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {

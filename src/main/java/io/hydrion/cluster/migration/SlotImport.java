@@ -36,7 +36,7 @@ final class SlotImport {
   private final String from;
   private final BitSet slots;
   private final Worker worker;
-  private final ReplicationApplier follower;
+  private final ReplicationApplier applier;
   private final ThreadPoolExecutor thread;
   private volatile long lastContactMillis;
   private boolean isOver;
@@ -53,7 +53,7 @@ final class SlotImport {
         new Session(
             0, new NoOutput(), "?:0", "?:0", true, false, server.context().clock().millis());
     session.decoder().setAuthenticated(true);
-    follower =
+    applier =
         new ReplicationApplier(
             server.context(), server.executor(), server.transactions(), session, false);
     thread =
@@ -137,8 +137,8 @@ final class SlotImport {
     } else if (!server.eviction().makeRoom(worker)) {
       throw new IOException("used memory is above maxmemory");
     }
-    follower.receive(commands, 0, commands.length);
-    if (follower.hasFailed()) {
+    applier.receive(commands, 0, commands.length);
+    if (applier.hasFailed()) {
       throw new IOException("a command has failed here");
     }
   }
@@ -184,7 +184,7 @@ final class SlotImport {
     } finally {
       server.context().keyspace().hide(slots, false);
       server.expiry().resume();
-      follower.close();
+      applier.close();
       worker.retire();
       thread.shutdown();
       hasEnded = true; // the slots may come again

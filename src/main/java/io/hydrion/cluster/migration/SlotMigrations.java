@@ -62,14 +62,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private final MigrationContext server;
   private final Cluster cluster;
   private final Settings settings;
-  private final Map<Long, SlotImport> arrivals = new HashMap<>();
+  private final Map<Long, SlotImport> imports = new HashMap<>();
   private final AtomicLong done = new AtomicLong();
   private final AtomicLong failed = new AtomicLong();
 
   /** Explicitly requested transfers. */
   private final Queue<Placement.Transfer> requested = new ArrayDeque<>();
 
-  private volatile @Nullable SlotExport departure;
+  private volatile @Nullable SlotExport export;
   private @Nullable Thread thread;
   private boolean isClosed;
 
@@ -95,7 +95,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** Begins to take slots, and to give them away. */
   public void start() {
-    server.authority().serve(cluster.id(), this);
+    server.quorum().serve(cluster.id(), this);
     server.timers().every(CHECK_MILLIS, this::check);
   }
 
@@ -104,8 +104,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /** The slots that are leaving; null: none. */
-  public @Nullable SlotExport departure() {
-    return departure;
+  public @Nullable SlotExport export() {
+    return export;
   }
 
   /** How many moves to other nodes have succeeded. */
@@ -120,9 +120,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** How many slots are on their way to this node. */
   public synchronized int arriving() {
-    return arrivals.values().stream()
-        .filter(arrival -> !arrival.hasEnded())
-        .mapToInt(arrival -> arrival.slots().cardinality())
+    return imports.values().stream()
+        .filter(slotImport -> !slotImport.hasEnded())
+        .mapToInt(slotImport -> slotImport.slots().cardinality())
         .sum();
   }
 
@@ -140,7 +140,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   /** Asks the event store of a node. */
   public CompletableFuture<byte[]> askStreams(String node, byte[] question, long timeoutMillis) {
     return server
-        .authority()
+        .quorum()
         .ask(node, new MigrationMessage(Kind.STREAM, 0, question).toBytes(), timeoutMillis);
   }
 
@@ -156,25 +156,25 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     try {
       MigrationMessage message = MigrationMessage.read(question);
       if (message.kind() == Kind.CEDE) {
-        return cede(message.from());
+        return switchOver(message.from());
       } else if (message.kind() == Kind.STREAM) {
         return server.streams().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
         return cluster.learn(message.from()).thenApply(done -> new byte[0]);
       }
-      return arrival(message).answer(message);
+      return importOf(message).answer(message);
     } catch (IOException e) {
       return CompletableFuture.failedFuture(e);
     }
   }
 
-  private CompletableFuture<byte[]> cede(String replica) {
+  private CompletableFuture<byte[]> switchOver(String replica) {
     CompletableFuture<byte[]> done = new CompletableFuture<>();
     Thread thread =
         new Thread(
             () -> {
               try {
-                new Switchover(server).cede(replica);
+                new Switchover(server).transferRole(replica);
                 done.complete(new byte[0]);
               } catch (IOException | RuntimeException | AssertionError e) {
                 LOG.warn("Node {} does not take over: {}", replica, e.getMessage());
@@ -201,7 +201,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     MigrationMessage message = MigrationMessage.of(Kind.CEDE, cluster.id());
     try {
       server
-          .authority()
+          .quorum()
           .ask(primary, message.toBytes(), TAKE_OVER_MILLIS)
           .thenCompose(done -> cluster.learn(primary)) // unless it has already
           .join();
@@ -212,14 +212,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     }
   }
 
-  private synchronized SlotImport arrival(MigrationMessage message) throws IOException {
-    SlotImport known = arrivals.get(message.move());
+  private synchronized SlotImport importOf(MigrationMessage message) throws IOException {
+    SlotImport known = imports.get(message.move());
     if (known != null) {
       return known;
     } else if (message.kind() != Kind.BEGIN) {
       throw new IOException("this move has ended, or never begun");
     }
-    arrivals.values().removeIf(SlotImport::hasEnded);
+    imports.values().removeIf(SlotImport::hasEnded);
     BitSet slots = message.slots();
     Node self = cluster.view().self();
     if (isClosed || self == null || !self.isPrimary() || !cluster.hasMajority()) {
@@ -227,23 +227,23 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } else if (!cluster.owns(message.from(), slots)) {
       throw new IOException("the slots belong to another node");
     }
-    SlotExport leaving = departure;
+    SlotExport leaving = export;
     if ((leaving != null && leaving.slots().intersects(slots))
         || sweeping.intersects(slots)
-        || arrivals.size() >= ARRIVALS_MAX
-        || arrivals.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
+        || imports.size() >= ARRIVALS_MAX
+        || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
       throw new IOException("too many slots are on their way");
     }
-    SlotImport arrival = new SlotImport(server, message.from(), slots);
-    arrivals.put(message.move(), arrival);
-    return arrival;
+    SlotImport slotImport = new SlotImport(server, message.from(), slots);
+    imports.put(message.move(), slotImport);
+    return slotImport;
   }
 
   // ---- outgoing slots
 
   private synchronized void check() {
-    arrivals.values().removeIf(SlotImport::hasEnded);
-    arrivals.values().forEach(SlotImport::check);
+    imports.values().removeIf(SlotImport::hasEnded);
+    imports.values().forEach(SlotImport::check);
     sweep();
     Topology topology = cluster.view().topology();
     List<String> now =
@@ -255,9 +255,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       primaries = now;
       settledMillis = now() + 2 * settings.get(CLUSTER_NODE_TIMEOUT);
     }
-    if (cluster.isDismissed() && !isLeaving && !isClosed && cluster.view().self() != null) {
+    if (cluster.isDecommissioned() && !isLeaving && !isClosed && cluster.view().self() != null) {
       isLeaving = true;
-      Thread.startVirtualThread(this::leaveAsDismissed);
+      Thread.startVirtualThread(this::decommission);
     }
     if (thread == null && plan() != null) {
       begin();
@@ -275,8 +275,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       return;
     }
     BitSet slots = OrphanKeyCleaner.find(server);
-    arrivals.values().forEach(arrival -> slots.andNot(arrival.slots()));
-    SlotExport leaving = departure;
+    imports.values().forEach(slotImport -> slots.andNot(slotImport.slots()));
+    SlotExport leaving = export;
     if (leaving != null) {
       slots.andNot(leaving.slots());
     }
@@ -339,14 +339,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   private synchronized void begin() {
     if (thread == null && !isClosed) {
-      Thread started = new Thread(this::giveAway, "hydrion-slot-export");
+      Thread started = new Thread(this::migrateAway, "hydrion-slot-export");
       started.setDaemon(true);
       thread = started;
       started.start();
     }
   }
 
-  private void giveAway() {
+  private void migrateAway() {
     while (true) {
       Placement.Transfer wanted;
       Placement.Transfer next;
@@ -370,7 +370,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private boolean run(BitSet slots, String to, boolean isPinned) {
     long number = server.context().random().nextLong();
     SlotExport next = new SlotExport(server, number, slots, to, isPinned);
-    departure = next;
+    export = next;
     try {
       next.run(done.get() == 0);
       done.incrementAndGet();
@@ -380,11 +380,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       LOG.warn("{} slots stay here: {}", slots.cardinality(), e.toString());
       return false;
     } finally {
-      departure = null;
+      export = null;
     }
   }
 
-  private void leaveAsDismissed() {
+  private void decommission() {
     String error = leave(LEAVE_MILLIS_MAX, true);
     if (error != null) {
       LOG.error("This node has been removed from the cluster's file, and cannot leave: {}", error);
@@ -404,14 +404,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       return cluster.awaitRelease();
     }
     try {
-      server.authority().planReturn(returns);
+      server.quorum().planReturn(returns);
     } catch (IOException e) {
       return "ERR " + e.getMessage();
     }
     Node successor = successor();
     if (successor != null) {
       try {
-        new Switchover(server).cede(successor.id());
+        new Switchover(server).transferRole(successor.id());
       } catch (IOException e) {
         LOG.warn("Node {} does not take over: {}", successor.id(), e.getMessage());
       }
@@ -429,8 +429,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     long until = now() + millisMax;
     int weight = settings.get(CLUSTER_WEIGHT);
     String error = cluster.setWeight(0);
-    while (error == null
-        && (cluster.view().topology().hasSlots(cluster.id()) || departure != null)) {
+    while (error == null && (cluster.view().topology().hasSlots(cluster.id()) || export != null)) {
       if (now() >= until || Thread.currentThread().isInterrupted()) {
         error = "ERR Some slots are still here: no other node has taken them in time";
       }
@@ -486,7 +485,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     synchronized (this) {
       isClosed = true;
     }
-    SlotExport leaving = departure;
+    SlotExport leaving = export;
     if (leaving != null) {
       leaving.abort(); // an interrupt would close the append log
     }

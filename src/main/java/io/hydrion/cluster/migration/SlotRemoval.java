@@ -66,7 +66,7 @@ public final class SlotRemoval {
       db.select(0);
       for (byte[] key : keys) {
         if (partition.find(entry.key(key, 0, key.length, keyspace.seed()))) {
-          db.noteMoved(entry);
+          db.signalMoved(entry);
           partition.delete(entry);
         }
       }

@@ -40,7 +40,7 @@ final class Switchover {
    * @param id of the replica
    * @throws IOException when this node stays the primary
    */
-  void cede(String id) throws IOException {
+  void transferRole(String id) throws IOException {
     Cluster cluster = server.cluster();
     Topology topology = cluster.view().topology();
     Node next = topology.node(id);
@@ -55,21 +55,21 @@ final class Switchover {
     try {
       server.streams().awaitAppends();
       await(replicas, next.info());
-      String refusal = cluster.handOver(new TopologyChange.Cede(cluster.id(), id));
+      String refusal = cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id));
       if (refusal != null) {
         throw new IOException(refusal);
       }
-      tell(id);
+      notifySuccessor(id);
     } finally {
       cluster.endSwitchover();
     }
   }
 
   /** Notifies the new primary, so that it knows before its clients arrive. */
-  private void tell(String id) {
+  private void notifySuccessor(String id) {
     try {
       server
-          .authority()
+          .quorum()
           .ask(id, MigrationMessage.of(Kind.LEARN, server.cluster().id()).toBytes(), TELL_MILLIS)
           .join();
     } catch (CompletionException e) {

@@ -36,7 +36,7 @@ final class FollowerAcks {
     latest.remove(voter);
   }
 
-  /** Notes that a voter was in this term when it got a message that was sent at this time. */
+  /** Records that a voter was in this term when it got a message that was sent at this time. */
   void add(String voter, long term, long sentNanos) {
     latest.put(voter, new Acknowledgement(term, sentNanos));
   }

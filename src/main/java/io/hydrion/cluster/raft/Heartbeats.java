@@ -28,7 +28,7 @@ public final class Heartbeats {
    */
   private static final int OFFSET_LISTS_MAX = 50;
 
-  private record Question(String cluster, Heartbeat report, boolean wantsOffsets) {}
+  private record Request(String cluster, Heartbeat report, boolean wantsOffsets) {}
 
   /**
    * The response to a report.
@@ -38,7 +38,7 @@ public final class Heartbeats {
    *     itself
    * @param verdict null unless the leader itself answers
    */
-  private record Answer(
+  private record Response(
       @Nullable String leader, @Nullable String address, @Nullable Verdict verdict) {}
 
   /**
@@ -137,7 +137,7 @@ public final class Heartbeats {
         };
     Leader leading = leadership.get();
     if (leading != null) {
-      take.accept(judge(leading, new Question(own, report.get(), wantsOffsets)));
+      take.accept(judge(leading, new Request(own, report.get(), wantsOffsets)));
       return;
     }
     String known = leaderAddress();
@@ -146,7 +146,7 @@ public final class Heartbeats {
     }
     String to = known == null ? anybody.get() : known;
     if (to != null) {
-      byte[] question = ClusterJson.write(new Question(own, report.get(), wantsOffsets));
+      byte[] question = ClusterJson.write(new Request(own, report.get(), wantsOffsets));
       isReporting = true;
       bus.ask(to, Kind.REPORT, question, timeoutMillis)
           .whenComplete((json, failure) -> loop.execute(() -> answered(own, to, json, take)));
@@ -161,7 +161,7 @@ public final class Heartbeats {
       return;
     }
     try {
-      Answer answer = ClusterJson.read(json, Answer.class);
+      Response answer = ClusterJson.read(json, Response.class);
       leader = answer.leader;
       toldAddress = answer.verdict != null ? address : answer.address;
       if (answer.verdict != null) {
@@ -174,19 +174,19 @@ public final class Heartbeats {
 
   /** Answers the report of another node. */
   public byte[] answer(byte[] json) throws IOException {
-    Question question = ClusterJson.read(json, Question.class);
+    Request question = ClusterJson.read(json, Request.class);
     if (!question.cluster.equals(membership.cluster())) {
       throw new IOException("another cluster");
     }
     Leader leading = leadership.get();
     return ClusterJson.write(
         leading == null
-            ? new Answer(leader(), leaderAddress(), null)
-            : new Answer(id, null, judge(leading, question)));
+            ? new Response(leader(), leaderAddress(), null)
+            : new Response(id, null, judge(leading, question)));
   }
 
-  private Verdict judge(Leader leading, Question question) {
-    long leaseNanos = leading.hear(question.report);
+  private Verdict judge(Leader leading, Request question) {
+    long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();
     return new Verdict(

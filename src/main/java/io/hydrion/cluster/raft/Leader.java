@@ -92,11 +92,12 @@ public final class Leader {
     hasEnded = true;
   }
 
-  /** Notes a report, and answers as {@link Controller#hear} does. */
-  long hear(Heartbeat report) {
+  /** Records a heartbeat, and answers as {@link Controller#onHeartbeat} does. */
+  long onHeartbeat(Heartbeat heartbeat) {
     long now = clock.nanos();
     long age = Math.min(voter.confirmationAgeNanos(term, now), AGE_NANOS_MAX);
-    return controller.hear(report, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
+    return controller.onHeartbeat(
+        heartbeat, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
   }
 
   /** Whether a node has been removed, and the cluster can do without its vote. */

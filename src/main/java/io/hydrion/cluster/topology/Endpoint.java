@@ -2,7 +2,7 @@ package io.hydrion.cluster.topology;
 
 import static io.hydrion.config.Directives.CLUSTER_PREFERRED_ENDPOINT_TYPE;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 
 /** How clients are told to reach a node, by {@code cluster-preferred-endpoint-type}. */
 public enum Endpoint {
@@ -15,7 +15,7 @@ public enum Endpoint {
   /** The placeholder sent when a hostname is preferred but the node has none. */
   private static final String NO_HOSTNAME = "?";
 
-  public static Endpoint of(ConfigView settings) {
+  public static Endpoint of(Settings settings) {
     return switch (settings.get(CLUSTER_PREFERRED_ENDPOINT_TYPE)) {
       case "hostname" -> HOSTNAME;
       case "unknown-endpoint" -> UNKNOWN;

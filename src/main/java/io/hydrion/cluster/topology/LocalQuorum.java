@@ -9,7 +9,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** The authority over nodes within one process: a cluster of one, or a test. */
+/** The metadata quorum of nodes within one process: a cluster of one, or a test. */
 public final class LocalQuorum implements MetadataQuorum {
   private final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
   private final Map<String, Service> services = new ConcurrentHashMap<>();

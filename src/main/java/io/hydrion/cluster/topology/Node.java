@@ -20,7 +20,6 @@ public record Node(
     boolean isInSync,
     boolean hasFailed,
     long configEpoch) {
-
   private static final int ID_BYTES = 20;
 
   public static String randomId(RandomGenerator random) {

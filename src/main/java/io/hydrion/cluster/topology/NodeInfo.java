@@ -20,7 +20,6 @@ public record NodeInfo(
     String zone,
     int weight,
     boolean refusesFailover) {
-
   /** A node that may take over. */
   public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
     this(host, port, busPort, hostname, zone, weight, false);

@@ -289,7 +289,7 @@ public final class Topology {
           }
         }
         case TopologyChange.Move move -> move(move);
-        case TopologyChange.HandOver handOver -> handOver(handOver);
+        case TopologyChange.CommitMigration handOver -> handOver(handOver);
         case TopologyChange.Replicate replicate ->
             replicate(known(replicate.id()), replicate.primary());
         case TopologyChange.Reassign reassign -> reassign(known(reassign.id()), reassign.primary());
@@ -302,7 +302,7 @@ public final class Topology {
         case TopologyChange.Abandon abandon ->
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
-        case TopologyChange.Cede cede -> cede(cede.primary(), known(cede.replica()));
+        case TopologyChange.SwitchOver cede -> cede(cede.primary(), known(cede.replica()));
         case TopologyChange.Failed failed -> put(known(failed.id()).withFailed(failed.hasFailed()));
         case TopologyChange.InSync inSync -> {
           for (Node node : List.copyOf(nodes.values())) {
@@ -433,7 +433,7 @@ public final class Topology {
       }
     }
 
-    private void handOver(TopologyChange.HandOver change) throws ChangeRefusedException {
+    private void handOver(TopologyChange.CommitMigration change) throws ChangeRefusedException {
       String to = knownPrimary(change.to()).id();
       for (int slot : change.slots().stream().toArray()) {
         String owner = before.owners[slot];

@@ -19,9 +19,11 @@ public sealed interface TopologyChange {
       case Assign c ->
           (c.to == null ? "No node" : "Node " + c.to) + " now serves " + count(c.slots);
       case Move c -> "Slot " + c.slot + (c.to == null ? " is stable" : " is migrating to " + c.to);
-      case HandOver c -> "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
+      case CommitMigration c ->
+          "Node " + c.from + " has migrated " + count(c.slots) + " to " + c.to;
       case Promote c -> "Replica " + c.id + " has been promoted" + (c.isForced ? " by force" : "");
-      case Cede c -> "Primary " + c.primary + " has switched over to its replica " + c.replica;
+      case SwitchOver c ->
+          "Primary " + c.primary + " has switched over to its replica " + c.replica;
       case Configure c -> "The cluster file has been replaced";
       case Receive c -> "Node " + c.id + " is importing " + count(c.slots);
       case Abandon c -> "Node " + c.id + " has stopped importing " + count(c.slots);
@@ -82,7 +84,7 @@ public sealed interface TopologyChange {
    *
    * @param isPinned as in {@link Assign}
    */
-  record HandOver(BitSet slots, String from, String to, boolean isPinned)
+  record CommitMigration(BitSet slots, String from, String to, boolean isPinned)
       implements TopologyChange {}
 
   /**
@@ -104,7 +106,7 @@ public sealed interface TopologyChange {
    * Like {@link Promote}, but requested by the old primary: it has stopped serving, and the replica
    * has all writes.
    */
-  record Cede(String primary, String replica) implements TopologyChange {}
+  record SwitchOver(String primary, String replica) implements TopologyChange {}
 
   /** Replaces the file shared by all nodes, see {@link Topology#file}. */
   record Configure(String file) implements TopologyChange {}

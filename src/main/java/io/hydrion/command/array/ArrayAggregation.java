@@ -30,7 +30,6 @@ public final class ArrayAggregation {
                   "key start:integer end:integer"
                       + " operation=<SUM | MIN | MAX | AND | OR | XOR | MATCH value | USED>")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(N), N = elements in the range")
               .summary("Combines the elements in a range of an array to one value.")
               .run((request, out) -> new ArrayAggregation(request).run(out)));

@@ -22,16 +22,13 @@ public final class ArrayCommands {
       List.of(
           row("ARCOUNT", 2, "array", "8.8.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(1)")
               .summary("Counts the elements of an array.")
               .run(ArrayCommands::count),
           row("ARDEL", -3, "array", "8.8.0", WRITE | FAST, "key index:integer [index:integer ...]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("array")
               .complexity("O(N), N = indexes given")
               .summary("Removes the elements at given indexes of an array.")
-              .event("ardel")
               .run(ArrayCommands::remove),
           row(
                   "ARDELRANGE",
@@ -41,32 +38,26 @@ public final class ArrayCommands {
                   WRITE,
                   "key range=<start:integer end:integer> [...]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("array")
               .complexity("O(N), N = elements in the ranges")
               .summary("Removes the elements in given ranges of an array.")
-              .event("ardelrange")
               .run(ArrayCommands::removeRanges),
           row("ARGET", 3, "array", "8.8.0", READONLY | FAST, "key index:integer")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(1)")
               .summary("Returns the element at an index of an array.")
               .run(ArrayCommands::get),
           row("ARGETRANGE", 4, "array", "8.8.0", READONLY, "key start:integer end:integer")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(N), N = indexes in the range")
               .summary("Returns the elements at all indexes of a range of an array.")
               .run(ArrayCommands::getRange),
           row("ARINFO", -2, "array", "8.8.0", READONLY, "key [FULL]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(1)")
               .summary("Describes how an array is stored.")
               .run(ArrayCommands::info),
           row("ARLEN", 2, "array", "8.8.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(1)")
               .summary("Returns the highest index of an array, plus 1.")
               .run(ArrayCommands::span),
@@ -78,7 +69,6 @@ public final class ArrayCommands {
                   READONLY | FAST,
                   "key index:integer [index:integer ...]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(N), N = indexes given")
               .summary("Returns the elements at given indexes of an array.")
               .run(ArrayCommands::getMany),
@@ -90,10 +80,8 @@ public final class ArrayCommands {
                   WRITE | DENYOOM | FAST,
                   "key data=<index:integer value> [...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("array")
               .complexity("O(N), N = elements given")
               .summary("Sets the elements at given indexes of an array.")
-              .event("armset")
               .run(ArrayCommands::setMany),
           row(
                   "ARSCAN",
@@ -103,7 +91,6 @@ public final class ArrayCommands {
                   READONLY,
                   "key start:integer end:integer [LIMIT limit:integer]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(N), N = elements in the range")
               .summary("Returns the elements in a range of an array with their indexes.")
               .run(ArrayCommands::scan),
@@ -115,10 +102,8 @@ public final class ArrayCommands {
                   WRITE | DENYOOM | FAST,
                   "key index:integer value [value ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("array")
               .complexity("O(N), N = elements given")
               .summary("Sets elements of an array from an index on.")
-              .event("arset")
               .run(ArrayCommands::set));
 
   /** The maximum number of indexes in a reply that also shows missing elements. */
@@ -283,7 +268,7 @@ public final class ArrayCommands {
         added += put(request, array, index + done, done + 3) ? 1 : 0;
       }
     } finally {
-      noteSet(request, entry, array, "arset", done);
+      signalSet(request, entry, array, "arset", done);
     }
     out.integer(added);
   }
@@ -294,7 +279,7 @@ public final class ArrayCommands {
   }
 
   /** Elements that have been set are kept and logged even if there is no room for the rest. */
-  static void noteSet(Request request, Entry entry, ArrayValue array, String event, int done) {
+  static void signalSet(Request request, Entry entry, ArrayValue array, String event, int done) {
     if (done > 0) {
       request.db().changedElements(entry, array, event, done);
     }
@@ -324,7 +309,7 @@ public final class ArrayCommands {
         done++;
       }
     } finally {
-      noteSet(request, entry, array, "armset", done);
+      signalSet(request, entry, array, "armset", done);
     }
     out.integer(added);
   }
@@ -387,16 +372,16 @@ public final class ArrayCommands {
     }
     long blocks = array.blockCount();
     out.map(isFull ? 12 : 7);
-    figure(out, "count", array.size());
-    figure(out, "len", array.span());
-    figure(out, "next-insert-index", array.nextIndex() == -1 ? 0 : array.nextIndex());
-    figure(out, "slices", blocks);
-    figure(out, "directory-size", blocks);
-    figure(out, "super-dir-entries", 0);
-    figure(out, "slice-size", ArrayValue.BLOCK_INDEXES);
+    replyStat(out, "count", array.size());
+    replyStat(out, "len", array.span());
+    replyStat(out, "next-insert-index", array.nextIndex() == -1 ? 0 : array.nextIndex());
+    replyStat(out, "slices", blocks);
+    replyStat(out, "directory-size", blocks);
+    replyStat(out, "super-dir-entries", 0);
+    replyStat(out, "slice-size", ArrayValue.BLOCK_INDEXES);
     if (isFull) {
-      figure(out, "dense-slices", 0);
-      figure(out, "sparse-slices", blocks);
+      replyStat(out, "dense-slices", 0);
+      replyStat(out, "sparse-slices", blocks);
       out.bulk("avg-dense-size");
       out.real(0);
       out.bulk("avg-dense-fill");
@@ -406,7 +391,7 @@ public final class ArrayCommands {
     }
   }
 
-  private static void figure(RespWriter out, String name, long value) {
+  private static void replyStat(RespWriter out, String name, long value) {
     out.bulk(name);
     out.unsigned(value);
   }

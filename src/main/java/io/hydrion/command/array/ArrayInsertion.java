@@ -23,37 +23,29 @@ public final class ArrayInsertion {
       List.of(
           row("ARINSERT", -3, "array", "8.8.0", WRITE | DENYOOM | FAST, "key value [value ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("array")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to an array after the one added last.")
-              .event("arinsert")
               .run(ArrayInsertion::insert),
           row("ARLASTITEMS", -3, "array", "8.8.0", READONLY, "key count:integer [REV]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(N), N = elements returned")
               .summary("Returns the elements of an array that were added last.")
               .run(ArrayInsertion::last),
           row("ARNEXT", 2, "array", "8.8.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(1)")
               .summary("Returns the index at which ARINSERT would add an element.")
               .run(ArrayInsertion::next),
           row("ARRING", -4, "array", "8.8.0", WRITE | DENYOOM, "key size:integer value [value ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("array")
               .complexity(
                   "O(M), M = elements given; O(N+M) when the size changes, N = elements kept")
               .summary("Adds elements to an array that keeps only the latest ones.")
-              .event("arring")
               .run(ArrayInsertion::ring),
           row("ARSEEK", 3, "array", "8.8.0", WRITE | FAST, "key index:integer")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("array")
               .complexity("O(1)")
               .summary("Sets the index at which ARINSERT adds the next element.")
-              .event("arseek")
               .run(ArrayInsertion::seek));
 
   private static final String OVERFLOW = "ERR insert index overflow";
@@ -114,7 +106,7 @@ public final class ArrayInsertion {
         array.setNextIndex(first + done + 1);
       }
     } finally {
-      ArrayCommands.noteSet(request, entry, array, "arinsert", done);
+      ArrayCommands.signalSet(request, entry, array, "arinsert", done);
     }
     out.unsigned(first + n - 1);
   }
@@ -149,7 +141,7 @@ public final class ArrayInsertion {
         done = i - 2;
       }
     } finally {
-      ArrayCommands.noteSet(request, entry, array, "arring", done);
+      ArrayCommands.signalSet(request, entry, array, "arring", done);
     }
     out.integer(index);
   }

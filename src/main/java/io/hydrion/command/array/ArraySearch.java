@@ -32,7 +32,6 @@ public final class ArraySearch {
                       + " predicate=<EXACT string | MATCH string | GLOB pattern | RE pattern> [...]"
                       + " [options=<AND | OR | LIMIT limit:integer | WITHVALUES | NOCASE>] [...]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("array")
               .complexity("O(N), N = elements in the range")
               .summary("Finds elements of an array by their text.")
               .run((request, out) -> new ArraySearch(request).run(out)));

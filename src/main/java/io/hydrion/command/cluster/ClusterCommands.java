@@ -106,79 +106,112 @@ public final class ClusterCommands {
   }
 
   private CommandDefinition cluster() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("CLUSTER", -2, "cluster", "3.0.0", 0, "")
             .complexity("by subcommand")
             .summary("Shows and changes the cluster.")
             .container();
-    addReports(c);
-    addChanges(c);
-    return c;
+    addReports(container);
+    addChanges(container);
+    return container;
   }
 
-  private void addReports(CommandDefinition c) {
-    c.sub("COUNT-FAILURE-REPORTS", 3, "3.0.0", ADMIN | STALE, "node-id")
+  private void addReports(CommandDefinition container) {
+    container
+        .sub("COUNT-FAILURE-REPORTS", 3, "3.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Tells whether the cluster has agreed that a node has failed, as 1 or 0.")
         .run(onNode(this::countFailureReports));
-    c.sub("COUNTKEYSINSLOT", 3, "3.0.0", STALE, "slot")
+    container
+        .sub("COUNTKEYSINSLOT", 3, "3.0.0", STALE, "slot")
         .complexity("O(1)")
         .summary("Counts the keys of this node in a slot.")
         .run(onNode(ClusterCommands::countKeysInSlot));
-    c.sub("GETKEYSINSLOT", 4, "3.0.0", STALE, "slot count")
+    container
+        .sub("GETKEYSINSLOT", 4, "3.0.0", STALE, "slot count")
         .tips("nondeterministic_output")
         .complexity("O(N), N = keys asked for")
         .summary("Lists keys of this node in a slot.")
         .run(onNode(ClusterCommands::getKeysInSlot));
-    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(onNode((cluster, request, out) -> ClusterReport.help(out)));
-    report(c, "INFO", "3.0.0", STALE, "O(N), N = nodes", "Returns the state of the cluster.")
+    report(
+            container,
+            "INFO",
+            "3.0.0",
+            STALE,
+            "O(N), N = nodes",
+            "Returns the state of the cluster.")
         .run(onNode(report::info));
-    c.sub("KEYSLOT", 3, "3.0.0", STALE, "key:string")
+    container
+        .sub("KEYSLOT", 3, "3.0.0", STALE, "key:string")
         .complexity("O(N), N = length of the key")
         .summary("Returns the slot of a key.")
         .run(onNode((cluster, request, out) -> out.integer(request.slot(2))));
-    report(c, "LINKS", "7.0.0", STALE, "O(N), N = nodes", "Lists connections to other nodes.")
+    report(
+            container,
+            "LINKS",
+            "7.0.0",
+            STALE,
+            "O(N), N = nodes",
+            "Lists connections to other nodes.")
         .run(onNode(report::links));
     report(
-            c,
+            container,
             "MOVES",
             "8.0.0",
             STALE,
             "O(1)",
             "Tells which slots are on their way from node to node.")
         .run(onNode((cluster, request, out) -> ClusterReport.moves(moves(), out)));
-    c.sub("MYID", 2, "3.0.0", STALE, "")
+    container
+        .sub("MYID", 2, "3.0.0", STALE, "")
         .complexity("O(1)")
         .summary("Returns the id of this node.")
         .run(onNode((cluster, request, out) -> out.bulk(cluster.id())));
-    report(c, "MYSHARDID", "7.2.0", STALE, "O(N), N = nodes", "Returns the id of this shard.")
+    report(
+            container,
+            "MYSHARDID",
+            "7.2.0",
+            STALE,
+            "O(N), N = nodes",
+            "Returns the id of this shard.")
         .run(onNode(report::myShardId));
-    report(c, "NODES", "3.0.0", STALE, "O(N), N = nodes", "Describes all nodes, a line each.")
+    report(
+            container,
+            "NODES",
+            "3.0.0",
+            STALE,
+            "O(N), N = nodes",
+            "Describes all nodes, a line each.")
         .run(onNode(report::nodes));
-    c.sub("REPLICAS", 3, "5.0.0", ADMIN | STALE, "node-id")
+    container
+        .sub("REPLICAS", 3, "5.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
         .complexity("O(N), N = nodes")
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
     report(
-            c,
+            container,
             "SHARDS",
             "7.0.0",
             LOADING | STALE,
             "O(N), N = nodes",
             "Describes the slots and nodes of each shard.")
         .run(onNode(report::shards));
-    c.sub("SLAVES", 3, "3.0.0", ADMIN | STALE, "node-id")
+    container
+        .sub("SLAVES", 3, "3.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
         .deprecated("5.0.0", "`CLUSTER REPLICAS`")
         .complexity("O(N), N = nodes")
         .summary("Describes the replicas of a node.")
         .run(onNode(report::replicas));
-    c.sub(
+    container
+        .sub(
             "SLOT-STATS",
             -4,
             "8.2.0",
@@ -189,7 +222,7 @@ public final class ClusterCommands {
         .summary("Returns how many keys the slots of this node have.")
         .run(onNode(SlotStats::reply));
     report(
-            c,
+            container,
             "SLOTS",
             "3.0.0",
             LOADING | STALE,
@@ -202,27 +235,30 @@ public final class ClusterCommands {
   }
 
   private static CommandDefinition.Builder report(
-      CommandDefinition c,
+      CommandDefinition container,
       String name,
       String since,
       int flags,
       String complexity,
       String summary) {
-    return c.sub(name, 2, since, flags, "")
+    return container
+        .sub(name, 2, since, flags, "")
         .tips("nondeterministic_output")
         .complexity(complexity)
         .summary(summary);
   }
 
-  private void addChanges(CommandDefinition c) {
-    c.sub("ADDSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
+  private void addChanges(CommandDefinition container) {
+    container
+        .sub("ADDSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
         .complexity("O(N), N = slots")
         .summary("Gives free slots to this node.")
         .run(
             onNode(
                 (cluster, request, out) ->
                     assign(cluster, request, slots(request, out), true, out)));
-    c.sub(
+    container
+        .sub(
             "ADDSLOTSRANGE",
             -4,
             "7.0.0",
@@ -234,24 +270,28 @@ public final class ClusterCommands {
             onNode(
                 (cluster, request, out) ->
                     assign(cluster, request, ranges(request, out), true, out)));
-    c.sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER, "")
+    container
+        .sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER, "")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Gives this node the highest epoch. Here it always has one of its own.")
         .run(
             onNode((cluster, request, out) -> out.simple("STILL " + ClusterReport.epoch(cluster))));
-    c.sub("CONFIG", -2, "8.0.0", CHANGES_CLUSTER, "json=[json]")
+    container
+        .sub("CONFIG", -2, "8.0.0", CHANGES_CLUSTER, "json=[json]")
         .complexity("O(N), N = nodes")
         .summary("Returns or replaces the file that all nodes have in common.")
         .run(onNode(ClusterCommands::configure));
-    c.sub("DELSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
+    container
+        .sub("DELSLOTS", -3, "3.0.0", CHANGES_CLUSTER, "slot [slot ...]")
         .complexity("O(N), N = slots")
         .summary("Takes slots away from their nodes.")
         .run(
             onNode(
                 (cluster, request, out) ->
                     assign(cluster, request, slots(request, out), false, out)));
-    c.sub(
+    container
+        .sub(
             "DELSLOTSRANGE",
             -4,
             "7.0.0",
@@ -263,26 +303,31 @@ public final class ClusterCommands {
             onNode(
                 (cluster, request, out) ->
                     assign(cluster, request, ranges(request, out), false, out)));
-    c.sub("FAILOVER", -2, "3.0.0", CHANGES_CLUSTER, "options=[FORCE | TAKEOVER]")
+    container
+        .sub("FAILOVER", -2, "3.0.0", CHANGES_CLUSTER, "options=[FORCE | TAKEOVER]")
         .complexity("O(1)")
         .summary("Makes this replica the primary.")
         .run(onNode(this::failOver));
-    c.sub("FLUSHSLOTS", 2, "3.0.0", CHANGES_CLUSTER, "")
+    container
+        .sub("FLUSHSLOTS", 2, "3.0.0", CHANGES_CLUSTER, "")
         .complexity("O(1)")
         .summary("Takes all slots away from this node, which must be empty.")
         .run(onNode(ClusterCommands::flushSlots));
-    c.sub("FORGET", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
+    container
+        .sub("FORGET", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
         .complexity("O(1)")
         .summary("Removes a node from the cluster.")
         .run(onNode(ClusterCommands::forget));
-    c.sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER, "")
+    container
+        .sub("LEAVE", 2, "8.0.0", CHANGES_CLUSTER, "")
         .complexity("O(N), N = keys")
         .summary("Gives all slots of this node to others, and removes it from the cluster.")
         .run(
             onNode(
                 (cluster, request, out) ->
                     Offload.replyOk(request, out, () -> moves().leave(Long.MAX_VALUE / 2, false))));
-    c.sub(
+    container
+        .sub(
             "MEET",
             -4,
             "3.0.0",
@@ -292,7 +337,8 @@ public final class ClusterCommands {
         .complexity("O(1)")
         .summary("Unites the cluster with that of another node.")
         .run(onNode(ClusterCommands::meet));
-    c.sub(
+    container
+        .sub(
             "MIGRATESLOTS",
             -7,
             "9.0.0",
@@ -302,23 +348,29 @@ public final class ClusterCommands {
         .complexity("O(1)")
         .summary("Begins to move slots of this node, with all their keys, to another one.")
         .run(onNode(this::migrateSlots));
-    c.sub("REPLICATE", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
+    container
+        .sub("REPLICATE", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
         .complexity("O(1)")
         .summary("Makes this node a replica of another one.")
         .run(onNode(ClusterCommands::replicate));
-    c.sub("RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS, "reset-type=[HARD | SOFT]")
+    container
+        .sub(
+            "RESET", -2, "3.0.0", ADMIN | STALE | NOSCRIPT | ALL_SHARDS, "reset-type=[HARD | SOFT]")
         .complexity("O(N), N = nodes, and keys of a replica")
         .summary("Takes this node out of its cluster, as a primary without slots or keys.")
         .run(onNode(this::reset));
-    c.sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER, "")
+    container
+        .sub("SAVECONFIG", 2, "3.0.0", CHANGES_CLUSTER, "")
         .complexity("O(1)")
         .summary("Makes sure that the state of the cluster is on disk. Here it always is.")
         .run(onNode((cluster, request, out) -> out.ok()));
-    c.sub("SET-CONFIG-EPOCH", 3, "3.0.0", CHANGES_CLUSTER, "config-epoch")
+    container
+        .sub("SET-CONFIG-EPOCH", 3, "3.0.0", CHANGES_CLUSTER, "config-epoch")
         .complexity("O(1)")
         .summary("Sets the epoch of a fresh node. Here each has one of its own already.")
         .run(onNode(ClusterCommands::setConfigEpoch));
-    c.sub(
+    container
+        .sub(
             "SETSLOT",
             -4,
             "3.0.0",

@@ -138,7 +138,7 @@ final class ClusterReport {
 
   /** The moves of slots to and from this node, in the form of {@link #info}. */
   static void moves(SlotMigrations moves, RespWriter out) {
-    SlotExport leaving = moves.departure();
+    SlotExport leaving = moves.export();
     StringBuilder text = new StringBuilder();
     line(text, "slots_arriving", moves.arriving());
     line(text, "slots_leaving", leaving == null ? 0 : leaving.slots().cardinality());
@@ -338,7 +338,7 @@ final class ClusterReport {
     out.integer(
         cluster.view().isSelf(node)
             ? replication.history().offset()
-            : cluster.authority().offset(node.id()));
+            : cluster.quorum().offset(node.id()));
     out.bulk("health");
     out.bulk(health(node));
   }
@@ -352,7 +352,7 @@ final class ClusterReport {
   void links(Cluster cluster, Request request, RespWriter out) {
     TopologyView view = cluster.view();
     List<MetadataQuorum.Link> links =
-        cluster.authority().links().stream()
+        cluster.quorum().links().stream()
             .filter(
                 link ->
                     view.topology().node(link.node()) != null && !link.node().equals(cluster.id()))

@@ -257,17 +257,17 @@ public final class AclCommands {
       out.nil();
       return;
     }
-    AclRules rights = user.rights();
+    AclRules rules = user.rules();
     out.map(6);
     out.bulk("flags");
-    out.set(rights.flags().size());
-    rights.flags().forEach(out::bulk);
+    out.set(rules.flags().size());
+    rules.flags().forEach(out::bulk);
     out.bulk("passwords");
-    texts(rights.passwords(), out);
-    describe(rights.describeRoot(), out);
+    texts(rules.passwords(), out);
+    describe(rules.describeRoot(), out);
     out.bulk("selectors");
-    out.array(rights.describeSelectors().size());
-    for (AclRules.Description selector : rights.describeSelectors()) {
+    out.array(rules.describeSelectors().size());
+    for (AclRules.Description selector : rules.describeSelectors()) {
       out.map(3);
       describe(selector, out);
     }

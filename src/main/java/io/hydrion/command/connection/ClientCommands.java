@@ -7,7 +7,6 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
 import io.hydrion.execution.Blocking;
-import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
@@ -16,6 +15,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientInfo;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -48,109 +48,110 @@ public final class ClientCommands {
   }
 
   private CommandDefinition client() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("CLIENT", -2, "connection", "2.4.0", 0, "")
             .complexity("by subcommand")
             .summary("Manages client connections.")
             .container();
-    own(c);
-    others(c);
-    return c;
+    own(container);
+    others(container);
+    return container;
   }
 
   /** Subcommands about the connection that sends them. */
-  private void own(CommandDefinition c) {
-    c.sub("ACKS", 3, "8.0.0", NOSCRIPT | LOADING | STALE, "mode=<DEFAULT | ASYNC | IN-SYNC>")
-        .acl("connection")
+  private void own(CommandDefinition container) {
+    container
+        .sub("ACKS", 3, "8.0.0", NOSCRIPT | LOADING | STALE, "mode=<DEFAULT | ASYNC | IN-SYNC>")
         .complexity("O(1)")
         .summary("Decides whether this connection's replies wait for the replicas of a cluster.")
         .run(this::acks);
-    c.sub(
+    container
+        .sub(
             "CAPA",
             -3,
             "8.0.0",
             NOSCRIPT | LOADING | STALE | ALLOW_BUSY,
             "capability [capability ...]")
-        .acl("connection")
         .complexity("O(1)")
         .summary("Says what this client can do: REDIRECT means that it follows redirections.")
         .run(ClientCommands::capabilities);
-    c.sub("GETNAME", 2, "2.6.9", NOSCRIPT | LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("GETNAME", 2, "2.6.9", NOSCRIPT | LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Shows the name of this connection.")
         .run(ClientCommands::getName);
-    c.sub("GETREDIR", 2, "6.0.0", NOSCRIPT | LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("GETREDIR", 2, "6.0.0", NOSCRIPT | LOADING | STALE, "")
         .complexity("O(1)")
         .summary(
             "Returns the ID of the client that receives this connection's invalidation messages.")
         .run(ClientCommands::getRedirection);
-    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(ClientCommands::help);
-    c.sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Returns the ID of this connection.")
         .run(ClientCommands::id);
-    c.sub("IMPORT-SOURCE", 3, "8.1.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
-        .acl("connection")
+    container
+        .sub("IMPORT-SOURCE", 3, "8.1.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
         .complexity("O(1)")
         .summary("Shows expired keys to this connection, which copies keys in import-mode.")
         .run(ClientCommands::importSource);
-    c.sub("INFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("INFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Describes this connection in one line.")
         .run(this::info);
-    c.sub("NO-EVICT", 3, "7.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
-        .acl("connection")
+    container
+        .sub("NO-EVICT", 3, "7.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
         .complexity("O(1)")
         .summary(
             "Exempts this connection from eviction when clients use too much memory, or stops doing"
                 + " so.")
         .run(ClientCommands::noEvict);
-    c.sub("NO-TOUCH", 3, "7.2.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
-        .acl("connection")
+    container
+        .sub("NO-TOUCH", 3, "7.2.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
         .complexity("O(1)")
         .summary("Controls whether this connection's commands update the LRU and LFU data of keys.")
         .run(ClientCommands::noTouch);
-    c.sub("REPLY", 3, "3.2.0", NOSCRIPT | LOADING | STALE, "<ON | OFF | SKIP>")
-        .acl("connection")
+    container
+        .sub("REPLY", 3, "3.2.0", NOSCRIPT | LOADING | STALE, "<ON | OFF | SKIP>")
         .complexity("O(1)")
         .summary("Turns this connection's replies on, off, or off for one command.")
         .run(ClientCommands::reply);
-    c.sub(
+    container
+        .sub(
             "SETINFO",
             4,
             "7.2.0",
             NOSCRIPT | LOADING | STALE,
             "attr=<LIB-NAME libname | LIB-VER libver>")
-        .acl("connection")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Records the name or version of the client library in use.")
         .run(ClientCommands::setInfo);
-    c.sub("SETNAME", 3, "2.6.9", NOSCRIPT | LOADING | STALE, "connection-name")
-        .acl("connection")
+    container
+        .sub("SETNAME", 3, "2.6.9", NOSCRIPT | LOADING | STALE, "connection-name")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Names this connection.")
         .run(ClientCommands::setName);
-    c.sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("TRACKINGINFO", 2, "6.2.0", NOSCRIPT | LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Shows the client-side caching settings of this connection.")
         .run(ClientCommands::trackingInfo);
   }
 
   /** Subcommands about all connections. */
-  private void others(CommandDefinition c) {
-    c.sub(
+  private void others(CommandDefinition container) {
+    container
+        .sub(
             "KILL",
             -3,
             "2.4.0",
@@ -159,7 +160,6 @@ public final class ClientCommands {
                 + " normal_master_slave_pubsub=<NORMAL | MASTER^3.2.0 | SLAVE | REPLICA^5.0.0 |"
                 + " PUBSUB>]^2.8.12 | [USER username] | [ADDR ip:port] | [LADDR ip:port]^6.2.0 |"
                 + " [SKIPME <YES | NO>] | [MAXAGE maxage]^7.4.0> [...]>")
-        .acl("connection")
         .complexity("O(N), N = connections")
         .summary("Closes connections, selected by address or by filters.")
         .history("2.8.12", "takes filters as well as an address")
@@ -169,14 +169,14 @@ public final class ClientCommands {
         .history("6.2.0", "filter LADDR")
         .history("7.4.0", "filter MAXAGE")
         .run(this::kill);
-    c.sub(
+    container
+        .sub(
             "LIST",
             -2,
             "2.4.0",
             ADMIN | NOSCRIPT | LOADING | STALE,
             "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>]^5.0.0 id=[ID client-id [client-id"
                 + " ...]]^6.2.0")
-        .acl("connection")
         .tips("nondeterministic_output")
         .complexity("O(N), N = connections")
         .summary("Lists the connections, one per line.")
@@ -188,24 +188,29 @@ public final class ClientCommands {
         .history("7.0.3", "field ssub")
         .history("7.2.0", "fields lib-name and lib-ver")
         .run(this::list);
-    c.sub(
+    container
+        .sub(
             "PAUSE",
             -3,
             "2.9.50",
             ADMIN | NOSCRIPT | LOADING | STALE,
             "timeout mode=[WRITE | ALL]^6.2.0")
-        .acl("connection")
         .complexity("O(1)")
         .summary("Suspends the commands of all clients for a while.")
         .history("6.2.0", "a mode; WRITE holds back writes only")
         .run(this::pause);
-    c.sub("UNBLOCK", -3, "5.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "client-id [TIMEOUT | ERROR]")
-        .acl("connection")
+    container
+        .sub(
+            "UNBLOCK",
+            -3,
+            "5.0.0",
+            ADMIN | NOSCRIPT | LOADING | STALE,
+            "client-id [TIMEOUT | ERROR]")
         .complexity("O(log N), N = connections")
         .summary("Unblocks a client that waits in a blocking command.")
         .run(this::unblock);
-    c.sub("UNPAUSE", 2, "6.2.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
-        .acl("connection")
+    container
+        .sub("UNPAUSE", 2, "6.2.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
         .complexity("O(N), N = paused clients")
         .summary("Ends a pause and resumes the suspended clients.")
         .run(this::unpause);

@@ -56,13 +56,11 @@ public final class ConnectionCommands {
                 "1.0.0",
                 NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
                 "[username]^6.0.0 password")
-            .acl("connection")
             .complexity("O(N), N = passwords of the user")
             .summary("Authenticates the connection with a password or a user name and password.")
             .history("6.0.0", "takes a user name in front of the password")
             .run(ConnectionCommands::auth),
         row("ECHO", 2, "connection", "1.0.0", LOADING | STALE | FAST, "message")
-            .acl("connection")
             .complexity("O(1)")
             .summary("Sends the message back.")
             .run(ConnectionCommands::echo),
@@ -73,13 +71,11 @@ public final class ConnectionCommands {
                 "6.0.0",
                 NOSCRIPT | LOADING | STALE | FAST | NO_AUTH | ALLOW_BUSY,
                 "arguments=[protover [AUTH username password] [SETNAME clientname]]")
-            .acl("connection")
             .complexity("O(1)")
             .summary("Selects the protocol version, and can log in and name the connection.")
             .history("6.2.0", "works without a protocol version and then only reports")
             .run(this::hello),
         row("PING", -1, "connection", "1.0.0", FAST | WHILE_SUBSCRIBED, "[message]")
-            .acl("connection")
             .tips("request_policy:all_shards", "response_policy:all_succeeded")
             .complexity("O(1)")
             .summary("Checks that the server responds.")
@@ -98,7 +94,6 @@ public final class ConnectionCommands {
                     | WHILE_SUBSCRIBED
                     | NOT_QUEUED,
                 "")
-            .acl("connection")
             .complexity("O(1)")
             .summary("Replies OK and closes the connection.")
             .deprecated("7.2.0", "just closing the connection")
@@ -117,12 +112,10 @@ public final class ConnectionCommands {
                     | WHILE_SUBSCRIBED
                     | NOT_QUEUED,
                 "")
-            .acl("connection")
             .complexity("O(1)")
             .summary("Resets the connection to its initial state.")
             .run(this::reset),
         row("SELECT", 2, "connection", "1.0.0", LOADING | STALE | FAST, "index")
-            .acl("connection")
             .complexity("O(1)")
             .summary("Selects the database for the following commands of this connection.")
             .run(ConnectionCommands::select));

@@ -121,36 +121,47 @@ public final class PubSubCommands {
   }
 
   private CommandDefinition pubsub() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("PUBSUB", -2, "pubsub", "2.8.0", 0, "")
             .complexity("by subcommand")
             .summary("Shows active subscriptions.")
             .container();
-    c.sub("CHANNELS", -2, "2.8.0", PUBSUB | LOADING | STALE, "[pattern]")
+    container
+        .sub("CHANNELS", -2, "2.8.0", PUBSUB | LOADING | STALE, "[pattern]")
         .complexity("O(N), N = channels in use")
         .summary("Lists the channels that have subscribers.")
         .run(this::channels);
-    c.sub("HELP", 2, "6.2.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(this::help);
-    c.sub("NUMPAT", 2, "2.8.0", PUBSUB | LOADING | STALE, "")
+    container
+        .sub("NUMPAT", 2, "2.8.0", PUBSUB | LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Counts the distinct patterns that clients have subscribed to.")
         .run(this::numPat);
-    c.sub("NUMSUB", -2, "2.8.0", PUBSUB | LOADING | STALE, "[channel [channel ...]]")
+    container
+        .sub("NUMSUB", -2, "2.8.0", PUBSUB | LOADING | STALE, "[channel [channel ...]]")
         .complexity("O(N), N = channels asked for")
         .summary("Counts the subscribers of channels.")
         .run(this::numSub);
-    c.sub("SHARDCHANNELS", -2, "7.0.0", PUBSUB | LOADING | STALE, "[pattern]")
+    container
+        .sub("SHARDCHANNELS", -2, "7.0.0", PUBSUB | LOADING | STALE, "[pattern]")
         .complexity("O(N), N = shard channels in use")
         .summary("Lists the shard channels that have subscribers.")
         .run(this::shardChannels);
-    c.sub("SHARDNUMSUB", -2, "7.0.0", PUBSUB | LOADING | STALE, "[shardchannel [shardchannel ...]]")
+    container
+        .sub(
+            "SHARDNUMSUB",
+            -2,
+            "7.0.0",
+            PUBSUB | LOADING | STALE,
+            "[shardchannel [shardchannel ...]]")
         .complexity("O(N), N = shard channels asked for")
         .summary("Counts the subscribers of shard channels.")
         .run(this::shardNumSub);
-    return c;
+    return container;
   }
 
   private void psubscribe(Request request, RespWriter out) {
@@ -170,7 +181,7 @@ public final class PubSubCommands {
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
       request.runOnReplicas();
     } else {
-      cluster.spread(request);
+      cluster.broadcast(request);
     }
     request
         .worker()

@@ -27,7 +27,6 @@ public final class TransactionCommands {
                 "2.0.0",
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
                 "")
-            .acl("transaction")
             .complexity("O(N), N = queued commands")
             .summary("Discards the queued commands and ends the transaction.")
             .run(this::discard),
@@ -38,7 +37,6 @@ public final class TransactionCommands {
                 "1.2.0",
                 NOSCRIPT | LOADING | STALE | SKIP_SLOWLOG | NOT_QUEUED | LOCKS_QUEUED,
                 "")
-            .acl("transaction")
             .complexity("the sum of the queued commands")
             .summary("Runs the queued commands as a transaction.")
             .run(this::exec),
@@ -49,7 +47,6 @@ public final class TransactionCommands {
                 "1.2.0",
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
                 "")
-            .acl("transaction")
             .complexity("O(1)")
             .summary("Starts a transaction: further commands are queued until EXEC.")
             .run(this::multi),
@@ -60,7 +57,6 @@ public final class TransactionCommands {
                 "2.2.0",
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY,
                 "")
-            .acl("transaction")
             .complexity("O(1)")
             .summary("Removes all watches of this connection.")
             .run(this::unwatch),
@@ -72,7 +68,6 @@ public final class TransactionCommands {
                 NOSCRIPT | LOADING | STALE | FAST | ALLOW_BUSY | NOT_QUEUED,
                 "key [key ...]")
             .keys(1, -1, 1, "RO")
-            .acl("transaction")
             .complexity("O(1) a key")
             .summary("Makes the next EXEC fail if one of the keys changes before.")
             .run(this::watch));

@@ -29,7 +29,6 @@ public final class GeoCommands {
                   "key [NX | XX]^6.2.0 [change=CH]^6.2.0 longitude latitude member [longitude"
                       + " latitude member ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("geo")
               .complexity("O(M*log(N)), M = places given, N = members of the sorted set")
               .summary("Adds members to a geospatial index, or moves them.")
               .history("6.2.0", "options CH, NX and XX")
@@ -37,19 +36,16 @@ public final class GeoCommands {
               .run(GeoCommands::geoadd),
           row("GEODIST", -4, "geo", "3.2.0", READONLY, "key member1 member2 [M | KM | FT | MI]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(1)")
               .summary("Returns the distance between two members of a geospatial index.")
               .run(GeoCommands::geodist),
           row("GEOHASH", -2, "geo", "3.2.0", READONLY, "key [member [member ...]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(N), N = places asked for")
               .summary("Returns the geohashes of members of a geospatial index.")
               .run(GeoCommands::geohash),
           row("GEOPOS", -2, "geo", "3.2.0", READONLY, "key [member [member ...]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(N), N = places asked for")
               .summary("Returns the longitude and latitude of members of a geospatial index.")
               .run(GeoCommands::geopos),
@@ -65,7 +61,6 @@ public final class GeoCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .keys(KeySpec.keyword("STORE", 6, 0, 1, 0, "OW UPDATE"))
               .keys(KeySpec.keyword("STOREDIST", 6, 0, 1, 0, "OW UPDATE"))
-              .acl("geo")
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary(
                   "Finds members of a geospatial index within a radius of a point, and can store"
@@ -83,7 +78,6 @@ public final class GeoCommands {
                   "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST]"
                       + " [WITHHASH] count=[<COUNT count> [ANY]^6.2.0] [ASC | DESC]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary("Finds members of a geospatial index within a radius of a point.")
               .history("6.2.0", "COUNT knows ANY")
@@ -101,7 +95,6 @@ public final class GeoCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .keys(KeySpec.keyword("STORE", 5, 0, 1, 0, "OW UPDATE"))
               .keys(KeySpec.keyword("STOREDIST", 5, 0, 1, 0, "OW UPDATE"))
-              .acl("geo")
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary(
                   "Finds members of a geospatial index within a radius of another member, and can"
@@ -119,7 +112,6 @@ public final class GeoCommands {
                   "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH]"
                       + " count=[<COUNT count> [ANY]] [ASC | DESC]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary("Finds members of a geospatial index within a radius of another member.")
               .deprecated("6.2.0", "`GEOSEARCH` with `FROMMEMBER` and `BYRADIUS`")
@@ -137,7 +129,6 @@ public final class GeoCommands {
                       + " count=[<COUNT count> [ANY]]"
                       + " [WITHCOORD] [WITHDIST] [WITHHASH]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(N+log(M)), N = places near the shape, M = places in it")
               .summary("Finds members of a geospatial index within a circle, a box or a polygon.")
               .history("7.0.0", "units in upper case")
@@ -157,7 +148,6 @@ public final class GeoCommands {
                       + " [STOREDIST]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(2, 2, 1, "RO ACCESS")
-              .acl("geo")
               .complexity("O(N+log(M)), N = places near the shape, M = places in it")
               .summary(
                   "Finds members of a geospatial index within a circle, a box or a polygon, and"
@@ -193,7 +183,7 @@ public final class GeoCommands {
     for (int i = 0; i < scores.length; i++) {
       double longitude = GeoSearch.number(request, first + 3 * i);
       double latitude = Double.isNaN(longitude) ? 0 : GeoSearch.number(request, first + 3 * i + 1);
-      if (!GeoSearch.isPlace(out, longitude, latitude)) {
+      if (!GeoSearch.isValidPosition(out, longitude, latitude)) {
         return;
       }
       scores[i] = GeoHash.encode(longitude, latitude);

@@ -153,7 +153,7 @@ final class GeoSearch {
       return parseCount(i + 1) ? 1 : -1;
     }
     boolean distances = request.is(i, "storedist");
-    if ((distances || request.is(i, "store")) && rest >= 1 && maySayWhereToStore()) {
+    if ((distances || request.is(i, "store")) && rest >= 1 && acceptsStoreOption()) {
       storeAt = i + 1;
       storesDistances = distances;
       return 1;
@@ -186,7 +186,7 @@ final class GeoSearch {
     return -1;
   }
 
-  private boolean maySayWhereToStore() {
+  private boolean acceptsStoreOption() {
     return form == Form.POINT || form == Form.MEMBER;
   }
 
@@ -201,7 +201,7 @@ final class GeoSearch {
   private boolean center(int i) {
     double longitude = number(request, i);
     double latitude = Double.isNaN(longitude) ? longitude : number(request, i + 1);
-    if (!isPlace(out, longitude, latitude)) {
+    if (!isValidPosition(out, longitude, latitude)) {
       return false;
     }
     shape.center(longitude, latitude);
@@ -262,7 +262,7 @@ final class GeoSearch {
     for (int v = 0; v < vertices.length; v += 2) {
       vertices[v] = number(request, i + 1 + v);
       vertices[v + 1] = number(request, i + 2 + v);
-      if (!isPlace(out, vertices[v], vertices[v + 1])) {
+      if (!isValidPosition(out, vertices[v], vertices[v + 1])) {
         return -1;
       }
     }
@@ -276,12 +276,12 @@ final class GeoSearch {
   }
 
   /** Whether two numbers are valid coordinates; if not, the error has been replied. */
-  static boolean isPlace(RespWriter out, double longitude, double latitude) {
+  static boolean isValidPosition(RespWriter out, double longitude, double latitude) {
     if (Double.isNaN(longitude) || Double.isNaN(latitude)) {
       out.error(Errors.NOT_FLOAT);
       return false;
     }
-    if (!GeoHash.isPlace(longitude, latitude)) {
+    if (!GeoHash.isValidPosition(longitude, latitude)) {
       out.error("ERR invalid longitude,latitude pair " + six(longitude) + "," + six(latitude));
       return false;
     }

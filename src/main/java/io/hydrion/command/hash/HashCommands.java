@@ -24,40 +24,33 @@ public final class HashCommands {
       List.of(
           row("HDEL", -3, "hash", "2.0.0", WRITE | FAST, "key field [field ...]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Deletes fields of a hash.")
               .history("2.4.0", "takes several fields")
-              .event("hdel")
               .element(2)
               .run(HashCommands::delete),
           row("HEXISTS", 3, "hash", "2.0.0", READONLY | FAST, "key field")
               .keys(1, 1, 1, "RO")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Checks whether a hash has a field.")
               .element(2)
               .run(HashCommands::exists),
           row("HGET", 3, "hash", "2.0.0", READONLY | FAST, "key field")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Reads a field of a hash.")
               .element(2)
               .run(HashCommands::get),
           row("HGETALL", 2, "hash", "2.0.0", READONLY, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = fields of the hash")
               .summary("Returns all fields of a hash with their values.")
               .run(HashCommands::getAll),
           row("HINCRBY", 4, "hash", "2.0.0", WRITE | DENYOOM | FAST, "key field increment")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Adds an integer to a field of a hash.")
-              .event("hincrby")
               .element(2)
               .run(HashCommands::increment),
           row(
@@ -68,28 +61,23 @@ public final class HashCommands {
                   WRITE | DENYOOM | FAST,
                   "key field increment:double")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Adds a floating-point number to a field of a hash.")
-              .event("hincrbyfloat")
               .element(2)
               .run(HashCommands::incrementByFloat),
           row("HKEYS", 2, "hash", "2.0.0", READONLY, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = fields of the hash")
               .summary("Lists the fields of a hash.")
               .run(HashCommands::keys),
           row("HLEN", 2, "hash", "2.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Counts the fields of a hash.")
               .run(HashCommands::length),
           row("HMGET", -3, "hash", "2.0.0", READONLY | FAST, "key field [field ...]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Reads several fields of a hash.")
               .element(2)
@@ -102,7 +90,6 @@ public final class HashCommands {
                   WRITE | DENYOOM | FAST,
                   "key field value [field value ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets fields of a hash.")
               .deprecated("4.0.0", "`HSET` with several fields")
@@ -111,7 +98,6 @@ public final class HashCommands {
               .run(HashCommands::setSeveral),
           row("HRANDFIELD", -2, "hash", "6.2.0", READONLY, "key options=[count [WITHVALUES]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields returned")
               .summary("Returns random fields of a hash.")
@@ -124,7 +110,6 @@ public final class HashCommands {
                   READONLY,
                   "key cursor [MATCH pattern] [COUNT count] [NOVALUES]^7.4.0")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output")
               .complexity("O(1) a call, O(N) for a whole walk, N = fields of the hash")
               .summary("Iterates over the fields of a hash.")
@@ -138,16 +123,13 @@ public final class HashCommands {
                   WRITE | DENYOOM | FAST,
                   "key field value [field value ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets fields of a hash.")
               .history("4.0.0", "takes several fields with their values")
-              .event("hset")
               .element(2)
               .run(HashCommands::set),
           row("HSETNX", 4, "hash", "2.0.0", WRITE | DENYOOM | FAST, "key field value")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Sets a field of a hash unless it exists.")
               .event("hset")
@@ -155,14 +137,12 @@ public final class HashCommands {
               .run(HashCommands::setIfMissing),
           row("HSTRLEN", 3, "hash", "3.2.0", READONLY | FAST, "key field")
               .keys(1, 1, 1, "RO")
-              .acl("hash")
               .complexity("O(1)")
               .summary("Returns the length of a field's value.")
               .element(2)
               .run(HashCommands::valueLength),
           row("HVALS", 2, "hash", "2.0.0", READONLY, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = fields of the hash")
               .summary("Returns all values of a hash.")

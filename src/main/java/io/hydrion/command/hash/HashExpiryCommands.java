@@ -29,10 +29,8 @@ public final class HashExpiryCommands {
                   "key seconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field [field"
                       + " ...]>")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets the time to live of hash fields in seconds.")
-              .event("hexpire")
               .run(HashExpiryCommands::expire),
           row(
                   "HEXPIREAT",
@@ -43,7 +41,6 @@ public final class HashExpiryCommands {
                   "key unix-time-seconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field"
                       + " [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets the Unix time in seconds at which hash fields expire.")
               .event("hexpire")
@@ -56,7 +53,6 @@ public final class HashExpiryCommands {
                   READONLY | FAST,
                   "key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Returns the Unix times in seconds at which hash fields expire.")
               .run(HashExpiryCommands::expireTime),
@@ -68,7 +64,6 @@ public final class HashExpiryCommands {
                   WRITE | FAST,
                   "key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Reads fields of a hash and deletes them.")
               .event("hdel")
@@ -83,7 +78,6 @@ public final class HashExpiryCommands {
                       + " unix-time-milliseconds | PERSIST] fields=<FIELDS numfields:integer field"
                       + " [field ...]>")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Reads fields of a hash and sets or removes their expiry.")
               .event("hexpire")
@@ -96,10 +90,8 @@ public final class HashExpiryCommands {
                   WRITE | FAST,
                   "key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Removes the expiry of hash fields.")
-              .event("hpersist")
               .run(HashExpiryCommands::persist),
           row(
                   "HPEXPIRE",
@@ -110,7 +102,6 @@ public final class HashExpiryCommands {
                   "key milliseconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer field"
                       + " [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets the time to live of hash fields in milliseconds.")
               .event("hexpire")
@@ -124,7 +115,6 @@ public final class HashExpiryCommands {
                   "key unix-time-milliseconds [NX | XX | GT | LT] fields=<FIELDS numfields:integer"
                       + " field [field ...]>")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets the Unix time in milliseconds at which hash fields expire.")
               .event("hexpire")
@@ -137,7 +127,6 @@ public final class HashExpiryCommands {
                   READONLY | FAST,
                   "key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Returns the Unix times in milliseconds at which hash fields expire.")
               .run(HashExpiryCommands::expireTimeMillis),
@@ -149,7 +138,6 @@ public final class HashExpiryCommands {
                   READONLY | FAST,
                   "key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields given")
               .summary("Returns the remaining time to live of hash fields in milliseconds.")
@@ -164,7 +152,6 @@ public final class HashExpiryCommands {
                       + " milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds |"
                       + " KEEPTTL] fields=<FIELDS numfields:integer data=<field value> [...]>")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("hash")
               .complexity("O(N), N = fields given")
               .summary("Sets fields of a hash, optionally under a condition or with an expiry.")
               .history("9.0.0", "options NX and XX, of Valkey")
@@ -178,7 +165,6 @@ public final class HashExpiryCommands {
                   READONLY | FAST,
                   "key fields=<FIELDS numfields:integer field [field ...]>")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("hash")
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields given")
               .summary("Returns the remaining time to live of hash fields in seconds.")
@@ -333,26 +319,26 @@ public final class HashExpiryCommands {
   }
 
   private static void expireTime(Request request, RespWriter out) {
-    showTimes(request, out, 0, 1000);
+    replyTimes(request, out, 0, 1000);
   }
 
   private static void expireTimeMillis(Request request, RespWriter out) {
-    showTimes(request, out, 0, 1);
+    replyTimes(request, out, 0, 1);
   }
 
   private static void ttl(Request request, RespWriter out) {
-    showTimes(request, out, request.now(), 1000);
+    replyTimes(request, out, request.now(), 1000);
   }
 
   private static void ttlMillis(Request request, RespWriter out) {
-    showTimes(request, out, request.now(), 1);
+    replyTimes(request, out, request.now(), 1);
   }
 
   /**
    * @param base the time to subtract, in ms since the epoch
    * @param unit the unit of the reply, in ms; fractions are rounded up
    */
-  private static void showTimes(Request request, RespWriter out, long base, int unit) {
+  private static void replyTimes(Request request, RespWriter out, long base, int unit) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
     if (isOther(entry, found, out)) {

@@ -29,60 +29,68 @@ public final class CommandLogCommands {
   }
 
   private CommandDefinition commandlog() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("COMMANDLOG", -2, "server", "8.1.0", 0, "")
             .complexity("by subcommand")
             .summary("Manages the logs of slow commands, large requests and large replies.")
             .container();
-    c.sub("GET", 4, "8.1.0", ADMIN | LOADING | STALE, "count type")
+    container
+        .sub("GET", 4, "8.1.0", ADMIN | LOADING | STALE, "count type")
         .tips("request_policy:all_nodes", "nondeterministic_output")
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of a log.")
         .run(this::get);
-    c.sub("HELP", 2, "8.1.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "8.1.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(CommandLogCommands::help);
-    c.sub("LEN", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
+    container
+        .sub("LEN", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
         .complexity("O(1)")
         .summary("Counts the entries of a log.")
         .run(this::length);
-    c.sub("RESET", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
+    container
+        .sub("RESET", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = entries")
         .summary("Clears a log.")
         .run(this::reset);
-    return c;
+    return container;
   }
 
   private CommandDefinition slowlog() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("SLOWLOG", -2, "server", "2.2.12", 0, "")
             .complexity("by subcommand")
             .summary("Manages the slow log.")
             .container();
-    c.sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
+    container
+        .sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
         .tips("request_policy:all_nodes", "nondeterministic_output")
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of the slow log.")
         .history("4.0.0", "address and name of the client in each entry")
         .run(this::slowlogGet);
-    c.sub("HELP", 2, "6.2.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(CommandLogCommands::slowlogHelp);
-    c.sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE, "")
+    container
+        .sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE, "")
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
         .complexity("O(1)")
         .summary("Counts the entries of the slow log.")
         .run((request, out) -> out.integer(log(Kind.SLOW).size()));
-    c.sub("RESET", 2, "2.2.12", ADMIN | LOADING | STALE, "")
+    container
+        .sub("RESET", 2, "2.2.12", ADMIN | LOADING | STALE, "")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = entries")
         .summary("Clears the slow log.")
         .run((request, out) -> clear(log(Kind.SLOW), out));
-    return c;
+    return container;
   }
 
   private CommandLog log(Kind kind) {

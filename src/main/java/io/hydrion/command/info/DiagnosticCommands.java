@@ -42,89 +42,102 @@ public final class DiagnosticCommands {
     String[] tips = {
       "nondeterministic_output", "request_policy:all_nodes", "response_policy:special"
     };
-    CommandDefinition c =
+    CommandDefinition container =
         row("LATENCY", -2, "server", "2.8.13", 0, "")
             .complexity("by subcommand")
             .summary("Shows latency spikes and histograms.")
             .container();
-    c.sub("DOCTOR", 2, "2.8.13", flags, "")
+    container
+        .sub("DOCTOR", 2, "2.8.13", flags, "")
         .tips(tips)
         .complexity("O(1)")
         .summary("Reports on the recorded latency spikes in plain words.")
         .run(
             (request, out) ->
                 out.verbatim("txt", Bytes.utf8(LatencyReport.doctor(sources.context()))));
-    c.sub("GRAPH", 3, "2.8.13", flags, "event")
+    container
+        .sub("GRAPH", 3, "2.8.13", flags, "event")
         .tips(tips)
         .complexity("O(1)")
         .summary("Draws a graph of an event's latency spikes.")
         .run(this::latencyGraph);
-    c.sub("HELP", 2, "2.8.13", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "2.8.13", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(DiagnosticCommands::latencyHelp);
-    c.sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
+    container
+        .sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
         .tips(tips)
         .complexity("O(N), N = commands with figures")
         .summary("Returns latency histograms of commands.")
         .run(this::latencyHistogram);
-    c.sub("HISTORY", 3, "2.8.13", flags, "event")
+    container
+        .sub("HISTORY", 3, "2.8.13", flags, "event")
         .tips(tips)
         .complexity("O(1)")
         .summary("Returns the latency spikes of an event with their times.")
         .run(this::latencyHistory);
-    c.sub("LATEST", 2, "2.8.13", flags, "")
+    container
+        .sub("LATEST", 2, "2.8.13", flags, "")
         .tips(tips)
         .complexity("O(1)")
         .summary("Returns the latest latency spike of every event.")
         .run(this::latencyLatest);
-    c.sub("RESET", -2, "2.8.13", flags, "[event [event ...]]")
+    container
+        .sub("RESET", -2, "2.8.13", flags, "[event [event ...]]")
         .tips("request_policy:all_nodes", "response_policy:agg_sum")
         .complexity("O(1)")
         .summary("Deletes the latency spikes of some or all events.")
         .run(this::latencyReset);
-    return c;
+    return container;
   }
 
   private CommandDefinition memory() {
     String[] tips = {
       "nondeterministic_output", "request_policy:all_shards", "response_policy:special"
     };
-    CommandDefinition c =
+    CommandDefinition container =
         row("MEMORY", -2, "server", "4.0.0", 0, "")
             .complexity("by subcommand")
             .summary("Diagnoses memory use.")
             .container();
-    c.sub("DOCTOR", 2, "4.0.0", 0, "")
+    container
+        .sub("DOCTOR", 2, "4.0.0", 0, "")
         .tips(tips)
         .complexity("O(1)")
         .summary("Reports memory problems in plain words.")
         .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.doctor(sources))));
-    c.sub("HELP", 2, "4.0.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "4.0.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(DiagnosticCommands::memoryHelp);
-    c.sub("MALLOC-STATS", 2, "4.0.0", 0, "")
+    container
+        .sub("MALLOC-STATS", 2, "4.0.0", 0, "")
         .tips(tips)
         .complexity("by how much is allocated")
         .summary("Returns the statistics of the allocator.")
         .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.allocator(sources))));
-    c.sub("PURGE", 2, "4.0.0", 0, "")
+    container
+        .sub("PURGE", 2, "4.0.0", 0, "")
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
         .complexity("by how much is allocated")
         .summary("Returns unused memory to the operating system.")
         .run(this::memoryPurge);
-    c.sub("STATS", 2, "4.0.0", 0, "")
+    container
+        .sub("STATS", 2, "4.0.0", 0, "")
         .tips(tips)
         .complexity("O(1)")
         .summary("Returns memory use by purpose.")
         .run((request, out) -> MemoryReport.stats(sources, out));
-    c.sub("USAGE", -3, "4.0.0", READONLY, "key [SAMPLES count]")
+    container
+        .sub("USAGE", -3, "4.0.0", READONLY, "key [SAMPLES count]")
         .keys(2, 2, 1, "RO")
         .complexity("O(N), N = samples")
         .summary("Estimates how many bytes a key and its value use.")
         .run(this::memoryUsage);
-    return c;
+    return container;
   }
 
   private void latencyGraph(Request request, RespWriter out) {

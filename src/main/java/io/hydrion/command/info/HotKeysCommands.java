@@ -29,24 +29,28 @@ public final class HotKeysCommands {
 
   /** The rows of the family. */
   public List<CommandDefinition> table() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("HOTKEYS", -2, "server", "8.6.0", 0, "")
             .complexity("by subcommand")
             .summary("Finds the keys that cost the most.")
             .container();
-    c.sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+    container
+        .sub("GET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
         .complexity("O(K), K = keys returned")
         .summary("Returns the keys that cost the most, and totals.")
         .run(this::get);
-    c.sub("HELP", 2, "8.6.1", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "8.6.1", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(HotKeysCommands::help);
-    c.sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+    container
+        .sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
         .complexity("O(1)")
         .summary("Drops the results.")
         .run(this::reset);
-    c.sub(
+    container
+        .sub(
             "START",
             -2,
             "8.6.0",
@@ -57,11 +61,12 @@ public final class HotKeysCommands {
         .complexity("O(1)")
         .summary("Starts tracking what keys cost.")
         .run(this::start);
-    c.sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT, "")
+    container
+        .sub("STOP", 2, "8.6.0", ADMIN | NOSCRIPT, "")
         .complexity("O(1)")
         .summary("Stops tracking and keeps the results.")
         .run(this::stop);
-    return List.of(c);
+    return List.of(container);
   }
 
   private void start(Request request, RespWriter out) {
@@ -203,10 +208,10 @@ public final class HotKeysCommands {
     out.integer(value);
   }
 
-  private static void keys(RespWriter out, String name, List<HeavyHitters.Heavy> keys, int unit) {
+  private static void keys(RespWriter out, String name, List<HeavyHitters.Hitter> keys, int unit) {
     out.bulk(name);
     out.array(2L * keys.size());
-    for (HeavyHitters.Heavy heavy : keys) {
+    for (HeavyHitters.Hitter heavy : keys) {
       out.bulk(heavy.key());
       out.integer(heavy.sum() / unit);
     }

@@ -198,7 +198,7 @@ public final class InfoSections {
     out.put(Metric.CONFIGURED_HZ, settings.get(HZ));
     out.field("lru_clock", micros / 1_000_000 & 0xffffff);
     out.field("executable", ProcessHandle.current().info().command().orElse("java"));
-    Path file = settings.snapshot().file();
+    Path file = settings.file();
     out.field("config_file", file == null ? "" : file);
     out.field("io_threads", settings.ioThreads());
     out.put(Metric.IO_THREADS_ACTIVE, settings.ioThreads() > 1 ? 1 : 0);
@@ -304,32 +304,32 @@ public final class InfoSections {
   }
 
   private void memory() {
-    MemoryStats m = MemoryStats.of(sources);
-    bytes(Metric.USED_MEMORY, m.used());
-    bytes(Metric.USED_MEMORY_RSS, m.rss());
-    bytes(Metric.USED_MEMORY_PEAK, m.peak());
-    out.field("used_memory_peak_perc", decimals("%.2f%%", m.peakPercent()));
-    out.put(Metric.USED_MEMORY_OVERHEAD, m.overhead());
+    MemoryStats memory = MemoryStats.of(sources);
+    bytes(Metric.USED_MEMORY, memory.used());
+    bytes(Metric.USED_MEMORY_RSS, memory.rss());
+    bytes(Metric.USED_MEMORY_PEAK, memory.peak());
+    out.field("used_memory_peak_perc", decimals("%.2f%%", memory.peakPercent()));
+    out.put(Metric.USED_MEMORY_OVERHEAD, memory.overhead());
     out.put(Metric.USED_MEMORY_STARTUP, 0);
-    out.put(Metric.USED_MEMORY_DATASET, m.dataset());
-    out.field("used_memory_dataset_perc", decimals("%.2f%%", m.datasetPercent()));
-    out.put(Metric.ALLOCATOR_ALLOCATED, m.used());
-    out.put(Metric.ALLOCATOR_ACTIVE, m.active());
-    out.put(Metric.ALLOCATOR_RESIDENT, m.resident());
+    out.put(Metric.USED_MEMORY_DATASET, memory.dataset());
+    out.field("used_memory_dataset_perc", decimals("%.2f%%", memory.datasetPercent()));
+    out.put(Metric.ALLOCATOR_ALLOCATED, memory.used());
+    out.put(Metric.ALLOCATOR_ACTIVE, memory.active());
+    out.put(Metric.ALLOCATOR_RESIDENT, memory.resident());
     out.field("allocator_muzzy", 0);
     out.field("total_system_memory", ProcessStats.machineBytes());
     out.field("total_system_memory_human", MemoryStats.human(ProcessStats.machineBytes()));
     scripts();
     bytes(Metric.MAXMEMORY, settings.get(MAXMEMORY));
     out.field("maxmemory_policy", settings.text(MAXMEMORY_POLICY));
-    out.put(Metric.ALLOCATOR_FRAG_RATIO, decimals("%.2f", m.fragmentation()));
-    out.put(Metric.ALLOCATOR_FRAG_BYTES, m.active() - m.used());
-    out.put(Metric.ALLOCATOR_RSS_RATIO, decimals("%.2f", m.residentRatio()));
-    out.put(Metric.ALLOCATOR_RSS_BYTES, m.resident() - m.active());
-    out.field("rss_overhead_ratio", decimals("%.2f", m.rssRatio()));
-    out.field("rss_overhead_bytes", m.rss() - m.resident());
-    out.put(Metric.MEM_FRAGMENTATION_RATIO, decimals("%.2f", m.totalRatio()));
-    out.put(Metric.MEM_FRAGMENTATION_BYTES, m.rss() - m.used());
+    out.put(Metric.ALLOCATOR_FRAG_RATIO, decimals("%.2f", memory.fragmentation()));
+    out.put(Metric.ALLOCATOR_FRAG_BYTES, memory.active() - memory.used());
+    out.put(Metric.ALLOCATOR_RSS_RATIO, decimals("%.2f", memory.residentRatio()));
+    out.put(Metric.ALLOCATOR_RSS_BYTES, memory.resident() - memory.active());
+    out.field("rss_overhead_ratio", decimals("%.2f", memory.rssRatio()));
+    out.field("rss_overhead_bytes", memory.rss() - memory.resident());
+    out.put(Metric.MEM_FRAGMENTATION_RATIO, decimals("%.2f", memory.totalRatio()));
+    out.put(Metric.MEM_FRAGMENTATION_BYTES, memory.rss() - memory.used());
     long changes = sources.replication().history().memory();
     MemoryBudget budget = context.budget();
     out.put(Metric.MEM_NOT_COUNTED_FOR_EVICT, Math.max(0, budget.used() - budget.charged()));
@@ -337,7 +337,7 @@ public final class InfoSections {
     out.put(Metric.MEM_TOTAL_REPLICATION_BUFFERS, changes);
     out.field("mem_replica_full_sync_buffer", 0);
     out.put(Metric.MEM_CLIENTS_SLAVES, 0);
-    out.put(Metric.MEM_CLIENTS_NORMAL, m.clients());
+    out.put(Metric.MEM_CLIENTS_NORMAL, memory.clients());
     out.put(Metric.MEM_CLUSTER_LINKS, 0);
     out.put(Metric.MEM_AOF_BUFFER, budget.bytes(Part.LOG));
     out.field("mem_allocator", "hydrion-arena");
@@ -383,8 +383,8 @@ public final class InfoSections {
   }
 
   private void persistence() {
-    RdbSaver saving = sources.persistence().saving();
-    RdbSaver.Stats saves = saving.stats();
+    RdbSaver rdbSaver = sources.persistence().rdbSaver();
+    RdbSaver.Stats saves = rdbSaver.stats();
     DatasetLoader loading = sources.persistence().loading();
     SnapshotService snapshots = sources.persistence().snapshots();
     out.put(Metric.LOADING, loading.isRunning() ? 1 : 0);
@@ -398,8 +398,8 @@ public final class InfoSections {
         decimals("%.2f", keys == 0 ? 0 : Math.min(100, 100.0 * snapshots.keysTaken() / keys)));
     out.field("current_save_keys_processed", snapshots.keysTaken());
     out.field("current_save_keys_total", keys);
-    out.put(Metric.RDB_CHANGES_SINCE_LAST_SAVE, saving.changes());
-    out.put(Metric.RDB_BGSAVE_IN_PROGRESS, saving.isRunning() || snapshots.isCopying() ? 1 : 0);
+    out.put(Metric.RDB_CHANGES_SINCE_LAST_SAVE, rdbSaver.changes());
+    out.put(Metric.RDB_BGSAVE_IN_PROGRESS, rdbSaver.isRunning() || snapshots.isCopying() ? 1 : 0);
     out.put(Metric.RDB_LAST_SAVE_TIME, saves.lastSaveSeconds());
     out.status(Metric.RDB_LAST_BGSAVE_STATUS, saves.lastWorked());
     out.put(Metric.RDB_LAST_BGSAVE_TIME_SEC, saves.lastTookSeconds());
@@ -427,11 +427,11 @@ public final class InfoSections {
 
   private void log() {
     AppendLogService durability = sources.persistence().durability();
-    AofRewriter rewriting = sources.persistence().durability().rewriting();
-    AofRewriter.Stats rewrites = rewriting.stats();
+    AofRewriter aofRewriter = sources.persistence().durability().aofRewriter();
+    AofRewriter.Stats rewrites = aofRewriter.stats();
     out.put(Metric.AOF_ENABLED, durability.isWanted() ? 1 : 0);
-    out.put(Metric.AOF_REWRITE_IN_PROGRESS, rewriting.isRunning() ? 1 : 0);
-    out.put(Metric.AOF_REWRITE_SCHEDULED, rewriting.isScheduled() ? 1 : 0);
+    out.put(Metric.AOF_REWRITE_IN_PROGRESS, aofRewriter.isRunning() ? 1 : 0);
+    out.put(Metric.AOF_REWRITE_SCHEDULED, aofRewriter.isScheduled() ? 1 : 0);
     out.put(Metric.AOF_LAST_REWRITE_TIME_SEC, rewrites.lastTookSeconds());
     out.put(Metric.AOF_CURRENT_REWRITE_TIME_SEC, secondsSince(rewrites.beganSeconds()));
     out.status(Metric.AOF_LAST_BGREWRITE_STATUS, rewrites.lastWorked());
@@ -447,7 +447,7 @@ public final class InfoSections {
     out.put(Metric.AOF_BASE_SIZE, log == null ? 0 : log.directory().baseSize());
     out.put(
         Metric.AOF_PENDING_REWRITE,
-        sources.persistence().durability().rewriting().isScheduled() ? 1 : 0);
+        sources.persistence().durability().aofRewriter().isScheduled() ? 1 : 0);
     out.put(
         Metric.AOF_BUFFER_LENGTH, log == null ? 0 : log.appendedPosition() - log.writtenPosition());
     out.put(Metric.AOF_PENDING_BIO_FSYNC, log != null && log.isSyncing() ? 1 : 0);

@@ -29,7 +29,7 @@ public final class MemoryReport {
   private MemoryReport() {}
 
   static void stats(InfoSources sources, RespWriter out) {
-    MemoryStats m = MemoryStats.of(sources);
+    MemoryStats memory = MemoryStats.of(sources);
     Keyspace keyspace = sources.context().keyspace();
     MemoryBudget budget = sources.context().budget();
     List<Integer> databases = new ArrayList<>();
@@ -39,13 +39,13 @@ public final class MemoryReport {
       }
     }
     out.map(34L + Part.values().length + databases.size());
-    number(out, "peak.allocated", m.peak());
-    number(out, "total.allocated", m.used());
+    number(out, "peak.allocated", memory.peak());
+    number(out, "total.allocated", memory.used());
     number(out, "startup.allocated", 0);
     number(out, "replication.backlog", budget.bytes(Part.BACKLOG));
     number(out, "replica.fullsync.buffer", 0);
     number(out, "clients.slaves", budget.bytes(Part.REPLICAS));
-    number(out, "clients.normal", m.clients());
+    number(out, "clients.normal", memory.clients());
     number(out, "cluster.links", 0);
     number(out, "aof.buffer", budget.bytes(Part.LOG));
     Scripts scripts = sources.scripts();
@@ -60,25 +60,25 @@ public final class MemoryReport {
     }
     number(out, "overhead.db.hashtable.lut", keyspace.indexBytes());
     number(out, "overhead.db.hashtable.rehashing", 0); // our tables grow page by page
-    number(out, "overhead.total", m.overhead());
+    number(out, "overhead.total", memory.overhead());
     number(out, "db.dict.rehashing.count", 0);
-    number(out, "keys.count", m.keys());
-    number(out, "keys.bytes-per-key", m.keys() == 0 ? 0 : m.used() / m.keys());
-    number(out, "dataset.bytes", m.dataset());
-    real(out, "dataset.percentage", m.datasetPercent());
-    real(out, "peak.percentage", m.peakPercent());
-    number(out, "allocator.allocated", m.used());
-    number(out, "allocator.active", m.active());
-    number(out, "allocator.resident", m.resident());
+    number(out, "keys.count", memory.keys());
+    number(out, "keys.bytes-per-key", memory.keys() == 0 ? 0 : memory.used() / memory.keys());
+    number(out, "dataset.bytes", memory.dataset());
+    real(out, "dataset.percentage", memory.datasetPercent());
+    real(out, "peak.percentage", memory.peakPercent());
+    number(out, "allocator.allocated", memory.used());
+    number(out, "allocator.active", memory.active());
+    number(out, "allocator.resident", memory.resident());
     number(out, "allocator.muzzy", 0);
-    real(out, "allocator-fragmentation.ratio", m.fragmentation());
-    number(out, "allocator-fragmentation.bytes", m.active() - m.used());
-    real(out, "allocator-rss.ratio", m.residentRatio());
-    number(out, "allocator-rss.bytes", m.resident() - m.active());
-    real(out, "rss-overhead.ratio", m.rssRatio());
-    number(out, "rss-overhead.bytes", m.rss() - m.resident());
-    real(out, "fragmentation", m.totalRatio());
-    number(out, "fragmentation.bytes", m.rss() - m.used());
+    real(out, "allocator-fragmentation.ratio", memory.fragmentation());
+    number(out, "allocator-fragmentation.bytes", memory.active() - memory.used());
+    real(out, "allocator-rss.ratio", memory.residentRatio());
+    number(out, "allocator-rss.bytes", memory.resident() - memory.active());
+    real(out, "rss-overhead.ratio", memory.rssRatio());
+    number(out, "rss-overhead.bytes", memory.rss() - memory.resident());
+    real(out, "fragmentation", memory.totalRatio());
+    number(out, "fragmentation.bytes", memory.rss() - memory.used());
     number(out, "budget.limit", budget.limit());
     for (Part part : Part.values()) {
       number(out, label(part), budget.bytes(part));
@@ -100,36 +100,36 @@ public final class MemoryReport {
   }
 
   static String doctor(InfoSources sources) {
-    MemoryStats m = MemoryStats.of(sources);
-    if (m.used() < SMALL_BYTES) {
+    MemoryStats memory = MemoryStats.of(sources);
+    if (memory.used() < SMALL_BYTES) {
       return "There is too little data to judge: less than "
           + MemoryStats.human(SMALL_BYTES)
           + " is in use.\n";
     }
     List<String> findings = new ArrayList<>();
-    if (m.fragmentation() > 1.25 && m.active() - m.used() > NOTABLE_BYTES) {
+    if (memory.fragmentation() > 1.25 && memory.active() - memory.used() > NOTABLE_BYTES) {
       findings.add(
           String.format(
               Locale.ROOT,
               "Keys and values take %.2f times their size. %s",
-              m.fragmentation(),
+              memory.fragmentation(),
               sources.reclaimer().isDefragmenting()
                   ? "Defragmentation is under way."
                   : "A snapshot may hold old values, or a script may hold up defragmentation."));
     }
-    if (m.rss() > 2 * m.resident() + PROCESS_BYTES) {
+    if (memory.rss() > 2 * memory.resident() + PROCESS_BYTES) {
       findings.add(
           "The process takes "
-              + MemoryStats.human(m.rss())
+              + MemoryStats.human(memory.rss())
               + ", far more than the "
-              + MemoryStats.human(m.used())
+              + MemoryStats.human(memory.used())
               + " in use. Free memory goes back within seconds, or with MEMORY PURGE; in an"
               + " embedded server the host's JVM decides.");
     }
-    if (m.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {
+    if (memory.clients() / Math.max(1, sources.context().sessions().size()) > BIG_BUFFER_BYTES) {
       findings.add(
           "Clients' buffers take "
-              + MemoryStats.human(m.clients())
+              + MemoryStats.human(memory.clients())
               + ", more than 200 KB each: some client does not read its replies, or sends very"
               + " large commands. CLIENT LIST shows which.");
     }
@@ -140,7 +140,7 @@ public final class MemoryReport {
           "maxmemory is more than this machine or heap has room for. The limit in force is "
               + MemoryStats.human(limit)
               + ".");
-    } else if (maxmemory == 0 && m.used() > limit / 5 * 4) {
+    } else if (maxmemory == 0 && memory.used() > limit / 5 * 4) {
       findings.add(
           "Writes will be refused at "
               + MemoryStats.human(limit)
@@ -167,11 +167,11 @@ public final class MemoryReport {
   }
 
   static String allocator(InfoSources sources) {
-    MemoryStats m = MemoryStats.of(sources);
+    MemoryStats memory = MemoryStats.of(sources);
     StringBuilder text = new StringBuilder();
     Keyspace keyspace = sources.context().keyspace();
-    text.append("arenas: in use ").append(keyspace.memory() - m.tables());
-    text.append(", tables ").append(m.tables());
+    text.append("arenas: in use ").append(keyspace.memory() - memory.tables());
+    text.append(", tables ").append(memory.tables());
     text.append(", chunks ").append(keyspace.slabs().spanBytes());
     text.append(", slabs ").append(keyspace.slabs().reservedBytes()).append('\n');
     for (int i = 0; i < keyspace.shardCount(); i++) {

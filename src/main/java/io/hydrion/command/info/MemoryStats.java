@@ -28,7 +28,6 @@ record MemoryStats(
     long resident,
     long rss,
     long keys) {
-
   /** What an empty server takes, which is no fragmentation. */
   private static final long EMPTY_PROCESS = 128L << 20;
 

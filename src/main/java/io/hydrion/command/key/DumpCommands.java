@@ -5,7 +5,7 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import static io.hydrion.config.Directives.RDBCOMPRESSION;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
@@ -36,7 +36,6 @@ public final class DumpCommands {
       List.of(
           row("DUMP", 2, "generic", "2.6.0", READONLY, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("keyspace")
               .tips("nondeterministic_output")
               .complexity("O(N*M), N = parts of the value, M = their average size")
               .summary("Serializes a value in a form that RESTORE accepts.")
@@ -214,7 +213,7 @@ public final class DumpCommands {
       request.usage().setIdleSeconds(entry, options.idleSeconds, request.now());
     }
     request.db().changed(entry, KeyspaceEvents.GENERIC, "restore");
-    request.db().noteOverwritten(entry, old);
+    request.db().signalOverwritten(entry, old);
     if (ttl != 0 && !options.isAbsolute) {
       Effects effect =
           request.effect(request.argc() + 1).name(request).argument(request, 1).number(expireAt);

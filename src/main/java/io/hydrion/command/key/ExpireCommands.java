@@ -25,11 +25,9 @@ public final class ExpireCommands {
                   WRITE | FAST,
                   "key seconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Sets a key's time to live in seconds.")
               .history("7.0.0", "options NX, XX, GT and LT")
-              .event("expire")
               .run(ExpireCommands::expire),
           row(
                   "EXPIREAT",
@@ -39,7 +37,6 @@ public final class ExpireCommands {
                   WRITE | FAST,
                   "key unix-time-seconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Sets the Unix time in seconds at which a key expires.")
               .history("7.0.0", "options NX, XX, GT and LT")
@@ -47,16 +44,13 @@ public final class ExpireCommands {
               .run(ExpireCommands::expireAt),
           row("EXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Returns the Unix time in seconds at which a key expires.")
               .run(ExpireCommands::expireTime),
           row("PERSIST", 2, "generic", "2.2.0", WRITE | FAST, "key")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Removes the expiry of a key.")
-              .event("persist")
               .run(ExpireCommands::persist),
           row(
                   "PEXPIRE",
@@ -66,7 +60,6 @@ public final class ExpireCommands {
                   WRITE | FAST,
                   "key milliseconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Sets a key's time to live in milliseconds.")
               .history("7.0.0", "options NX, XX, GT and LT")
@@ -80,7 +73,6 @@ public final class ExpireCommands {
                   WRITE | FAST,
                   "key unix-time-milliseconds [NX | XX | GT | LT]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Sets the Unix time in milliseconds at which a key expires.")
               .history("7.0.0", "options NX, XX, GT and LT")
@@ -88,13 +80,11 @@ public final class ExpireCommands {
               .run(ExpireCommands::expireAtMillis),
           row("PEXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Returns the Unix time in milliseconds at which a key expires.")
               .run(ExpireCommands::expireTimeMillis),
           row("PTTL", 2, "generic", "2.6.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("keyspace")
               .tips("nondeterministic_output")
               .complexity("O(1)")
               .summary("Returns a key's remaining time to live in milliseconds.")
@@ -102,7 +92,6 @@ public final class ExpireCommands {
               .run(ExpireCommands::ttlMillis),
           row("TTL", 2, "generic", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("keyspace")
               .tips("nondeterministic_output")
               .complexity("O(1)")
               .summary("Returns a key's remaining time to live in seconds.")

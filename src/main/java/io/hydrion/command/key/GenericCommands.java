@@ -5,7 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_USER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
@@ -29,23 +29,19 @@ public final class GenericCommands {
                   "source destination [DB destination-db] [REPLACE]")
               .keys(1, 1, 1, "RO ACCESS")
               .keys(2, 2, 1, "OW UPDATE")
-              .acl("keyspace")
               .complexity("O(N), N = elements of the value; O(1) for a string")
               .summary("Copies a value to another key.")
               .event("copy_to")
               .run(GenericCommands::copy),
           row("DEL", -2, "generic", "1.0.0", WRITE, "key [key ...]")
               .keys(1, -1, 1, "RM DELETE")
-              .acl("keyspace")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .complexity(
                   "O(N), N = keys, plus the number of elements of each value that is not a string")
               .summary("Deletes keys.")
-              .event("del")
               .run(GenericCommands::delete),
           row("EXISTS", -2, "generic", "1.0.0", READONLY | FAST, "key [key ...]")
               .keys(1, -1, 1, "RO")
-              .acl("keyspace")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .complexity("O(N), N = keys")
               .summary("Counts how many of the given keys exist.")
@@ -53,7 +49,6 @@ public final class GenericCommands {
               .run(GenericCommands::exists),
           row("MOVE", 3, "generic", "1.0.0", WRITE | FAST, "key db")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Moves a key to another database.")
               .event("move_to")
@@ -61,7 +56,6 @@ public final class GenericCommands {
           row("RENAME", 3, "generic", "1.0.0", WRITE, "key newkey")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "OW UPDATE")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Renames a key, replacing any key that has the new name.")
               .event("rename_to")
@@ -69,7 +63,6 @@ public final class GenericCommands {
           row("RENAMENX", 3, "generic", "1.0.0", WRITE | FAST, "key newkey")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "OW INSERT")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Renames a key unless the new name is taken.")
               .history("3.2.0", "old and new name may be the same")
@@ -77,20 +70,17 @@ public final class GenericCommands {
               .run(GenericCommands::renameIfFree),
           row("TOUCH", -2, "generic", "3.2.1", READONLY | FAST, "key [key ...]")
               .keys(1, -1, 1, "RO")
-              .acl("keyspace")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .complexity("O(N), N = keys")
               .summary("Updates the last access time of keys and counts those that exist.")
               .run(GenericCommands::touch),
           row("TYPE", 2, "generic", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("keyspace")
               .complexity("O(1)")
               .summary("Returns the type of a value.")
               .run(GenericCommands::type),
           row("UNLINK", -2, "generic", "4.0.0", WRITE | FAST, "key [key ...]")
               .keys(1, -1, 1, "RM DELETE")
-              .acl("keyspace")
               .tips("request_policy:multi_shard", "response_policy:agg_sum")
               .complexity("O(1) a key, and O(N) in the background, N = elements")
               .summary("Deletes keys and frees large values in the background.")
@@ -136,7 +126,7 @@ public final class GenericCommands {
       ValueType old = Database.typeOf(copy);
       db.storeCopy(copy, from, source);
       db.changed(copy, KeyspaceEvents.GENERIC, "copy_to");
-      db.noteOverwritten(copy, old);
+      db.signalOverwritten(copy, old);
     }
     db.select(from);
     out.integer(isFree ? 1 : 0);
@@ -185,7 +175,7 @@ public final class GenericCommands {
     for (int i = 1; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().peek(entry)) {
-        request.db().noteFreed(entry, lazily);
+        request.db().countLazyFree(entry, lazily);
         request.db().delete(entry, "del");
         deleted++;
       }
@@ -275,7 +265,7 @@ public final class GenericCommands {
     reread(db, source);
     db.delete(source, "rename_from");
     db.signalChange(renamed, KeyspaceEvents.GENERIC, "rename_to");
-    db.noteOverwritten(renamed, old);
+    db.signalOverwritten(renamed, old);
   }
 
   private static void touch(Request request, RespWriter out) {

@@ -48,7 +48,7 @@ final class Migration {
   private static final String READING = TROUBLE + "reading to target instance";
 
   /** What is sent for one key: its payload, or its deletion. */
-  private static final class Parcel {
+  private static final class Payload {
     final int argument;
     final byte[] key;
     final boolean isGone;
@@ -62,7 +62,7 @@ final class Migration {
 
     boolean accepted;
 
-    Parcel(int argument, byte[] key, @Nullable RdbOutput payload, long expireAt, long ttl) {
+    Payload(int argument, byte[] key, @Nullable RdbOutput payload, long expireAt, long ttl) {
       this.argument = argument;
       this.key = key;
       this.payload = payload;
@@ -95,7 +95,7 @@ final class Migration {
   /** The positions of keys that must be sent again. */
   private final Deque<Integer> changed = new ArrayDeque<>();
 
-  private final List<Parcel> batch = new ArrayList<>();
+  private final List<Payload> batch = new ArrayList<>();
 
   /** How many times the keys of the batch have been sent before. */
   private int round;
@@ -182,10 +182,10 @@ final class Migration {
       if (request.db().peek(entry)) {
         RdbOutput payload = DumpCommands.payload(request, entry);
         long ttl = entry.hasExpiry() ? entry.expireAt() - request.now() : 0;
-        batch.add(new Parcel(argument, request.copy(argument), payload, entry.expireAt(), ttl));
+        batch.add(new Payload(argument, request.copy(argument), payload, entry.expireAt(), ttl));
         bytes += payload.size() + request.length(argument) + PARCEL_BYTES;
       } else if (again) {
-        batch.add(new Parcel(argument, request.copy(argument), null, Partition.NEVER, 0));
+        batch.add(new Payload(argument, request.copy(argument), null, Partition.NEVER, 0));
         bytes += request.length(argument) + PARCEL_BYTES;
       }
     }
@@ -197,8 +197,8 @@ final class Migration {
       return;
     }
     // A key may be in the batch twice: all of them are checked before any is deleted.
-    List<Parcel> moved = new ArrayList<>();
-    for (Parcel parcel : batch) {
+    List<Payload> moved = new ArrayList<>();
+    for (Payload parcel : batch) {
       if (parcel.accepted) {
         if (isUnchanged(request, parcel)) {
           moved.add(parcel);
@@ -207,8 +207,8 @@ final class Migration {
         }
       }
     }
-    List<Parcel> deleted = new ArrayList<>();
-    for (Parcel parcel : moved) {
+    List<Payload> deleted = new ArrayList<>();
+    for (Payload parcel : moved) {
       Entry entry = request.key(parcel.argument);
       if (!staysHere && request.db().peek(entry)) {
         request.db().delete(entry, "del");
@@ -221,7 +221,7 @@ final class Migration {
     }
   }
 
-  private static boolean isUnchanged(Request request, Parcel parcel) {
+  private static boolean isUnchanged(Request request, Payload parcel) {
     Entry entry = request.key(parcel.argument);
     if (!request.db().peek(entry)) {
       return parcel.isGone || parcel.expireAt <= request.now();
@@ -242,19 +242,19 @@ final class Migration {
         to = connect();
       }
       trouble = WRITING;
-      int greetings = isNew ? greet(to) : 0;
+      int greetings = isNew ? sendPreamble(to) : 0;
       trouble = READING;
       if (!areAccepted(to, greetings)) {
         broken = true;
         return;
       }
       trouble = WRITING;
-      for (Parcel parcel : batch) {
+      for (Payload parcel : batch) {
         send(to, parcel);
       }
       to.flush();
       trouble = READING;
-      for (Parcel parcel : batch) {
+      for (Payload parcel : batch) {
         boolean isHeard = !parcel.isGone || !isClustered || isAccepted(to.line(), '+');
         parcel.accepted = isAccepted(to.line(), parcel.isGone ? ':' : '+') && isHeard;
       }
@@ -285,7 +285,7 @@ final class Migration {
   }
 
   /** Sends the commands that must precede any key; returns how many replies to expect. */
-  private int greet(RespClient to) throws IOException {
+  private int sendPreamble(RespClient to) throws IOException {
     int count = 0;
     if (!options.credentials().isEmpty()) {
       to.command(1 + options.credentials().size());
@@ -315,7 +315,7 @@ final class Migration {
     return all;
   }
 
-  private void send(RespClient to, Parcel parcel) throws IOException {
+  private void send(RespClient to, Payload parcel) throws IOException {
     RdbOutput payload = parcel.payload;
     if (payload == null) {
       if (isClustered) {

@@ -5,7 +5,7 @@ import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.config.MaxmemoryPolicy;
+import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
@@ -58,7 +58,6 @@ public final class ObjectCommands {
     command
         .sub("ENCODING", 3, "2.2.3", READONLY, "key")
         .keys(2, 2, 1, "RO")
-        .acl("keyspace")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Returns the encoding of a value.")
@@ -66,21 +65,18 @@ public final class ObjectCommands {
     command
         .sub("FREQ", 3, "4.0.0", READONLY, "key")
         .keys(2, 2, 1, "RO")
-        .acl("keyspace")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Returns the LFU counter of a key.")
         .run(ObjectCommands::frequency);
     command
         .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
-        .acl("keyspace")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(ObjectCommands::help);
     command
         .sub("IDLETIME", 3, "2.2.3", READONLY, "key")
         .keys(2, 2, 1, "RO")
-        .acl("keyspace")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Returns how many seconds ago a key was last used.")
@@ -88,7 +84,6 @@ public final class ObjectCommands {
     command
         .sub("REFCOUNT", 3, "2.2.3", READONLY, "key")
         .keys(2, 2, 1, "RO")
-        .acl("keyspace")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Returns the reference count of a value.")

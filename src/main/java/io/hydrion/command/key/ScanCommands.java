@@ -28,7 +28,6 @@ public final class ScanCommands {
               .summary("Lists the keys that match a glob pattern.")
               .run(ScanCommands::keys),
           row("RANDOMKEY", 1, "generic", "1.0.0", READONLY, "")
-              .acl("keyspace")
               .tips(
                   "request_policy:all_shards", "response_policy:special", "nondeterministic_output")
               .complexity("O(1)")
@@ -41,7 +40,6 @@ public final class ScanCommands {
                   "2.8.0",
                   READONLY,
                   "cursor [MATCH pattern] [COUNT count] [TYPE type]^6.0.0")
-              .acl("keyspace")
               .tips("nondeterministic_output", "request_policy:special", "response_policy:special")
               .complexity("O(1) a call, O(N) for a whole walk, N = keys")
               .summary("Iterates over the keys of the database.")

@@ -6,7 +6,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.command.MemoryCheck;
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
@@ -37,7 +37,6 @@ public final class ListBatchMoves {
                       + " ordering=<OBO | BULK>]")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements moved")
               .summary(
                   "Moves several elements from one list to another, and waits until there are"
@@ -54,7 +53,6 @@ public final class ListBatchMoves {
                       + " | BULK>]")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements moved")
               .summary("Moves several elements from one list to another.")
               .run((request, out) -> new ListBatchMoves(request, out, 5).run()));
@@ -188,10 +186,10 @@ public final class ListBatchMoves {
     long first = fromFront ? 0 : from.size() - n;
     long[] bytes = {(long) n * BYTES_AN_ELEMENT};
     from.seek(first);
-    from.show(n, (a, at, len) -> bytes[0] += 2L * len);
+    from.visit(n, (a, at, len) -> bytes[0] += 2L * len);
     MemoryCheck.forBytes(bytes[0]);
     List<byte[]> elements = new ArrayList<>(n);
-    from.show(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));
+    from.visit(n, (a, at, len) -> elements.add(Bytes.copy(a, at, len)));
     if (isReversed) {
       Collections.reverse(elements);
     }

@@ -19,30 +19,24 @@ public final class ListCommands {
       List.of(
           row("LINDEX", 3, "list", "1.0.0", READONLY, "key index")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("list")
               .complexity("O(N), N = elements passed on the way; O(1) at both ends")
               .summary("Returns the element at an index of a list.")
               .run(ListCommands::lindex),
           row("LINSERT", 5, "list", "2.2.0", WRITE | DENYOOM, "key <BEFORE | AFTER> pivot element")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements passed on the way")
               .summary("Inserts an element before or after another one.")
-              .event("linsert")
               .run(ListCommands::linsert),
           row("LLEN", 2, "list", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("list")
               .complexity("O(1)")
               .summary("Counts the elements of a list.")
               .run(ListCommands::llen),
           row("LPOP", -2, "list", "1.0.0", WRITE | FAST, "key [count]^6.2.0")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("list")
               .complexity("O(N), N = elements returned")
               .summary("Removes and returns elements at the head of a list.")
               .history("6.2.0", "a count")
-              .event("lpop")
               .run(ListCommands::lpop),
           row(
                   "LPOS",
@@ -52,21 +46,17 @@ public final class ListCommands {
                   READONLY,
                   "key element [RANK rank] [COUNT num-matches] [MAXLEN len]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("list")
               .complexity("O(N), N = elements of the list; less with MAXLEN or near an end")
               .summary("Finds the indexes at which a list has an element.")
               .run(ListCommands::lpos),
           row("LPUSH", -3, "list", "1.0.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the head of a list.")
               .history("2.4.0", "takes several elements")
-              .event("lpush")
               .run(ListCommands::lpush),
           row("LPUSHX", -3, "list", "2.2.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the head of a list if it exists.")
               .history("4.0.0", "takes several elements")
@@ -74,51 +64,39 @@ public final class ListCommands {
               .run(ListCommands::lpushx),
           row("LRANGE", 4, "list", "1.0.0", READONLY, "key start stop")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("list")
               .complexity(
                   "O(S+N), S = elements from the nearer end to the start, N = elements returned")
               .summary("Returns a range of a list's elements.")
               .run(ListCommands::lrange),
           row("LREM", 4, "list", "1.0.0", WRITE, "key count element")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("list")
               .complexity("O(N+M), N = elements of the list, M = elements removed")
               .summary("Removes elements equal to a given one.")
-              .event("lrem")
               .run(ListCommands::lrem),
           row("LSET", 4, "list", "1.0.0", WRITE | DENYOOM, "key index element")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("list")
               .complexity("O(N), N = elements passed on the way; O(1) at both ends")
               .summary("Replaces the element at an index of a list.")
-              .event("lset")
               .run(ListCommands::lset),
           row("LTRIM", 4, "list", "1.0.0", WRITE, "key start stop")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("list")
               .complexity("O(N), N = elements removed")
               .summary("Trims a list to a range of its elements.")
-              .event("ltrim")
               .run(ListCommands::ltrim),
           row("RPOP", -2, "list", "1.0.0", WRITE | FAST, "key [count]^6.2.0")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("list")
               .complexity("O(N), N = elements returned")
               .summary("Removes and returns elements at the tail of a list.")
               .history("6.2.0", "a count")
-              .event("rpop")
               .run(ListCommands::rpop),
           row("RPUSH", -3, "list", "1.0.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the tail of a list.")
               .history("2.4.0", "takes several elements")
-              .event("rpush")
               .run(ListCommands::rpush),
           row("RPUSHX", -3, "list", "2.2.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the tail of a list if it exists.")
               .history("4.0.0", "takes several elements")
@@ -266,7 +244,7 @@ public final class ListCommands {
   /** Replies with this many elements, starting at the current one. */
   private static void reply(RespWriter out, ListValue list, long n, boolean forward) {
     if (forward) {
-      list.show(n, out::bulk);
+      list.visit(n, out::bulk);
       return;
     }
     for (long i = n; ; list.previous()) {
@@ -383,7 +361,7 @@ public final class ListCommands {
         list.push(request.bytes(), request.offset(i), request.length(i), front);
       }
     } catch (StoreFullException full) {
-      takeBack(request, entry, list, i - 2, front);
+      rollBack(request, entry, list, i - 2, front);
       throw full;
     }
     request.db().changedElements(entry, list, request.command().event(), last - 1);
@@ -392,7 +370,7 @@ public final class ListCommands {
   }
 
   /** Undoes a push that ran out of memory half-way. */
-  private static void takeBack(
+  private static void rollBack(
       Request request, Entry entry, ListValue list, int pushed, boolean front) {
     for (int i = 0; i < pushed; i++) {
       list.pop(front);

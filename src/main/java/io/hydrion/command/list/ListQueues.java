@@ -7,7 +7,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.command.MultiPopOptions;
 import io.hydrion.commandspec.KeySpec;
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
@@ -33,7 +33,6 @@ public final class ListQueues {
                       + " timeout:double")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(1)")
               .summary("Moves an element from one list to another, and waits if there is none.")
               .run(ListQueues::blmove),
@@ -45,7 +44,6 @@ public final class ListQueues {
                   WRITE | BLOCKING,
                   "timeout:double numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
               .keys(KeySpec.keyNum(2, "RW ACCESS DELETE"))
-              .acl("list")
               .complexity("O(N+M), N = keys, M = elements returned")
               .summary(
                   "Removes and returns elements of the first non-empty list, and waits if all are"
@@ -53,7 +51,6 @@ public final class ListQueues {
               .run(ListQueues::blmpop),
           row("BLPOP", -3, "list", "2.0.0", WRITE | BLOCKING, "key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
-              .acl("list")
               .complexity("O(N), N = keys")
               .summary(
                   "Removes and returns the first element of the first non-empty list, and waits if"
@@ -62,7 +59,6 @@ public final class ListQueues {
               .run(ListQueues::blpop),
           row("BRPOP", -3, "list", "2.0.0", WRITE | BLOCKING, "key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
-              .acl("list")
               .complexity("O(N), N = keys")
               .summary(
                   "Removes and returns the last element of the first non-empty list, and waits if"
@@ -78,7 +74,6 @@ public final class ListQueues {
                   "source destination timeout:double")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(1)")
               .summary(
                   "Moves the last element of a list to the head of another, and waits if there is"
@@ -95,7 +90,6 @@ public final class ListQueues {
                   "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(1)")
               .summary("Moves an element from one list to another.")
               .run(ListQueues::lmove),
@@ -107,14 +101,12 @@ public final class ListQueues {
                   WRITE,
                   "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]")
               .keys(KeySpec.keyNum(1, "RW ACCESS DELETE"))
-              .acl("list")
               .complexity("O(N+M), N = keys, M = elements returned")
               .summary("Removes and returns elements of the first non-empty list.")
               .run(ListQueues::lmpop),
           row("RPOPLPUSH", 3, "list", "1.2.0", WRITE | DENYOOM, "source destination")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("list")
               .complexity("O(1)")
               .summary("Moves the last element of a list to the head of another.")
               .deprecated("6.2.0", "`LMOVE` from `RIGHT` to `LEFT`")

@@ -139,7 +139,7 @@ public final class ReplicationCommands {
   }
 
   private String follow(String host, int port) {
-    return replication.follow(host, port) ? "OK" : "OK Already connected to specified master";
+    return replication.replicaOf(host, port) ? "OK" : "OK Already connected to specified master";
   }
 
   /** Changes the role without blocking other clients: changes of the old primary may be running. */
@@ -155,7 +155,7 @@ public final class ReplicationCommands {
     } else if (request.argc() == 5
         && request.is(1, "cluster-node")
         && request.settings().get(CLUSTER_ENABLED)) {
-      actFor(request, out);
+      impersonate(request, out);
       return;
     } else if (request.argc() == 3
         && request.is(1, "cluster-epoch")
@@ -189,7 +189,7 @@ public final class ReplicationCommands {
   }
 
   /** Another node names the user, the permissions and the CLIENT ACKS of its next commands. */
-  private void actFor(Request request, RespWriter out) {
+  private void impersonate(Request request, RespWriter out) {
     Session session = request.session();
     if (!request.mayBlock() || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
       out.error("NOPERM Only a node of the cluster may act for other users");
@@ -201,7 +201,8 @@ public final class ReplicationCommands {
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
       session
-          .closeAfterReply(); // the next commands must not run with the rights of the last client
+          .closeAfterReply(); // the next commands must not run with the permissions of the last
+                              // client
       return;
     }
     if (session.cluster().acks() == ClusterState.Acks.IN_SYNC) {
@@ -265,7 +266,7 @@ public final class ReplicationCommands {
   /** The primary tells which events were appended to its store. */
   private void followEvents(Request request) {
     try {
-      events.replication().follow(request.bytes(), request.offset(2), request.length(2));
+      events.replication().applyRecords(request.bytes(), request.offset(2), request.length(2));
     } catch (IOException e) {
       LOG.warn("Cannot follow the primary's events now: {}", e.toString());
       request.session().closeAfterReply();

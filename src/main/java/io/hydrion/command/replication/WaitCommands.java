@@ -155,7 +155,7 @@ public final class WaitCommands {
   private boolean isSynced(long position) {
     AppendLog log = durability.log();
     return log != null
-        && !durability.rewriting().isBeginningLog()
+        && !durability.aofRewriter().isBeginningLog()
         && log.syncedPosition() >= position;
   }
 

@@ -84,8 +84,7 @@ public final class FunctionCommands {
             "function numkeys [key [key ...]] [arg [arg ...]]")
         .keys(KeySpec.keyNum(2, keyFlags))
         .note(note)
-        .flagsBy(q -> functions().flags(q, flags))
-        .acl("scripting")
+        .flagsBy(arguments -> functions().flags(arguments, flags))
         .complexity("that of the function");
   }
 
@@ -100,7 +99,6 @@ public final class FunctionCommands {
         .run(this::delete);
     command
         .sub("DUMP", 2, "7.0.0", NOSCRIPT, "")
-        .acl("scripting")
         .complexity("O(N), N = libraries")
         .summary("Serializes all libraries in a form that FUNCTION RESTORE accepts.")
         .run((request, out) -> out.bulk(FunctionDump.of(functions().codes())));
@@ -109,20 +107,17 @@ public final class FunctionCommands {
         .run(this::flush);
     command
         .sub("HELP", 2, "7.0.0", LOADING | STALE, "")
-        .acl("scripting")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run((request, out) -> Help.reply(out, "FUNCTION", HELP));
     command
         .sub("KILL", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
-        .acl("scripting")
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running function.")
         .run((request, out) -> out.okOr(functions().kill()));
     command
         .sub("LIST", -2, "7.0.0", NOSCRIPT, "[LIBRARYNAME library-name-pattern] [WITHCODE]")
-        .acl("scripting")
         .tips("nondeterministic_output_order")
         .complexity("O(N), N = functions")
         .summary("Lists libraries and their functions.")
@@ -135,7 +130,6 @@ public final class FunctionCommands {
         .run(this::restore);
     command
         .sub("STATS", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
-        .acl("scripting")
         .tips("nondeterministic_output", "request_policy:all_shards", "response_policy:special")
         .complexity("O(1)")
         .summary("Shows the running function and the number of libraries and functions.")
@@ -147,7 +141,6 @@ public final class FunctionCommands {
       CommandDefinition command, String name, int arity, int flags, String syntax) {
     return command
         .sub(name, arity, "7.0.0", CHANGES_LIBRARIES | flags, syntax)
-        .acl("scripting")
         .tips("request_policy:all_shards", "response_policy:all_succeeded")
         .complexity("O(N), N = functions");
   }

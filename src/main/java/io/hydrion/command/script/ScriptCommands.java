@@ -68,8 +68,7 @@ public final class ScriptCommands {
             name, -3, "scripting", since, flags, what + " numkeys [key [key ...]] [arg [arg ...]]")
         .keys(KeySpec.keyNum(2, isReadOnly ? "RO ACCESS" : "RW ACCESS UPDATE"))
         .note(isSha ? "" : isReadOnly ? READ_KEYS : WRITTEN_KEYS)
-        .flagsBy(q -> scripts.flags(q, isSha, flags))
-        .acl("scripting")
+        .flagsBy(arguments -> scripts.flags(arguments, isSha, flags))
         .complexity("that of the script");
   }
 
@@ -81,7 +80,6 @@ public final class ScriptCommands {
             .container();
     command
         .sub("DEBUG", 3, "3.2.0", NOSCRIPT, "<YES | SYNC | NO>")
-        .acl("scripting")
         .complexity("O(1)")
         .summary("Always replies an error: there is no debugger.")
         .run(
@@ -94,7 +92,6 @@ public final class ScriptCommands {
             });
     command
         .sub("EXISTS", -3, "2.6.0", NOSCRIPT, "sha1 [sha1 ...]")
-        .acl("scripting")
         .tips("request_policy:all_shards", "response_policy:agg_logical_and")
         .complexity("O(N), N = scripts named")
         .summary("Checks which scripts are cached.")
@@ -102,34 +99,29 @@ public final class ScriptCommands {
     command
         .sub("FLUSH", -2, "2.6.0", NOSCRIPT, "[ASYNC | SYNC]")
         .history("6.2.0", "Added the modifiers `ASYNC` and `SYNC`.")
-        .acl("scripting")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = scripts")
         .summary("Clears the script cache.")
         .run(this::flush);
     command
         .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .acl("scripting")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run((request, out) -> Help.reply(out, "SCRIPT", HELP));
     command
         .sub("KILL", 2, "2.6.0", NOSCRIPT | ALLOW_BUSY, "")
-        .acl("scripting")
         .tips("request_policy:all_shards", "response_policy:one_succeeded")
         .complexity("O(1)")
         .summary("Stops the running script.")
         .run((request, out) -> out.okOr(scripts.kill()));
     command
         .sub("LOAD", 3, "2.6.0", NOSCRIPT | STALE, "script")
-        .acl("scripting")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(N), N = length of the script")
         .summary("Caches a script without running it, and returns its SHA-1.")
         .run(this::load);
     command
         .sub("SHOW", 3, "8.0.0", NOSCRIPT, "sha1")
-        .acl("scripting")
         .complexity("O(1)")
         .summary("Returns the source of a cached script.")
         .run(this::show);

@@ -27,47 +27,54 @@ public final class CommandCommands {
   private CommandCommands() {}
 
   private static CommandDefinition command() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("COMMAND", -1, "server", "2.8.13", LOADING | STALE, "")
             .acl("connection")
             .tips("nondeterministic_output_order")
             .complexity("O(N), N = commands")
             .summary("Describes all commands in machine-readable form.")
             .run(CommandCommands::all);
-    c.sub("COUNT", 2, "2.8.13", LOADING | STALE, "")
+    container
+        .sub("COUNT", 2, "2.8.13", LOADING | STALE, "")
         .acl("connection")
         .complexity("O(1)")
         .summary("Counts the commands.")
         .run((request, out) -> out.integer(table(request).commands().size()));
-    c.sub("DOCS", -2, "7.0.0", LOADING | STALE, "[command-name [command-name ...]]")
+    container
+        .sub("DOCS", -2, "7.0.0", LOADING | STALE, "[command-name [command-name ...]]")
         .acl("connection")
         .tips("nondeterministic_output_order")
         .complexity("O(N), N = commands asked for")
         .summary("Returns the documentation of commands.")
         .run(CommandCommands::docs);
-    c.sub("GETKEYS", -3, "2.8.13", LOADING | STALE, "command [arg [arg ...]]")
+    container
+        .sub("GETKEYS", -3, "2.8.13", LOADING | STALE, "command [arg [arg ...]]")
         .acl("connection")
         .complexity("O(N), N = arguments")
         .summary("Finds the keys among the arguments of a command.")
         .run(CommandCommands::getKeys);
-    c.sub("GETKEYSANDFLAGS", -3, "7.0.0", LOADING | STALE, "command [arg [arg ...]]")
+    container
+        .sub("GETKEYSANDFLAGS", -3, "7.0.0", LOADING | STALE, "command [arg [arg ...]]")
         .acl("connection")
         .complexity("O(N), N = arguments")
         .summary("Finds the keys among the arguments of a command and how it accesses them.")
         .run(CommandCommands::getKeysAndFlags);
-    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
         .acl("connection")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(CommandCommands::help);
-    c.sub("INFO", -2, "2.8.13", LOADING | STALE, "[command-name [command-name ...]]")
+    container
+        .sub("INFO", -2, "2.8.13", LOADING | STALE, "[command-name [command-name ...]]")
         .acl("connection")
         .tips("nondeterministic_output_order")
         .complexity("O(N), N = commands asked for")
         .summary("Describes the given commands in machine-readable form.")
         .history("7.0.0", "without arguments it describes all commands")
         .run(CommandCommands::info);
-    c.sub(
+    container
+        .sub(
             "LIST",
             -2,
             "7.0.0",
@@ -78,7 +85,7 @@ public final class CommandCommands {
         .complexity("O(N), N = commands")
         .summary("Lists the names of the commands.")
         .run(CommandCommands::list);
-    return c;
+    return container;
   }
 
   private static CommandTable table(Request request) {

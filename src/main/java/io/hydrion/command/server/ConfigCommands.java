@@ -39,31 +39,36 @@ public final class ConfigCommands {
   }
 
   private CommandDefinition config() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("CONFIG", -2, "server", "2.0.0", 0, "")
             .complexity("by subcommand")
             .summary("Manages the configuration.")
             .container();
-    c.sub("GET", -3, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "parameter=<parameter> [...]")
+    container
+        .sub("GET", -3, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "parameter=<parameter> [...]")
         .complexity("O(N), N = parameters")
         .summary("Returns the parameters that match the given patterns.")
         .history("7.0.0", "takes several patterns")
         .run(ConfigCommands::get);
-    c.sub("HELP", 2, "5.0.0", LOADING | STALE, "")
+    container
+        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(ConfigCommands::help);
-    c.sub("RESETSTAT", 2, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+    container
+        .sub("RESETSTAT", 2, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Resets the statistics of INFO.")
         .run(this::resetStat);
-    c.sub("REWRITE", 2, "2.8.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
+    container
+        .sub("REWRITE", 2, "2.8.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
         .complexity("O(1)")
         .summary("Writes the current configuration to the configuration file.")
         .run((request, out) -> reply(request.settings().rewrite(), out));
-    c.sub(
+    container
+        .sub(
             "SET",
             -4,
             "2.0.0",
@@ -74,7 +79,7 @@ public final class ConfigCommands {
         .summary("Changes parameters at runtime, either all or none of them.")
         .history("7.0.0", "takes several parameters")
         .run(this::set);
-    return c;
+    return container;
   }
 
   private static List<String> arguments(Request request) {

@@ -107,7 +107,7 @@ public final class DebugCommands {
           Map.entry("sdslen", new Tool(3, 3, DebugCommands::stringLength)),
           Map.entry("segfault", new Tool(2, 2, DebugCommands::refuse)),
           Map.entry("set-active-expire", new Tool(3, 3, this::activeExpire)),
-          Map.entry("set-disable-deny-scripts", new Tool(3, 3, this::letScriptsCallAll)),
+          Map.entry("set-disable-deny-scripts", new Tool(3, 3, this::disableScriptChecks)),
           Map.entry("set-skip-checksum-validation", new Tool(3, 3, this::skipChecksums)),
           Map.entry("sleep", new Tool(3, 3, DebugCommands::sleep)),
           Map.entry("stringmatch-len", new Tool(4, 4, DebugCommands::stringMatch)));
@@ -140,11 +140,11 @@ public final class DebugCommands {
     boolean isSaved = saves;
     boolean isEmptied = empties;
     boolean isMerged = replaces;
-    RdbSaver saving = persistence.saving();
+    RdbSaver rdbSaver = persistence.rdbSaver();
     Offload.run(
         request,
         out,
-        () -> saving.reload(isSaved, isEmptied, isMerged),
+        () -> rdbSaver.reload(isSaved, isEmptied, isMerged),
         (ended, reply) -> {
           switch (ended) {
             case DONE -> reply.ok();
@@ -181,8 +181,8 @@ public final class DebugCommands {
     out.ok();
   }
 
-  private void letScriptsCallAll(Request request, RespWriter out) {
-    context.flags().setLetsScriptsCallAll(!request.is(2, "0"));
+  private void disableScriptChecks(Request request, RespWriter out) {
+    context.flags().setScriptChecksDisabled(!request.is(2, "0"));
     out.ok();
   }
 
@@ -349,7 +349,9 @@ public final class DebugCommands {
               text.append(" lru:").append(entry.access());
               text.append(" lru_seconds_idle:");
               text.append(
-                  context.usage().isLfu() ? 0 : context.usage().idleSeconds(entry, request.now()));
+                  context.accessTracker().isLfu()
+                      ? 0
+                      : context.accessTracker().idleSeconds(entry, request.now()));
             });
     if (found) {
       out.simple(text.toString());

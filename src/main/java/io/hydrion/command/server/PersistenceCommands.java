@@ -45,7 +45,7 @@ public final class PersistenceCommands {
             .tips("nondeterministic_output")
             .complexity("O(1)")
             .summary("Returns the Unix time of the last successful save.")
-            .run((request, out) -> out.integer(persistence.saving().stats().lastSaveSeconds())),
+            .run((request, out) -> out.integer(persistence.rdbSaver().stats().lastSaveSeconds())),
         row("SAVE", 1, "server", "1.0.0", ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI, "")
             .complexity("O(N), N = keys of all databases")
             .summary("Saves a snapshot of all databases and replies when it is on disk.")
@@ -55,13 +55,13 @@ public final class PersistenceCommands {
   private static final String RUNNING = "ERR Background save already in progress";
 
   private void rewriteInBackground(Request request, RespWriter out) {
-    AofRewriter rewriting = persistence.durability().rewriting();
-    if (rewriting.isRunning()) {
+    AofRewriter aofRewriter = persistence.durability().aofRewriter();
+    if (aofRewriter.isRunning()) {
       out.error("ERR Background append only file rewriting already in progress");
     } else if (persistence.snapshots().isBusy() || request.session().isInTransaction()) {
-      rewriting.schedule();
+      aofRewriter.schedule();
       out.simple("Background append only file rewriting scheduled");
-    } else if (rewriting.rewriteInBackground()) {
+    } else if (aofRewriter.rewriteInBackground()) {
       out.simple("Background append only file rewriting started");
     } else {
       out.error(
@@ -71,19 +71,19 @@ public final class PersistenceCommands {
   }
 
   private void saveInBackground(Request request, RespWriter out) {
-    RdbSaver saving = persistence.saving();
+    RdbSaver rdbSaver = persistence.rdbSaver();
     boolean schedules = request.argc() > 1;
     if (request.argc() == 2 && request.is(1, "cancel")) {
-      cancel(saving, out);
+      cancel(rdbSaver, out);
     } else if (request.argc() > 2 || (schedules && !request.is(1, "schedule"))) {
       out.error(Errors.SYNTAX);
-    } else if (saving.isRunning()) {
+    } else if (rdbSaver.isRunning()) {
       out.error(RUNNING);
     } else if (request.session().isInTransaction()
         || (schedules && persistence.snapshots().isBusy())) {
-      saving.schedule();
+      rdbSaver.schedule();
       out.simple("Background saving scheduled");
-    } else if (saving.saveInBackground()) {
+    } else if (rdbSaver.saveInBackground()) {
       out.simple("Background saving started");
     } else {
       out.error(
@@ -92,10 +92,10 @@ public final class PersistenceCommands {
     }
   }
 
-  private static void cancel(RdbSaver saving, RespWriter out) {
-    if (saving.drop()) {
+  private static void cancel(RdbSaver rdbSaver, RespWriter out) {
+    if (rdbSaver.drop()) {
       out.simple("Background saving cancelled");
-    } else if (saving.unschedule()) {
+    } else if (rdbSaver.unschedule()) {
       out.simple("Scheduled background saving cancelled");
     } else {
       out.error("ERR Background saving is currently not in progress or scheduled");
@@ -103,11 +103,11 @@ public final class PersistenceCommands {
   }
 
   private void save(Request request, RespWriter out) {
-    RdbSaver saving = persistence.saving();
-    if (saving.isRunning()) {
+    RdbSaver rdbSaver = persistence.rdbSaver();
+    if (rdbSaver.isRunning()) {
       out.error(RUNNING);
     } else {
-      Offload.run(request, out, saving::save, PersistenceCommands::reply);
+      Offload.run(request, out, rdbSaver::save, PersistenceCommands::reply);
     }
   }
 

@@ -17,10 +17,10 @@ import java.util.List;
 
 /** Commands about the server as a whole, such as DBSIZE, FLUSHALL and TIME. */
 public final class ServerCommands {
-  private final RdbSaver saving;
+  private final RdbSaver rdbSaver;
 
-  public ServerCommands(RdbSaver saving) {
-    this.saving = saving;
+  public ServerCommands(RdbSaver rdbSaver) {
+    this.rdbSaver = rdbSaver;
   }
 
   /** The rows of the family. */
@@ -105,7 +105,7 @@ public final class ServerCommands {
       out.error(Errors.SYNTAX);
       return;
     }
-    boolean unused = saving.drop();
+    boolean unused = rdbSaver.drop();
     Database db = request.db();
     int current = db.index();
     for (int i = 0; i < request.keyspace().databases(); i++) {
@@ -113,7 +113,7 @@ public final class ServerCommands {
       db.flush(isLazy(request));
     }
     db.select(current);
-    saving.saveNone();
+    rdbSaver.saveNone();
     request.logAsSent();
     out.ok();
   }

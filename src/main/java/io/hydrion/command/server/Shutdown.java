@@ -22,8 +22,8 @@ public final class Shutdown {
   private static final Logger LOG = LogManager.getLogger(Shutdown.class);
 
   private final DatasetLoader loading;
-  private final RdbSaver saving;
-  private final AofRewriter rewriting;
+  private final RdbSaver rdbSaver;
+  private final AofRewriter aofRewriter;
   private final Settings settings;
   private final Pause pause;
   private final Replicas replicas;
@@ -36,8 +36,8 @@ public final class Shutdown {
   public Shutdown(
       Settings settings,
       DatasetLoader loading,
-      RdbSaver saving,
-      AofRewriter rewriting,
+      RdbSaver rdbSaver,
+      AofRewriter aofRewriter,
       Pause pause,
       Replicas replicas,
       Scripts scripts) {
@@ -46,8 +46,8 @@ public final class Shutdown {
     this.pause = pause;
     this.replicas = replicas;
     this.loading = loading;
-    this.saving = saving;
-    this.rewriting = rewriting;
+    this.rdbSaver = rdbSaver;
+    this.aofRewriter = aofRewriter;
   }
 
   /** Sets a task to run once the shutdown is certain, before its client is disconnected. */
@@ -98,7 +98,7 @@ public final class Shutdown {
     boolean isForced = options.contains(ShutdownOption.FORCE);
     if (loading.isRunning() || (isLogWhole(isForced) && isSaved(options, isForced))) {
       isPrepared = true;
-      saving.settle();
+      rdbSaver.settle();
       prepared.run();
     } else {
       LOG.warn("Errors trying to shut down the server. Check the logs for more information.");
@@ -121,7 +121,7 @@ public final class Shutdown {
   }
 
   private boolean isLogWhole(boolean isForced) {
-    if (!rewriting.isBeginningLog()) {
+    if (!aofRewriter.isBeginningLog()) {
       return true;
     }
     LOG.warn("Writing initial AOF{}", isForced ? ". Exit anyway." : ", can't exit.");
@@ -130,11 +130,11 @@ public final class Shutdown {
 
   private boolean needsSnapshot(Set<ShutdownOption> options) {
     return options.contains(ShutdownOption.SAVE)
-        || (saving.isSavingWanted() && !options.contains(ShutdownOption.NOSAVE));
+        || (rdbSaver.isSavingWanted() && !options.contains(ShutdownOption.NOSAVE));
   }
 
   private boolean isSaved(Set<ShutdownOption> options, boolean isForced) {
-    if (!needsSnapshot(options) || saving.saveOnShutdown()) {
+    if (!needsSnapshot(options) || rdbSaver.saveOnShutdown()) {
       return true;
     }
     LOG.warn("Error trying to save the DB{}", isForced ? ". Exit anyway." : ", can't exit.");

@@ -33,49 +33,40 @@ public final class SetAlgebra {
       List.of(
           row("SDIFF", -2, "set", "1.0.0", READONLY, "key [key ...]")
               .keys(1, -1, 1, "RO ACCESS")
-              .acl("set")
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = members of all the sets")
               .summary("Returns the members of the first set that no other set has.")
               .run((request, out) -> reply(request, Operation.DIFFERENCE, out)),
           row("SDIFFCARD", -3, "set", "8.10.0", READONLY, "numkeys key [key ...] [LIMIT limit]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("set")
               .complexity("O(N), N = members of all the sets")
               .summary("Counts the members of the first set that no other set has.")
               .run((request, out) -> count(request, Operation.DIFFERENCE, out)),
           row("SDIFFSTORE", -3, "set", "1.0.0", WRITE | DENYOOM, "destination key [key ...]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(2, -1, 1, "RO ACCESS")
-              .acl("set")
               .complexity("O(N), N = members of all the sets")
               .summary("Stores the members of the first set that no other set has.")
-              .event("sdiffstore")
               .run((request, out) -> store(request, Operation.DIFFERENCE, out)),
           row("SINTER", -2, "set", "1.0.0", READONLY, "key [key ...]")
               .keys(1, -1, 1, "RO ACCESS")
-              .acl("set")
               .tips("nondeterministic_output_order")
               .complexity("O(N*M), N = members of the smallest set, M = sets")
               .summary("Returns the members common to all sets.")
               .run((request, out) -> reply(request, Operation.INTERSECTION, out)),
           row("SINTERCARD", -3, "set", "7.0.0", READONLY, "numkeys key [key ...] [LIMIT limit]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("set")
               .complexity("O(N*M), N = members of the smallest set, M = sets")
               .summary("Counts the members common to all sets.")
               .run((request, out) -> count(request, Operation.INTERSECTION, out)),
           row("SINTERSTORE", -3, "set", "1.0.0", WRITE | DENYOOM, "destination key [key ...]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(2, -1, 1, "RO ACCESS")
-              .acl("set")
               .complexity("O(N*M), N = members of the smallest set, M = sets")
               .summary("Stores the members common to all sets.")
-              .event("sinterstore")
               .run((request, out) -> store(request, Operation.INTERSECTION, out)),
           row("SUNION", -2, "set", "1.0.0", READONLY, "key [key ...]")
               .keys(1, -1, 1, "RO ACCESS")
-              .acl("set")
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = members of all the sets")
               .summary("Returns the union of sets.")
@@ -88,17 +79,14 @@ public final class SetAlgebra {
                   READONLY,
                   "numkeys key [key ...] [APPROX] [LIMIT limit]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("set")
               .complexity("O(N), N = members of all the sets")
               .summary("Counts the members of the union of sets, exactly or approximately.")
               .run((request, out) -> count(request, Operation.UNION, out)),
           row("SUNIONSTORE", -3, "set", "1.0.0", WRITE | DENYOOM, "destination key [key ...]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(2, -1, 1, "RO ACCESS")
-              .acl("set")
               .complexity("O(N), N = members of all the sets")
               .summary("Stores the union of sets.")
-              .event("sunionstore")
               .run((request, out) -> store(request, Operation.UNION, out)));
 
   private enum Operation {

@@ -9,7 +9,7 @@ import io.hydrion.command.BulkList;
 import io.hydrion.command.ElementScan;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
@@ -31,36 +31,30 @@ public final class SetCommands {
       List.of(
           row("SADD", -3, "set", "1.0.0", WRITE | DENYOOM | FAST, "key member [member ...]")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("set")
               .complexity("O(N), N = members given")
               .summary("Adds members to a set.")
               .history("2.4.0", "takes several members")
-              .event("sadd")
               .element(2)
               .run(SetCommands::add),
           row("SCARD", 2, "set", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("set")
               .complexity("O(1)")
               .summary("Counts the members of a set.")
               .run(SetCommands::count),
           row("SISMEMBER", 3, "set", "1.0.0", READONLY | FAST, "key member")
               .keys(1, 1, 1, "RO")
-              .acl("set")
               .complexity("O(1)")
               .summary("Checks whether a set has a member.")
               .element(2)
               .run(SetCommands::isMember),
           row("SMEMBERS", 2, "set", "1.0.0", READONLY, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("set")
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = members of the set")
               .summary("Returns all members of a set.")
               .run(SetCommands::members),
           row("SMISMEMBER", -3, "set", "6.2.0", READONLY | FAST, "key member [member ...]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("set")
               .complexity("O(N), N = members asked for")
               .summary("Checks which of several members a set has.")
               .element(2)
@@ -68,23 +62,19 @@ public final class SetCommands {
           row("SMOVE", 4, "set", "1.0.0", WRITE | FAST, "source destination member")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .keys(2, 2, 1, "RW INSERT")
-              .acl("set")
               .complexity("O(1)")
               .summary("Moves a member from one set to another.")
               .event("srem")
               .run(SetCommands::move),
           row("SPOP", -2, "set", "1.0.0", WRITE | FAST, "key [count]^3.2.0")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("set")
               .tips("nondeterministic_output")
               .complexity("O(N), N = members taken")
               .summary("Removes and returns random members of a set.")
               .history("3.2.0", "a count")
-              .event("spop")
               .run(SetCommands::pop),
           row("SRANDMEMBER", -2, "set", "1.0.0", READONLY, "key [count]^2.6.0")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("set")
               .tips("nondeterministic_output")
               .complexity("O(N), N = members returned")
               .summary("Returns random members of a set.")
@@ -92,16 +82,13 @@ public final class SetCommands {
               .run(SetCommands::random),
           row("SREM", -3, "set", "1.0.0", WRITE | FAST, "key member [member ...]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("set")
               .complexity("O(N), N = members given")
               .summary("Removes members from a set.")
               .history("2.4.0", "takes several members")
-              .event("srem")
               .element(2)
               .run(SetCommands::remove),
           row("SSCAN", -3, "set", "2.8.0", READONLY, "key cursor [MATCH pattern] [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("set")
               .tips("nondeterministic_output")
               .complexity("O(1) a call, O(N) for a whole walk, N = members of the set")
               .summary("Iterates over the members of a set.")

@@ -25,7 +25,7 @@ final class StreamClaim {
   private boolean isForced;
   boolean idsOnly;
   private final StreamId lastId = new StreamId();
-  private final Entry e;
+  private final Entry streamEntry;
   private final StreamValue stream;
   private final ConsumerGroup group;
   private int consumer;
@@ -34,7 +34,7 @@ final class StreamClaim {
 
   StreamClaim(Request request, Entry entry, StreamValue stream, ConsumerGroup group, long minIdle) {
     this.request = request;
-    this.e = entry;
+    this.streamEntry = entry;
     this.stream = stream;
     this.group = group;
     this.minIdle = minIdle;
@@ -96,13 +96,13 @@ final class StreamClaim {
   /** Creates the consumer or updates when it was last seen, even if it gets nothing. */
   void begin() {
     isConsumerUnnamed = group.consumer(request.bytes(), request.offset(3), request.length(3)) == 0;
-    consumer = StreamReadCommands.consumer(request, e, group, 3, now());
+    consumer = StreamReadCommands.consumer(request, streamEntry, group, 3, now());
   }
 
   void moveLastId() {
     if (StreamValue.compareIds(lastId.ms, lastId.seq, group.lastMs(), group.lastSeq()) > 0) {
       group.setLastId(lastId.ms, lastId.seq);
-      request.db().changedGroups(e, "");
+      request.db().changedGroups(streamEntry, "");
       isLastIdUnnamed = true;
     }
   }
@@ -135,7 +135,7 @@ final class StreamClaim {
       }
       name(argument);
       group.removePending();
-      request.db().changedGroups(e, "");
+      request.db().changedGroups(streamEntry, "");
       return Outcome.GONE;
     }
     if (!isPending && !isForced) {
@@ -154,7 +154,7 @@ final class StreamClaim {
     name(argument);
     isConsumerUnnamed = false;
     group.setActive(consumer, now());
-    request.db().changedGroups(e, "");
+    request.db().changedGroups(streamEntry, "");
     return Outcome.TAKEN;
   }
 

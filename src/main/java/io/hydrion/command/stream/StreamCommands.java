@@ -3,7 +3,7 @@ package io.hydrion.command.stream;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
@@ -32,7 +32,6 @@ public final class StreamCommands {
                       + " id> field value [field value ...]")
               .keys(1, 1, 1, "RW UPDATE")
               .note("it can trim the stream too")
-              .acl("stream")
               .tips("nondeterministic_output")
               .complexity("O(1), and O(N) to trim, N = entries cut off")
               .summary("Appends an entry to a stream, and can trim old ones.")
@@ -40,18 +39,14 @@ public final class StreamCommands {
               .history("7.0.0", "IDs of the form ms-*")
               .history("8.2.0", "options KEEPREF, DELREF and ACKED")
               .history("8.6.0", "options IDMP and IDMPAUTO")
-              .event("xadd")
               .run(StreamCommands::add),
           row("XDEL", -3, "stream", "5.0.0", WRITE | FAST, "key id [id ...]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("stream")
               .complexity("O(N), N = IDs")
               .summary("Deletes entries of a stream.")
-              .event("xdel")
               .run(StreamCommands::delete),
           row("XLEN", 2, "stream", "5.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("stream")
               .complexity("O(1)")
               .summary("Counts the entries of a stream.")
               .run(StreamCommands::length),
@@ -63,7 +58,6 @@ public final class StreamCommands {
                   READONLY,
                   "key start:string end:string [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("stream")
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs.")
               .history("6.2.0", "a bound may be left out of its range")
@@ -76,7 +70,6 @@ public final class StreamCommands {
                   READONLY,
                   "key end:string start:string [COUNT count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("stream")
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs, newest first.")
               .history("6.2.0", "a bound may be left out of its range")
@@ -90,11 +83,9 @@ public final class StreamCommands {
                   "key last-id [ENTRIESADDED entries-added]^7.0.0 [MAXDELETEDID"
                       + " max-deleted-id]^7.0.0")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("stream")
               .complexity("O(1)")
               .summary("Sets the last ID of a stream; meant for replicas and append logs.")
               .history("7.0.0", "options ENTRIESADDED and MAXDELETEDID")
-              .event("xsetid")
               .run(StreamCommands::setId),
           row(
                   "XTRIM",
@@ -106,13 +97,11 @@ public final class StreamCommands {
                       + " threshold [LIMIT count]^6.2.0> references=[KEEPREF | DELREF |"
                       + " ACKED]^8.2.0")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("stream")
               .tips("nondeterministic_output")
               .complexity("O(N), N = entries cut off")
               .summary("Removes the oldest entries of a stream.")
               .history("6.2.0", "options MINID and LIMIT")
               .history("8.2.0", "options KEEPREF, DELREF and ACKED")
-              .event("xtrim")
               .run(StreamCommands::trim));
 
   private static final String ID_TOO_SMALL =
@@ -173,9 +162,9 @@ public final class StreamCommands {
     request.db().changedValue(entry);
     if (options.trim(stream) > 0) {
       request.db().signalChange(entry, KeyspaceEvents.STREAM, "xtrim");
-      stream.tidy();
+      stream.rehome();
     }
-    if (request.isLogged() && (options.isRough() || !options.hasId || id.isOpen)) {
+    if (request.isLogged() && (options.isApproximate() || !options.hasId || id.isOpen)) {
       options.name(request, stream, at);
     }
     request.db().ready(entry);
@@ -231,7 +220,7 @@ public final class StreamCommands {
       deleted += id.isId(request, i) && stream.delete(id.ms, id.seq) ? 1 : 0;
     }
     if (deleted > 0) {
-      stream.tidy();
+      stream.rehome();
       request.db().changedValue(entry, deleted);
     }
     out.integer(deleted);
@@ -385,9 +374,9 @@ public final class StreamCommands {
     }
     long deleted = options.trim(stream);
     if (deleted > 0) {
-      stream.tidy();
+      stream.rehome();
       request.db().changedValue(entry, deleted);
-      if (request.isLogged() && options.isRough()) {
+      if (request.isLogged() && options.isApproximate()) {
         options.name(request, stream, request.argc());
       }
     }

@@ -26,7 +26,6 @@ public final class StreamDeleteCommands {
                   "key group condition=[KEEPREF | DELREF | ACKED] ids=<IDS numids:integer id [id"
                       + " ...]>")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("stream")
               .complexity("O(N), N = IDs")
               .summary("Acknowledges entries and deletes them from the stream.")
               .event("xdel")
@@ -39,7 +38,6 @@ public final class StreamDeleteCommands {
                   WRITE | FAST,
                   "key condition=[KEEPREF | DELREF | ACKED] ids=<IDS numids:integer id [id ...]>")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("stream")
               .complexity("O(N), N = IDs")
               .summary(
                   "Deletes entries of a stream, with a choice of how to treat consumer groups'"
@@ -137,7 +135,7 @@ public final class StreamDeleteCommands {
       out.integer(result);
     }
     if (isChanged) {
-      stream.tidy();
+      stream.rehome();
       if (isDeleted) {
         request.db().changedValue(entry);
       } else {
@@ -188,7 +186,7 @@ public final class StreamDeleteCommands {
       out.integer(result);
     }
     if (isDeleted || isChanged) {
-      stream.tidy();
+      stream.rehome();
       if (isDeleted) {
         request.db().changedValue(entry);
       } else {

@@ -56,7 +56,6 @@ public final class StreamGroupCommands {
             WRITE | DENYOOM,
             "key group id=<id | new_id=$> [MKSTREAM] [ENTRIESREAD entries-read]")
         .keys(2, 2, 1, "RW INSERT")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Creates a consumer group.")
         .history("7.0.0", "option ENTRIESREAD")
@@ -65,7 +64,6 @@ public final class StreamGroupCommands {
     command
         .sub("CREATECONSUMER", 5, "6.2.0", WRITE | DENYOOM, "key group consumer")
         .keys(2, 2, 1, "RW INSERT")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Creates a consumer in a group.")
         .event("xgroup-createconsumer")
@@ -73,7 +71,6 @@ public final class StreamGroupCommands {
     command
         .sub("DELCONSUMER", 5, "5.0.0", WRITE, "key group consumer")
         .keys(2, 2, 1, "RW DELETE")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Deletes a consumer from its group.")
         .event("xgroup-delconsumer")
@@ -81,21 +78,18 @@ public final class StreamGroupCommands {
     command
         .sub("DESTROY", 4, "5.0.0", WRITE, "key group")
         .keys(2, 2, 1, "RW DELETE")
-        .acl("stream")
         .complexity("O(N), N = pending entries of the group")
         .summary("Deletes a consumer group.")
         .event("xgroup-destroy")
         .run(StreamGroupCommands::destroy);
     command
         .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(StreamGroupCommands::help);
     command
         .sub("SETID", -5, "5.0.0", WRITE, "key group id=<id | new_id=$> [ENTRIESREAD entries-read]")
         .keys(2, 2, 1, "RW UPDATE")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Sets the last delivered ID of a consumer group.")
         .history("7.0.0", "option ENTRIESREAD")
@@ -196,7 +190,7 @@ public final class StreamGroupCommands {
     boolean isNew = !entry.exists();
     long read = options.entriesRead(entry, stream);
     stream.createGroup(request.bytes(), request.offset(3), request.length(3), id.ms, id.seq, read);
-    stream.tidy();
+    stream.rehome();
     if (isNew) {
       request.db().changedValue(entry);
       request.db().ready(entry);
@@ -216,7 +210,7 @@ public final class StreamGroupCommands {
     boolean isNew = group.consumer(request.bytes(), request.offset(4), request.length(4)) == 0;
     if (isNew) {
       group.createConsumer(request.bytes(), request.offset(4), request.length(4), request.now());
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(entry, "xgroup-createconsumer");
     }
     out.integer(isNew ? 1 : 0);
@@ -234,7 +228,7 @@ public final class StreamGroupCommands {
     if (consumer != 0) {
       pending = group.pendingOf(consumer);
       group.deleteConsumer(consumer);
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(entry, "xgroup-delconsumer");
     }
     out.integer(pending);
@@ -249,7 +243,7 @@ public final class StreamGroupCommands {
     }
     boolean isThere = stream.destroyGroup(request.bytes(), request.offset(3), request.length(3));
     if (isThere) {
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(entry, "xgroup-destroy");
       request.db().ready(entry);
     }

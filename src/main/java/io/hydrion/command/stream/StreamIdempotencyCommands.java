@@ -34,13 +34,11 @@ public final class StreamIdempotencyCommands {
                   WRITE | FAST,
                   "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("stream")
               .complexity("O(N) when something changes, N = marks kept")
               .summary("Sets how long, and how many, idempotent IDs are kept.")
               .run(StreamIdempotencyCommands::configure),
           row("XIDMPRECORD", 5, "stream", "8.6.2", WRITE | DENYOOM | FAST, "key pid iid id:string")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("stream")
               .syscmd()
               .complexity("O(1)")
               .summary("Restores the idempotent ID of an entry; meant for append logs.")
@@ -173,7 +171,7 @@ public final class StreamIdempotencyCommands {
     if (duration != producers.duration() || size != producers.sizeMax()) {
       producers.clear();
       producers.configure(duration, size);
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(stream.entry(), "");
     }
     out.ok();
@@ -223,7 +221,7 @@ public final class StreamIdempotencyCommands {
             request.length(3));
     if (found == 0) {
       add(request, stream, 2, request.copy(3), id.ms, id.seq);
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(stream.entry(), "");
     } else if (producers.ms(found) != id.ms || producers.seq(found) != id.seq) {
       out.error("ERR IID already exists for this producer with a different stream ID");

@@ -44,7 +44,6 @@ public final class StreamInfoCommands {
     command
         .sub("CONSUMERS", 4, "5.0.0", READONLY, "key group")
         .keys(2, 2, 1, "RO ACCESS")
-        .acl("stream")
         .tips("nondeterministic_output")
         .complexity("O(1)")
         .summary("Lists the consumers of a group.")
@@ -52,21 +51,18 @@ public final class StreamInfoCommands {
     command
         .sub("GROUPS", 3, "5.0.0", READONLY, "key")
         .keys(2, 2, 1, "RO ACCESS")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Lists the consumer groups of a stream.")
         .history("7.0.0", "fields entries-read and lag")
         .run(StreamInfoCommands::groups);
     command
         .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(StreamInfoCommands::help);
     command
         .sub("STREAM", -3, "5.0.0", READONLY, "key full=[FULL [COUNT count]]")
         .keys(2, 2, 1, "RO ACCESS")
-        .acl("stream")
         .complexity("O(1)")
         .summary("Describes a stream.")
         .history("6.0.0", "option FULL")
@@ -126,7 +122,7 @@ public final class StreamInfoCommands {
   }
 
   /** Writes a number of entries, which may be unknown. */
-  private static void figure(RespWriter out, String name, long value) {
+  private static void replyCount(RespWriter out, String name, long value) {
     out.bulk(name);
     if (value == ConsumerGroup.UNKNOWN) {
       out.nil();
@@ -149,8 +145,8 @@ public final class StreamInfoCommands {
       number(out, "consumers", group.consumerCount());
       number(out, "pending", group.pendingCount());
       id(out, "last-delivered-id", group.lastMs(), group.lastSeq());
-      figure(out, "entries-read", group.entriesRead());
-      figure(out, "lag", stream.lag(group));
+      replyCount(out, "entries-read", group.entriesRead());
+      replyCount(out, "lag", stream.lag(group));
     }
   }
 
@@ -268,8 +264,8 @@ public final class StreamInfoCommands {
     out.bulk("name");
     out.bulk(group.nameBytes(), group.nameOffset(), group.nameLength());
     id(out, "last-delivered-id", group.lastMs(), group.lastSeq());
-    figure(out, "entries-read", group.entriesRead());
-    figure(out, "lag", stream.lag(group));
+    replyCount(out, "entries-read", group.entriesRead());
+    replyCount(out, "lag", stream.lag(group));
     number(out, "pel-count", group.pendingCount());
     if (released > 0) {
       number(out, "nacked-count", released);

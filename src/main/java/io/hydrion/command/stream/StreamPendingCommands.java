@@ -24,7 +24,6 @@ public final class StreamPendingCommands {
       List.of(
           row("XACK", -4, "stream", "5.0.0", WRITE | FAST, "key group id [id ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("stream")
               .complexity("O(N), N = IDs")
               .summary("Acknowledges entries that a consumer has processed.")
               .run(StreamPendingCommands::acknowledge),
@@ -36,7 +35,6 @@ public final class StreamPendingCommands {
                   WRITE | FAST,
                   "key group consumer min-idle-time start:string [COUNT count] [JUSTID]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("stream")
               .tips("nondeterministic_output")
               .complexity("O(1) with a small COUNT")
               .summary("Transfers entries that have been pending for long to a consumer.")
@@ -52,7 +50,6 @@ public final class StreamPendingCommands {
                       + " unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID"
                       + " lastid]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("stream")
               .tips("nondeterministic_output")
               .complexity("O(log N), N = pending entries of the group")
               .summary("Transfers pending entries to another consumer.")
@@ -66,7 +63,6 @@ public final class StreamPendingCommands {
                   "key group filters=[[IDLE min-idle-time:integer]^6.2.0 start:string end:string"
                       + " count [consumer]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("stream")
               .tips("nondeterministic_output")
               .complexity(
                   "O(N), N = entries returned; with IDLE, entries looked at; without a range,"
@@ -112,7 +108,7 @@ public final class StreamPendingCommands {
       }
     }
     if (acknowledged > 0) {
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(entry, "");
     }
     out.integer(acknowledged);
@@ -165,7 +161,7 @@ public final class StreamPendingCommands {
     claim.begin();
     autoClaim(out, claim, group, id, count);
     claim.nameRest();
-    stream.tidy();
+    stream.rehome();
   }
 
   private static void autoClaim(
@@ -264,7 +260,7 @@ public final class StreamPendingCommands {
         claim.reply(out, id.ms, id.seq);
       }
     }
-    stream.tidy();
+    stream.rehome();
   }
 
   // ---- XPENDING

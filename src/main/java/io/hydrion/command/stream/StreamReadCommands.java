@@ -38,7 +38,6 @@ public final class StreamReadCommands {
                       + " maxsize:integer]^8.10.0 [BLOCK milliseconds] streams=<STREAMS key [key"
                       + " ...] id [id ...]>")
               .keys(KeySpec.keyword("STREAMS", 1, -1, 1, 2, "RO ACCESS"))
-              .acl("stream")
               .complexity("O(N), N = entries returned")
               .summary(
                   "Returns the entries of streams after the given IDs, and can wait for new ones.")
@@ -55,7 +54,6 @@ public final class StreamReadCommands {
                       + " min-idle-time:integer]^8.4.0 [NOACK] streams=<STREAMS key [key ...] id"
                       + " [id ...]>")
               .keys(KeySpec.keyword("STREAMS", 4, -1, 1, 2, "RO ACCESS"))
-              .acl("stream")
               .complexity("O(N), N = entries returned")
               .summary("Reads streams as a consumer of a group, and can wait for new entries.")
               .history("8.4.0", "option CLAIM")
@@ -603,7 +601,7 @@ public final class StreamReadCommands {
       replyEntries(stream, n, minIdle >= 0 ? claimed[i] : null);
     }
     if (isGroup) {
-      stream.tidy();
+      stream.rehome();
     }
   }
 

@@ -27,7 +27,6 @@ public final class StreamReleaseCommand {
                   "key group mode=<SILENT | FAIL | FATAL> ids=<IDS numids:integer id [id ...]>"
                       + " [RETRYCOUNT count] [FORCE]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("stream")
               .complexity("O(N), N = IDs")
               .summary("Releases pending entries, so that other consumers can claim them.")
               .run((request, out) -> new StreamReleaseCommand(request).run(out)));
@@ -83,7 +82,7 @@ public final class StreamReleaseCommand {
       released += id.isId(request, i) && release(stream, group, id) ? 1 : 0;
     }
     if (released > 0) {
-      stream.tidy();
+      stream.rehome();
       request.db().changedGroups(entry, "");
       request.db().ready(entry);
     }

@@ -49,7 +49,7 @@ final class TrimOptions {
 
   private @Nullable EntryReferences references;
   private Strategy strategy = Strategy.NONE;
-  private boolean isRough;
+  private boolean isApproximate;
   private boolean hasLimit;
   private long limit;
   private long length;
@@ -92,7 +92,7 @@ final class TrimOptions {
       }
       i = end;
     }
-    return isSensible(request, out, true) ? i : REFUSED;
+    return validate(request, out, true) ? i : REFUSED;
   }
 
   /**
@@ -140,7 +140,7 @@ final class TrimOptions {
       }
       i = end;
     }
-    return isSensible(request, out, false);
+    return validate(request, out, false);
   }
 
   /** Parses an option; returns its last argument, {@code i} if it is another word, or REFUSED. */
@@ -161,7 +161,7 @@ final class TrimOptions {
     }
     int at = i + 1;
     if (at + 1 < request.argc() && (request.is(at, "~") || request.is(at, "="))) {
-      isRough = request.is(at, "~");
+      isApproximate = request.is(at, "~");
       at++;
     }
     strategy = byLength ? Strategy.LENGTH : Strategy.ID;
@@ -196,13 +196,13 @@ final class TrimOptions {
     return true;
   }
 
-  private boolean isSensible(Request request, RespWriter out, boolean isAdd) {
+  private boolean validate(Request request, RespWriter out, boolean isAdd) {
     String error = null;
     if (limit != 0 && strategy == Strategy.NONE) {
       error = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
     } else if (!isAdd && strategy == Strategy.NONE) {
       error = "ERR syntax error, XTRIM must be called with a trimming strategy";
-    } else if (hasLimit && !isRough && !request.isReplaying()) {
+    } else if (hasLimit && !isApproximate && !request.isReplaying()) {
       error = "ERR syntax error, LIMIT cannot be used without the special ~ option";
     }
     if (error != null) {
@@ -211,7 +211,7 @@ final class TrimOptions {
     }
     if (request.isReplaying()) {
       limit = 0; // Redis keeps LIMIT in its log, although the exact result has been logged
-    } else if (!hasLimit && isRough) {
+    } else if (!hasLimit && isApproximate) {
       long entries = request.settings().get(STREAM_NODE_MAX_ENTRIES);
       limit = entries <= 0 ? LIMIT_DEFAULT : Math.min(entries, LIMIT_MAX / BLOCKS) * BLOCKS;
     }
@@ -219,8 +219,8 @@ final class TrimOptions {
   }
 
   /** Whether the result of trimming depends on the stream's memory layout. */
-  boolean isRough() {
-    return isRough;
+  boolean isApproximate() {
+    return isApproximate;
   }
 
   /**
@@ -237,7 +237,7 @@ final class TrimOptions {
     Effects effect = request.effect(request.argc() - 2 * limits).name(request).argument(request, 1);
     for (int i = 2; i < idAt; i = end(request, i)) {
       int end = end(request, i);
-      if (isRough && end == i + 3 && !request.is(i, "idmp")) {
+      if (isApproximate && end == i + 3 && !request.is(i, "idmp")) {
         effect.argument(request, i).word("=");
         if (isSelective()) {
           effect.argument(request, end - 1);
@@ -295,8 +295,8 @@ final class TrimOptions {
     }
     return switch (strategy) {
       case NONE -> 0;
-      case LENGTH -> stream.trimTo(length, isRough, limit);
-      case ID -> stream.trimBelow(lowest.ms, lowest.seq, isRough, limit);
+      case LENGTH -> stream.trimTo(length, isApproximate, limit);
+      case ID -> stream.trimBelow(lowest.ms, lowest.seq, isApproximate, limit);
     };
   }
 }

@@ -37,7 +37,6 @@ public final class BitmapCommands {
                   READONLY,
                   "key index=[start [end [BYTE | BIT]^7.0.0]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("bitmap")
               .complexity("O(N), N = bytes looked at")
               .summary("Counts the bits that are set in a string.")
               .history("7.0.0", "ranges in bytes or bits")
@@ -55,7 +54,6 @@ public final class BitmapCommands {
               .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
               .note("its operations can read and write")
               .keysBy(KeyFinders::bitfield)
-              .acl("bitmap")
               .complexity("O(1) an operation")
               .summary("Reads and changes integers of any bit width in a string.")
               .event("setbit")
@@ -68,7 +66,6 @@ public final class BitmapCommands {
                   READONLY | FAST,
                   "key [GET encoding offset [GET encoding offset ...]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("bitmap")
               .complexity("O(1) an operation")
               .summary("Reads integers of any bit width in a string.")
               .run(BitmapCommands::bitfieldRo),
@@ -82,7 +79,6 @@ public final class BitmapCommands {
                       + " ONE^8.2.0> destkey key [key ...]")
               .keys(2, 2, 1, "OW UPDATE")
               .keys(3, -1, 1, "RO ACCESS")
-              .acl("bitmap")
               .complexity("O(N), N = bytes of the longest string")
               .summary("Applies a bitwise operation to strings and stores the result.")
               .history("8.2.0", "operations DIFF, DIFF1, ANDOR and ONE")
@@ -96,23 +92,19 @@ public final class BitmapCommands {
                   READONLY,
                   "key bit index=[start end_index=[end [BYTE | BIT]^7.0.0]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("bitmap")
               .complexity("O(N), N = bytes looked at")
               .summary("Finds the first bit that is 0 or 1.")
               .history("7.0.0", "ranges in bytes or bits")
               .run(BitmapCommands::bitpos),
           row("GETBIT", 3, "bitmap", "2.2.0", READONLY | FAST, "key offset")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("bitmap")
               .complexity("O(1)")
               .summary("Reads the bit at an offset.")
               .run(BitmapCommands::getbit),
           row("SETBIT", 4, "bitmap", "2.2.0", WRITE | DENYOOM, "key offset value:integer")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("bitmap")
               .complexity("O(1)")
               .summary("Sets or clears the bit at an offset and returns its old value.")
-              .event("setbit")
               .run(BitmapCommands::setbit));
 
   private static final String BAD_OFFSET = "ERR bit offset is not an integer or out of range";

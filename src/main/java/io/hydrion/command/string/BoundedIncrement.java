@@ -4,7 +4,7 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_EXPIRE;
 import static io.hydrion.execution.CommandDefinition.row;
 
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
@@ -32,7 +32,6 @@ public final class BoundedIncrement {
                       + " [UBOUND upperbound] [SATURATE] expiration=[EX seconds | PX milliseconds |"
                       + " EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Adds to a number within optional bounds, and can set its expiry.")
               .event("incrby")

@@ -5,7 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
@@ -31,21 +31,18 @@ public final class ConditionalCommands {
                   "key condition=[IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE"
                       + " ifdne-digest]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("string")
               .complexity("O(1) to compare values, O(N) for a digest, N = bytes of the string")
               .summary("Deletes a key if its string or digest meets a condition.")
               .event("del")
               .run(ConditionalCommands::deleteIf),
           row("DELIFEQ", 3, "string", "9.0.0", WRITE | FAST, "key value")
               .keys(1, 1, 1, "RM DELETE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Deletes a key if it holds the given string.")
               .event("del")
               .run(ConditionalCommands::deleteIfEqual),
           row("DIGEST", 2, "string", "8.4.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("string")
               .complexity("O(N), N = bytes of the string")
               .summary("Returns the XXH3 hash of a string.")
               .run(ConditionalCommands::digest),
@@ -58,7 +55,6 @@ public final class ConditionalCommands {
                   "numkeys data=<key value> [key value ...] [NX | XX] [EX seconds | PX milliseconds"
                       + " | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]")
               .keys(KeySpec.keyNum(1, 2, "OW UPDATE"))
-              .acl("string")
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
               .complexity("O(N), N = keys")
               .summary(

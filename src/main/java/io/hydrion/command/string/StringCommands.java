@@ -7,7 +7,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeyFinders;
-import io.hydrion.config.KeyspaceEvents;
+import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
@@ -27,34 +27,28 @@ public final class StringCommands {
       List.of(
           row("APPEND", 3, "string", "2.0.0", WRITE | DENYOOM | FAST, "key value")
               .keys(1, 1, 1, "RW INSERT")
-              .acl("string")
               .complexity("O(1) amortized")
               .summary("Appends bytes to a string.")
-              .event("append")
               .run(StringCommands::append),
           row("DECR", 2, "string", "1.0.0", WRITE | DENYOOM | FAST, "key")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Subtracts one from a number.")
               .event("incrby")
               .run(StringCommands::decr),
           row("DECRBY", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key decrement")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Subtracts an integer from a number.")
               .event("incrby")
               .run(StringCommands::decrby),
           row("GET", 2, "string", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("string")
               .complexity("O(1)")
               .summary("Reads a string.")
               .run(StringCommands::get),
           row("GETDEL", 2, "string", "6.2.0", WRITE | FAST, "key")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Reads a string and deletes its key.")
               .run(StringCommands::getdel),
@@ -68,19 +62,16 @@ public final class StringCommands {
                       + " unix-time-milliseconds | PERSIST]")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .note("it changes the expiry")
-              .acl("string")
               .complexity("O(1)")
               .summary("Reads a string and sets or removes its expiry.")
               .run(StringCommands::getex),
           row("GETRANGE", 4, "string", "2.4.0", READONLY, "key start end")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("string")
               .complexity("O(N), N = bytes returned")
               .summary("Returns a substring.")
               .run(StringCommands::getrange),
           row("GETSET", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key value")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Sets a string and returns the old one.")
               .deprecated("6.2.0", "`SET` with the `GET` option")
@@ -88,24 +79,19 @@ public final class StringCommands {
               .run(StringCommands::getset),
           row("INCR", 2, "string", "1.0.0", WRITE | DENYOOM | FAST, "key")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Adds one to a number.")
               .event("incrby")
               .run(StringCommands::incr),
           row("INCRBY", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key increment")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Adds an integer to a number.")
-              .event("incrby")
               .run(StringCommands::incrby),
           row("INCRBYFLOAT", 3, "string", "2.6.0", WRITE | DENYOOM | FAST, "key increment:double")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Adds a floating-point number to a number.")
-              .event("incrbyfloat")
               .run(StringCommands::incrbyfloat),
           row(
                   "LCS",
@@ -115,20 +101,17 @@ public final class StringCommands {
                   READONLY,
                   "key1 key2#0 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]")
               .keys(1, 2, 1, "RO ACCESS")
-              .acl("string")
               .complexity("O(N*M), N and M = lengths of the strings")
               .summary("Finds the longest common subsequence of two strings.")
               .run(LcsCommand::run),
           row("MGET", -2, "string", "1.0.0", READONLY | FAST, "key [key ...]")
               .keys(1, -1, 1, "RO ACCESS")
-              .acl("string")
               .tips("request_policy:multi_shard")
               .complexity("O(N), N = keys")
               .summary("Reads several strings.")
               .run(StringCommands::mget),
           row("MSET", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
               .keys(1, -1, 2, "OW UPDATE")
-              .acl("string")
               .tips("request_policy:multi_shard", "response_policy:all_succeeded")
               .complexity("O(N), N = keys")
               .summary("Sets several strings at once.")
@@ -136,14 +119,12 @@ public final class StringCommands {
               .run(StringCommands::mset),
           row("MSETNX", -3, "string", "1.0.1", WRITE | DENYOOM | BRIEF, "key value [key value ...]")
               .keys(1, -1, 2, "OW INSERT")
-              .acl("string")
               .complexity("O(N), N = keys")
               .summary("Sets several strings at once unless any of the keys exists.")
               .event("set")
               .run(StringCommands::msetnx),
           row("PSETEX", 4, "string", "2.6.0", WRITE | DENYOOM | BRIEF, "key milliseconds value")
               .keys(1, 1, 1, "OW UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Sets a string with a time to live in milliseconds.")
               .event("set")
@@ -163,7 +144,6 @@ public final class StringCommands {
               .keys(1, 1, 1, "RW ACCESS UPDATE VARIABLE_FLAGS")
               .note("GET reads the old value")
               .keysBy(KeyFinders::set)
-              .acl("string")
               .complexity("O(1)")
               .summary("Sets a string, optionally under a condition or with an expiry.")
               .history("2.6.12", "options EX, PX, NX and XX")
@@ -171,11 +151,9 @@ public final class StringCommands {
               .history("6.2.0", "options GET, EXAT and PXAT")
               .history("7.0.0", "NX and GET go together")
               .history("8.4.0", "options IFEQ, IFNE, IFDEQ and IFDNE")
-              .event("set")
               .run(StringCommands::set),
           row("SETEX", 4, "string", "2.0.0", WRITE | DENYOOM | BRIEF, "key seconds value")
               .keys(1, 1, 1, "OW UPDATE")
-              .acl("string")
               .complexity("O(1)")
               .summary("Sets a string with a time to live in seconds.")
               .event("set")
@@ -183,7 +161,6 @@ public final class StringCommands {
               .run(StringCommands::setex),
           row("SETNX", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key value")
               .keys(1, 1, 1, "OW INSERT")
-              .acl("string")
               .complexity("O(1)")
               .summary("Sets a string unless the key exists.")
               .event("set")
@@ -191,20 +168,16 @@ public final class StringCommands {
               .run(StringCommands::setnx),
           row("SETRANGE", 4, "string", "2.2.0", WRITE | DENYOOM, "key offset value")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("string")
               .complexity("O(1) for short values, else O(M), M = bytes written")
               .summary("Overwrites part of a string, starting at an offset.")
-              .event("setrange")
               .run(StringCommands::setrange),
           row("STRLEN", 2, "string", "2.2.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("string")
               .complexity("O(1)")
               .summary("Returns the length of a string in bytes.")
               .run(StringCommands::strlen),
           row("SUBSTR", 4, "string", "1.0.0", READONLY, "key start end")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("string")
               .complexity("O(N), N = bytes returned")
               .summary("Returns a substring (the old name of GETRANGE).")
               .deprecated("2.0.0", "`GETRANGE`")
@@ -503,7 +476,7 @@ public final class StringCommands {
       return;
     }
     boolean found = request.db().write(entry);
-    if (isHindered(request, entry, found, options)) {
+    if (failsCondition(request, entry, found, options)) {
       if (!wantsOld) {
         out.nil();
       }
@@ -543,7 +516,7 @@ public final class StringCommands {
     return error == null;
   }
 
-  private static boolean isHindered(Request request, Entry entry, boolean found, long options) {
+  private static boolean failsCondition(Request request, Entry entry, boolean found, long options) {
     int comparison = ExpireOptions.comparison(options);
     if (found) {
       return (options & ExpireOptions.IF_MISSING) != 0

@@ -29,7 +29,6 @@ public final class SortedSetAlgebra {
       List.of(
           row("ZDIFF", -3, "sorted-set", "6.2.0", READONLY, "numkeys key [key ...] [WITHSCORES]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("sortedset")
               .complexity(
                   "O(L+(N-K)*log(N)), L = members of all the sets, N = those of the first, K ="
                       + " those of the result")
@@ -44,12 +43,10 @@ public final class SortedSetAlgebra {
                   "destination numkeys key [key ...]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(KeySpec.keyNum(2, "RO ACCESS"))
-              .acl("sortedset")
               .complexity(
                   "O(L+(N-K)*log(N)), L = members of all the sets, N = those of the first, K ="
                       + " those of the result")
               .summary("Stores the members of the first sorted set that no other has.")
-              .event("zdiffstore")
               .run((request, out) -> store(request, Operation.DIFFERENCE, out)),
           row(
                   "ZINTER",
@@ -60,7 +57,6 @@ public final class SortedSetAlgebra {
                   "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE aggregate=<SUM |"
                       + " MIN | MAX | COUNT^8.8.0>] [WITHSCORES]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("sortedset")
               .complexity(
                   "O(N*K)+O(M*log(M)), N = members of the smallest set, K = sets, M = members of"
                       + " the result")
@@ -74,7 +70,6 @@ public final class SortedSetAlgebra {
                   READONLY,
                   "numkeys key [key ...] [LIMIT limit]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("sortedset")
               .complexity("O(N*K), N = members of the smallest set, K = sets")
               .summary("Counts the members common to all sorted sets.")
               .run(SortedSetAlgebra::count),
@@ -88,12 +83,10 @@ public final class SortedSetAlgebra {
                       + " aggregate=<SUM | MIN | MAX | COUNT^8.8.0>]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(KeySpec.keyNum(2, "RO ACCESS"))
-              .acl("sortedset")
               .complexity(
                   "O(N*K)+O(M*log(M)), N = members of the smallest set, K = sets, M = members of"
                       + " the result")
               .summary("Stores the members common to all sorted sets.")
-              .event("zinterstore")
               .run((request, out) -> store(request, Operation.INTERSECTION, out)),
           row(
                   "ZUNION",
@@ -104,7 +97,6 @@ public final class SortedSetAlgebra {
                   "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE aggregate=<SUM |"
                       + " MIN | MAX | COUNT^8.8.0>] [WITHSCORES]")
               .keys(KeySpec.keyNum(1, "RO ACCESS"))
-              .acl("sortedset")
               .complexity(
                   "O(N)+O(M*log(M)), N = members of all the sets, M = members of the result")
               .summary("Returns the union of sorted sets.")
@@ -119,11 +111,9 @@ public final class SortedSetAlgebra {
                       + " aggregate=<SUM | MIN | MAX | COUNT^8.8.0>]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(KeySpec.keyNum(2, "RO ACCESS"))
-              .acl("sortedset")
               .complexity(
                   "O(N)+O(M*log(M)), N = members of all the sets, M = members of the result")
               .summary("Stores the union of sorted sets.")
-              .event("zunionstore")
               .run((request, out) -> store(request, Operation.UNION, out)));
 
   private enum Operation {

@@ -34,24 +34,20 @@ public final class SortedSetCommands {
                   "key [NX | XX]^3.0.2 [GT | LT]^6.2.0 [change=CH]^3.0.2 [increment=INCR]^3.0.2"
                       + " score member [score member ...]")
               .keys(1, 1, 1, "RW UPDATE")
-              .acl("sortedset")
               .complexity("O(M*log(N)), M = members given, N = members of the sorted set")
               .summary("Adds members to a sorted set, or updates their scores.")
               .history("2.4.0", "takes several members")
               .history("3.0.2", "options XX, NX, CH and INCR")
               .history("6.2.0", "options GT and LT")
               .element(3)
-              .event("zadd")
               .run(SortedSetCommands::add),
           row("ZCARD", 2, "sorted-set", "1.2.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
-              .acl("sortedset")
               .complexity("O(1)")
               .summary("Counts the members of a sorted set.")
               .run(SortedSetCommands::size),
           row("ZINCRBY", 4, "sorted-set", "1.2.0", WRITE | DENYOOM | FAST, "key increment member")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Adds a number to the score of a member.")
               .element(3)
@@ -59,7 +55,6 @@ public final class SortedSetCommands {
               .run(SortedSetCommands::increment),
           row("ZMSCORE", -3, "sorted-set", "6.2.0", READONLY | FAST, "key member [member ...]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(N), N = members asked for")
               .summary("Returns the scores of several members.")
               .element(2)
@@ -72,14 +67,12 @@ public final class SortedSetCommands {
                   READONLY,
                   "key options=[count [WITHSCORES]]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .tips("nondeterministic_output")
               .complexity("O(N), N = members returned")
               .summary("Returns random members of a sorted set.")
               .run(SortedSetCommands::random),
           row("ZRANK", -3, "sorted-set", "2.0.0", READONLY | FAST, "key member [WITHSCORE]^7.2.0")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Returns the rank of a member, counted from the lowest score.")
               .history("7.2.0", "option WITHSCORE")
@@ -87,12 +80,10 @@ public final class SortedSetCommands {
               .run((request, out) -> rank(request, false, out)),
           row("ZREM", -3, "sorted-set", "1.2.0", WRITE | FAST, "key member [member ...]")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("sortedset")
               .complexity("O(M*log(N)), M = members given, N = members of the sorted set")
               .summary("Removes members from a sorted set.")
               .history("2.4.0", "takes several members")
               .element(2)
-              .event("zrem")
               .run(SortedSetCommands::remove),
           row(
                   "ZREVRANK",
@@ -102,7 +93,6 @@ public final class SortedSetCommands {
                   READONLY | FAST,
                   "key member [WITHSCORE]^7.2.0")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Returns the rank of a member, counted from the highest score.")
               .history("7.2.0", "option WITHSCORE")
@@ -116,7 +106,6 @@ public final class SortedSetCommands {
                   READONLY,
                   "key cursor [MATCH pattern] [COUNT count] [NOSCORES]^8.0.0")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .tips("nondeterministic_output")
               .complexity("O(1) a call, O(N) for a whole walk, N = members of the sorted set")
               .summary("Iterates over the members of a sorted set and their scores.")
@@ -124,7 +113,6 @@ public final class SortedSetCommands {
               .run(SortedSetCommands::scan),
           row("ZSCORE", 3, "sorted-set", "1.2.0", READONLY | FAST, "key member")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(1)")
               .summary("Returns the score of a member.")
               .element(2)

@@ -26,7 +26,6 @@ public final class SortedSetPops {
                   WRITE | BLOCKING,
                   "timeout:double numkeys key [key ...] <MIN | MAX> [COUNT count]")
               .keys(KeySpec.keyNum(2, "RW ACCESS DELETE"))
-              .acl("sortedset")
               .complexity(
                   "O(K)+O(M*log(N)), K = keys, N = members of the sorted set, M = members taken")
               .summary(
@@ -41,7 +40,6 @@ public final class SortedSetPops {
                   WRITE | BLOCKING | FAST,
                   "key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary(
                   "Removes and returns the highest-scored member of the first non-empty sorted set,"
@@ -57,7 +55,6 @@ public final class SortedSetPops {
                   WRITE | BLOCKING | FAST,
                   "key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary(
                   "Removes and returns the lowest-scored member of the first non-empty sorted set,"
@@ -73,7 +70,6 @@ public final class SortedSetPops {
                   WRITE,
                   "numkeys key [key ...] <MIN | MAX> [COUNT count]")
               .keys(KeySpec.keyNum(1, "RW ACCESS DELETE"))
-              .acl("sortedset")
               .complexity(
                   "O(K)+O(M*log(N)), K = keys, N = members of the sorted set, M = members taken")
               .summary(
@@ -82,17 +78,13 @@ public final class SortedSetPops {
               .run(SortedSetPops::popSome),
           row("ZPOPMAX", -2, "sorted-set", "5.0.0", WRITE | FAST, "key [count]")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("sortedset")
               .complexity("O(M*log(N)), M = members taken, N = members of the sorted set")
               .summary("Removes and returns the highest-scored members of a sorted set.")
-              .event("zpopmax")
               .run((request, out) -> pop(request, true, out)),
           row("ZPOPMIN", -2, "sorted-set", "5.0.0", WRITE | FAST, "key [count]")
               .keys(1, 1, 1, "RW ACCESS DELETE")
-              .acl("sortedset")
               .complexity("O(M*log(N)), M = members taken, N = members of the sorted set")
               .summary("Removes and returns the lowest-scored members of a sorted set.")
-              .event("zpopmin")
               .run((request, out) -> pop(request, false, out)));
 
   private SortedSetPops() {}

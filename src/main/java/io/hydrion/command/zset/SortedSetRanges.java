@@ -23,13 +23,11 @@ public final class SortedSetRanges {
       List.of(
           row("ZCOUNT", 4, "sorted-set", "2.0.0", READONLY | FAST, "key min:double max:double")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Counts the members within a score range.")
               .run((request, out) -> count(request, By.SCORE, out)),
           row("ZLEXCOUNT", 4, "sorted-set", "2.8.9", READONLY | FAST, "key min max")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)), N = members of the sorted set")
               .summary("Counts the members within a lexicographical range.")
               .run((request, out) -> count(request, By.MEMBER, out)),
@@ -42,7 +40,6 @@ public final class SortedSetRanges {
                   "key start:string stop:string [BYSCORE | BYLEX]^6.2.0 [REV]^6.2.0 [LIMIT offset"
                       + " count]^6.2.0 [WITHSCORES]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a range of ranks, scores or names.")
               .history("6.2.0", "options REV, BYSCORE, BYLEX and LIMIT")
@@ -55,7 +52,6 @@ public final class SortedSetRanges {
                   READONLY,
                   "key min max [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a lexicographical range.")
               .deprecated("6.2.0", "`ZRANGE` with `BYLEX`")
@@ -68,7 +64,6 @@ public final class SortedSetRanges {
                   READONLY,
                   "key min:double max:double [WITHSCORES]^2.0.0 [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a score range.")
               .history("2.0.0", "option WITHSCORES")
@@ -83,35 +78,26 @@ public final class SortedSetRanges {
                   "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]")
               .keys(1, 1, 1, "OW UPDATE")
               .keys(2, 2, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members stored")
               .summary("Stores a range of members in another key.")
-              .event("zrangestore")
               .run(SortedSetRanges::store),
           row("ZREMRANGEBYLEX", 4, "sorted-set", "2.8.9", WRITE, "key min max")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members removed")
               .summary("Removes the members within a lexicographical range.")
-              .event("zremrangebylex")
               .run((request, out) -> remove(request, By.MEMBER, out)),
           row("ZREMRANGEBYRANK", 4, "sorted-set", "2.0.0", WRITE, "key start stop")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members removed")
               .summary("Removes the members within a range of ranks.")
-              .event("zremrangebyrank")
               .run((request, out) -> remove(request, By.RANK, out)),
           row("ZREMRANGEBYSCORE", 4, "sorted-set", "1.2.0", WRITE, "key min:double max:double")
               .keys(1, 1, 1, "RW DELETE")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members removed")
               .summary("Removes the members within a score range.")
-              .event("zremrangebyscore")
               .run((request, out) -> remove(request, By.SCORE, out)),
           row("ZREVRANGE", -4, "sorted-set", "1.2.0", READONLY, "key start stop [WITHSCORES]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a range of ranks, highest score first.")
               .deprecated("6.2.0", "`ZRANGE` with `REV`")
@@ -124,7 +110,6 @@ public final class SortedSetRanges {
                   READONLY,
                   "key max min [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a lexicographical range, in reverse order.")
               .deprecated("6.2.0", "`ZRANGE` with `REV` and `BYLEX`")
@@ -137,7 +122,6 @@ public final class SortedSetRanges {
                   READONLY,
                   "key max:double min:double [WITHSCORES] [LIMIT offset count]")
               .keys(1, 1, 1, "RO ACCESS")
-              .acl("sortedset")
               .complexity("O(log(N)+M), N = members of the sorted set, M = members returned")
               .summary("Returns members within a score range, highest score first.")
               .history("2.1.6", "a bound may be left out of its range")

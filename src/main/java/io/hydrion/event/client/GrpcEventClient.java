@@ -124,7 +124,6 @@ final class GrpcEventClient extends EventClient {
 
   private <T extends Message> Future<Reply<T>> exchange(
       String name, Message message, T responseType) {
-
     GrpcClient connection = connections[Math.floorMod(turn.getAndIncrement(), connections.length)];
     return open(connection, name, responseType)
         .compose(request -> request.idleTimeout(TIMEOUT_MS).send(message))

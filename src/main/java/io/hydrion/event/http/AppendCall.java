@@ -98,7 +98,7 @@ final class AppendCall {
     }
   }
 
-  /** Notes that one more result of a batch has arrived, or that all its events are submitted. */
+  /** Records that one more result of a batch has arrived, or that all its events are submitted. */
   private void arrived(Batch batch) {
     if (batch.missing.decrementAndGet() == 0) {
       call.exchange.execute(this::respond);

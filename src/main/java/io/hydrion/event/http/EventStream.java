@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Sends events to a client, a page at a time: the next is read once the previous one has been sent,
- * so a client that reads slowly costs a page at most, which counts as its memory. The user's rights
- * are checked again for each page. Belongs to an event loop.
+ * so a client that reads slowly costs a page at most, which counts as its memory. The user's
+ * permissions are checked again for each page. Belongs to an event loop.
  */
 abstract class EventStream implements Flow.Subscriber<List<Event>> {
   /** About how many bytes an encoded event has besides its data and names. */

@@ -10,6 +10,7 @@ import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.StorePeers;
+import io.hydrion.event.store.StoreReplication;
 import io.hydrion.util.Slots;
 import java.io.IOException;
 import java.util.BitSet;
@@ -53,7 +54,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
   public void poll() {
     EventStore store = events.ifOpen();
     if (store != null) {
-      store.poll();
+      new StoreReplication(store).poll();
     }
   }
 
@@ -110,14 +111,14 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public CompletableFuture<byte[]> answer(byte[] question) {
-    return events.call(store -> store.answer(question));
+    return events.call(store -> new StoreReplication(store).answer(question));
   }
 
   @Override
   public void awaitAppends() {
     EventStore store = events.ifOpen();
     if (store != null) {
-      store.awaitEnd();
+      new StoreReplication(store).awaitEnd();
     }
   }
 
@@ -150,10 +151,10 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
       return from;
     }
     EventStore store = events.store();
-    long end = store.awaitEnd();
+    long end = new StoreReplication(store).awaitEnd();
     long next = from;
     while (next < end) {
-      EventStore.Records records = store.export(next, streams);
+      StoreReplication.Records records = new StoreReplication(store).export(next, streams);
       if (records.bytes().length > 0) {
         to.accept(records.bytes());
       }
@@ -164,6 +165,6 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public void receive(byte[] records) throws IOException {
-    events.store().adopt(records);
+    new StoreReplication(events.store()).adopt(records);
   }
 }

@@ -131,31 +131,35 @@ public final class EventCommands {
   }
 
   private CommandDefinition snapshot() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("EVENT.SNAPSHOT", -2, "event", SINCE, 0, "")
             .complexity("by subcommand")
             .summary("Keeps what an application has made of a stream's events.")
             .container();
-    c.sub("DELETE", 3, SINCE, WRITE | ALONE, "stream:key")
+    container
+        .sub("DELETE", 3, SINCE, WRITE | ALONE, "stream:key")
         .keys(2, 2, 1, "RW DELETE")
         .complexity("O(1)")
         .summary("Deletes the snapshot of a stream.")
         .run(this::deleteSnapshot);
-    c.sub("HELP", 2, SINCE, LOADING | STALE, "")
+    container
+        .sub("HELP", 2, SINCE, LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Lists the subcommands.")
         .run(this::help);
-    c.sub("LOAD", 3, SINCE, READONLY | ALONE, "stream:key")
+    container
+        .sub("LOAD", 3, SINCE, READONLY | ALONE, "stream:key")
         .keys(2, 2, 1, "RO ACCESS")
         .complexity("O(1)")
         .summary("Returns the snapshot of a stream.")
         .run(this::loadSnapshot);
-    c.sub("SAVE", 5, SINCE, WRITE | ALONE, "stream:key version data")
+    container
+        .sub("SAVE", 5, SINCE, WRITE | ALONE, "stream:key version data")
         .keys(2, 2, 1, "RW UPDATE")
         .complexity("O(1)")
         .summary("Saves a snapshot of a stream in place of the last one.")
         .run(this::saveSnapshot);
-    return c;
+    return container;
   }
 
   // ---- waiting for the store
@@ -228,11 +232,14 @@ public final class EventCommands {
 
   private void append(Request request, RespWriter out) {
     String stream = stream(request, out, 1);
-    EventOptions o =
+    EventOptions options =
         stream == null ? null : EventOptions.parse(request, out, 3, EventOptions.APPEND);
-    if (stream != null && o != null) {
-      NewEvent event = new NewEvent(o.id, o.type, request.copy(2));
-      reply(request, store -> store.append(stream, event, o.expected).join(), EventCommands::place);
+    if (stream != null && options != null) {
+      NewEvent event = new NewEvent(options.id, options.type, request.copy(2));
+      reply(
+          request,
+          store -> store.append(stream, event, options.expected).join(),
+          EventCommands::place);
     }
   }
 
@@ -245,10 +252,10 @@ public final class EventCommands {
 
   private void delete(Request request, RespWriter out) {
     String stream = stream(request, out, 1);
-    EventOptions o =
+    EventOptions options =
         stream == null ? null : EventOptions.parse(request, out, 2, EventOptions.CONDITION);
-    if (stream != null && o != null) {
-      reply(request, store -> store.delete(stream, o.expected).join(), EventCommands::place);
+    if (stream != null && options != null) {
+      reply(request, store -> store.delete(stream, options.expected).join(), EventCommands::place);
     }
   }
 
@@ -294,10 +301,10 @@ public final class EventCommands {
   }
 
   private void read(Request request, RespWriter out, @Nullable String stream, int firstOption) {
-    EventOptions o = EventOptions.parse(request, out, firstOption, EventOptions.READ);
-    if (o != null) {
-      Selection which = new Selection(stream, o.from, o.includesDeleted);
-      reply(request, store -> store.read(which, o.count), EventCommands::events);
+    EventOptions options = EventOptions.parse(request, out, firstOption, EventOptions.READ);
+    if (options != null) {
+      Selection which = new Selection(stream, options.from, options.includesDeleted);
+      reply(request, store -> store.read(which, options.count), EventCommands::events);
     }
   }
 
@@ -398,8 +405,8 @@ public final class EventCommands {
 
   private void subscribe(
       Request request, RespWriter out, @Nullable String stream, int firstOption) {
-    EventOptions o = EventOptions.parse(request, out, firstOption, EventOptions.SUBSCRIBE);
-    if (o == null) {
+    EventOptions options = EventOptions.parse(request, out, firstOption, EventOptions.SUBSCRIBE);
+    if (options == null) {
       return;
     }
     Session session = request.session();
@@ -407,13 +414,13 @@ public final class EventCommands {
     await(
         request,
         store -> {
-          long from = o.from == EventOptions.NEW ? end(store, stream) : o.from;
+          long from = options.from == EventOptions.NEW ? end(store, stream) : options.from;
           Selection which = new Selection(stream, from, false);
           return events.subscriptions().add(session, store, which);
         },
         (again, reply, begin) -> {
           EventReplies.confirmation(reply, name, stream, session);
-          again.follow(begin);
+          again.afterReply(begin);
         });
   }
 

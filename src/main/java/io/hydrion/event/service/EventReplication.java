@@ -6,6 +6,7 @@ import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.Errors;
@@ -26,12 +27,12 @@ import org.jspecify.annotations.Nullable;
  * <p>A primary propagates appends with {@code REPLCONF EVENTS piece}. A piece consists of a
  * position (u64, little-endian) up to which the replica has everything, followed by zero or more
  * raw records starting there. In a full sync, pieces omit the position and are sent as notes named
- * {@value #NOTE}.
+ * {@value #AUX_FIELD}.
  */
 public final class EventReplication implements ReplicatedState {
   private static final Logger LOG = LogManager.getLogger(EventReplication.class);
 
-  private static final String NOTE = "hydrion-events";
+  private static final String AUX_FIELD = "hydrion-events";
   private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");
 
   private final EventService events;
@@ -59,9 +60,10 @@ public final class EventReplication implements ReplicatedState {
   /** Called with a store that has just been opened, before anybody else uses it. */
   synchronized void opened(EventStore store) {
     told = store.end();
-    store.refuse(this::refusal);
-    store.setListener(this::tell);
-    store.confirm(this::confirm);
+    StoreReplication hooks = new StoreReplication(store);
+    hooks.refuse(this::refusal);
+    hooks.setListener(this::propagate);
+    hooks.confirm(this::confirm);
   }
 
   private @Nullable AppendException refusal() {
@@ -84,15 +86,13 @@ public final class EventReplication implements ReplicatedState {
    * retries.
    */
   private CompletableFuture<AppendResult> confirm(CompletableFuture<AppendResult> written) {
-    return replication.confirmations().isWanted()
-        ? written.thenCompose(this::whenConfirmed)
-        : written;
+    return replication.ackTracker().isWanted() ? written.thenCompose(this::whenConfirmed) : written;
   }
 
   private CompletableFuture<AppendResult> whenConfirmed(AppendResult where) {
     CompletableFuture<AppendResult> result = new CompletableFuture<>();
     replication
-        .confirmations()
+        .ackTracker()
         .awaitEvents(
             journal.changedOffset(),
             isConfirmed -> {
@@ -106,7 +106,7 @@ public final class EventReplication implements ReplicatedState {
     return result;
   }
 
-  private synchronized void tell(long end, byte[] a, int off, int len) {
+  private synchronized void propagate(long end, byte[] a, int off, int len) {
     if (journal.hasReaders() && replication.link() == null && replication.replicas().takeEvents()) {
       int size = Long.BYTES + len;
       int digits = Bytes.decimalLength(size);
@@ -131,23 +131,23 @@ public final class EventReplication implements ReplicatedState {
   @Override
   public void notifyEnd() {
     if (replication.link() == null && events.exists()) {
-      var unused = events.whenOpen().thenRun(this::tellNothingNew);
+      var unused = events.whenOpen().thenRun(this::sendHeartbeat);
     }
   }
 
-  private synchronized void tellNothingNew() {
-    tell(told, Bytes.EMPTY, 0, 0);
+  private synchronized void sendHeartbeat() {
+    propagate(told, Bytes.EMPTY, 0, 0);
   }
 
   @Override
-  public void write(Notes to) throws IOException {
-    to.add(NOTE, Bytes.EMPTY); // there may be no events: then the replica has none either
+  public void write(AuxFields to) throws IOException {
+    to.add(AUX_FIELD, Bytes.EMPTY); // there may be no events: then the replica has none either
     if (events.exists()) {
       EventStore store = events.store();
       long end = store.end();
       for (long from = 0; from < end; ) {
-        EventStore.Records records = store.records(from);
-        to.add(NOTE, records.bytes());
+        StoreReplication.Records records = new StoreReplication(store).records(from);
+        to.add(AUX_FIELD, records.bytes());
         from = records.bytes().length == 0 ? end : records.next();
       }
     }
@@ -160,7 +160,7 @@ public final class EventReplication implements ReplicatedState {
    *
    * @throws IOException when that is not possible now; the primary must be asked for it again
    */
-  public void follow(byte[] a, int off, int len) throws IOException {
+  public void applyRecords(byte[] a, int off, int len) throws IOException {
     long position = len < Long.BYTES ? -1 : Bytes.getLong(a, off);
     if (position < 0) {
       throw new IOException("the primary has sent no events");
@@ -174,7 +174,7 @@ public final class EventReplication implements ReplicatedState {
         throw new AppendException(
             Reason.DIVERGED, "events from " + store.end() + " to " + position + " are missing", -1);
       }
-      store.follow(a, off + Long.BYTES, len - Long.BYTES, false);
+      new StoreReplication(store).applyRecords(a, off + Long.BYTES, len - Long.BYTES, false);
     } catch (AppendException e) {
       if (e.reason() == Reason.DIVERGED) {
         LOG.warn(
@@ -187,7 +187,7 @@ public final class EventReplication implements ReplicatedState {
 
   @Override
   public void receive(String name, byte[] a, int off, int len) {
-    if (!name.equals(NOTE)) {
+    if (!name.equals(AUX_FIELD)) {
       return;
     }
     hasNotes = true;
@@ -200,7 +200,7 @@ public final class EventReplication implements ReplicatedState {
         to = EventStore.open(events.newCopy(), SyncPolicy.everySecond());
         copy = to;
       }
-      to.follow(a, off, len, true);
+      new StoreReplication(to).applyRecords(a, off, len, true);
     } catch (AppendException e) {
       throw new UncheckedIOException(new IOException(e.getMessage(), e));
     } catch (IOException e) {

@@ -9,6 +9,7 @@ import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.StorePeers;
+import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
@@ -120,7 +121,7 @@ public final class EventService implements AutoCloseable {
       replication.opened(open);
       StorePeers others = peers;
       if (others != null) {
-        open.join(others);
+        new StoreReplication(open).join(others);
       }
       LOG.info("The event store is open, with {} positions", open.end());
       store = open;

@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Appends events: the one place where their order, versions and ids are decided. Any thread
- * submits; one thread at a time takes {@link #turn turns}.
+ * submits; one thread at a time takes {@link #runOnce turns}.
  */
 final class Appender {
   /*
@@ -75,7 +75,7 @@ final class Appender {
   private final AtomicInteger telling = new AtomicInteger();
 
   private volatile @Nullable Thread parked;
-  private volatile EventStore.RecordListener listener = (end, a, off, len) -> {};
+  private volatile StoreReplication.RecordListener listener = (end, a, off, len) -> {};
   private volatile Supplier<@Nullable AppendException> refusal = () -> null;
   private volatile @Nullable StreamRouter router;
   private volatile boolean isClosing;
@@ -127,7 +127,7 @@ final class Appender {
     confirmation = value;
   }
 
-  void setListener(EventStore.RecordListener value) {
+  void setListener(StoreReplication.RecordListener value) {
     listener = value;
   }
 
@@ -186,7 +186,7 @@ final class Appender {
    * @param mayLeaveOut whether positions may be missing
    * @throws AppendException for the first that can't be appended
    */
-  void follow(List<AppendRequest> requests, boolean mayLeaveOut) {
+  void applyRecords(List<AppendRequest> requests, boolean mayLeaveOut) {
     turns.lock();
     try {
       long expected = next;
@@ -195,7 +195,7 @@ final class Appender {
         long position = requests.get(i).position();
         if (mayLeaveOut && position > expected) {
           finish(requests.subList(from, i));
-          leaveOut(position);
+          skipTo(position);
           from = i;
         }
         expected = Math.max(expected, position + 1);
@@ -212,7 +212,7 @@ final class Appender {
       waiting.addAndGet(request.memory());
       queue.add(request);
     }
-    while (!isClosed && turn()) {
+    while (!isClosed && runOnce()) {
       // until all are written
     }
     if (isClosed) {
@@ -226,7 +226,7 @@ final class Appender {
   }
 
   /** Skips ahead to a later position. */
-  private void leaveOut(long position) {
+  private void skipTo(long position) {
     next = position;
     end = position;
     if (index.added(position)) {
@@ -240,7 +240,7 @@ final class Appender {
   void run() {
     try {
       while (!isClosing || !queue.isEmpty()) {
-        if (!turn()) {
+        if (!runOnce()) {
           parked = Thread.currentThread();
           if (queue.isEmpty() && !isClosing) {
             LockSupport.parkNanos(this, syncs.nanosLeft());
@@ -264,7 +264,7 @@ final class Appender {
   }
 
   /** Processes pending work; returns false if nothing was submitted. */
-  boolean turn() {
+  boolean runOnce() {
     turns.lock();
     try {
       return takeTurn();
@@ -277,7 +277,7 @@ final class Appender {
     List<AppendRequest> taken = new ArrayList<>();
     batch = taken;
     to = SegmentWriter.ROOM;
-    IOException obstacle = queue.isEmpty() ? null : obstacle();
+    IOException obstacle = queue.isEmpty() ? null : refusal();
     int count = 0;
     for (; to < BATCH && count < REQUESTS_MAX; count++) {
       AppendRequest request = queue.poll();
@@ -300,17 +300,17 @@ final class Appender {
       commit();
     }
     if (!taken.isEmpty()) {
-      tell(taken);
+      notifyCallers(taken);
     }
     if (to > SegmentWriter.ROOM) {
       afterCommit();
     }
-    syncs.turn();
+    syncs.syncIfDue();
     return count > 0;
   }
 
   /** Why nothing can be appended now; null when all is well. */
-  private @Nullable IOException obstacle() {
+  private @Nullable IOException refusal() {
     IOException failure = writer.failure();
     if (failure == null && index.isBehind()) {
       try {
@@ -326,7 +326,7 @@ final class Appender {
   private void take(AppendRequest request) {
     try {
       if (request.original != null && !request.isMoved) {
-        follow(request, request.original);
+        applyRecords(request, request.original);
         return;
       }
       AppendException no = refusal.get();
@@ -360,7 +360,8 @@ final class Appender {
   }
 
   /** Appends a record at the position it has in another store, unless it is already there. */
-  private void follow(AppendRequest request, AppendRequest.Original original) throws IOException {
+  private void applyRecords(AppendRequest request, AppendRequest.Original original)
+      throws IOException {
     long position = original.where().position();
     if (position > next || (position < next && !hasSame(request, original, position))) {
       throw new AppendException(
@@ -510,7 +511,7 @@ final class Appender {
     try {
       first = writer.write(buffer, SegmentWriter.ROOM, to);
     } catch (IOException e) {
-      takeBack(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, e);
+      rollBack(writer.failure() == null ? Reason.NOT_WRITTEN : Reason.FAILED, e);
       return;
     }
     EventSegment segment = writer.segment();
@@ -540,7 +541,7 @@ final class Appender {
   }
 
   /** Rolls back the records that could not be written, and every decision that depended on them. */
-  private void takeBack(Reason reason, Throwable why) {
+  private void rollBack(Reason reason, Throwable why) {
     for (AppendRequest request : batch.reversed()) {
       if (request.isWritten() && request.kind != Kind.DELETION) {
         index.recent().undo(request.indexed(), request.idDigest);
@@ -580,7 +581,7 @@ final class Appender {
    * Notifies the waiting callers. Uses the current thread if there is nothing else to write,
    * because each handoff to another thread may have to wait for a CPU.
    */
-  private void tell(List<AppendRequest> done) {
+  private void notifyCallers(List<AppendRequest> done) {
     if (queue.isEmpty() && telling.compareAndSet(0, 1)) {
       acknowledge(done);
       telling.decrementAndGet();
@@ -606,7 +607,7 @@ final class Appender {
 
   /** Closes the appender once no thread is taking turns. Submitted requests are still appended. */
   void close() {
-    while (turn()) {
+    while (runOnce()) {
       // until nothing is left
     }
     isClosed = true;

@@ -159,7 +159,7 @@ final class EventReader {
   }
 
   /** Reads about 1 MiB of raw records starting at a position; returns none at the end. */
-  EventStore.Records records(long from) throws IOException {
+  StoreReplication.Records records(long from) throws IOException {
     return OpenFiles.read(
         () -> {
           RecordCursor cursor = new RecordCursor(segments, end.getAsLong());
@@ -175,7 +175,7 @@ final class EventReader {
             to = record.put(bytes, to);
             next = record.position() + 1;
           }
-          return new EventStore.Records(Arrays.copyOf(bytes, to), next);
+          return new StoreReplication.Records(Arrays.copyOf(bytes, to), next);
         });
   }
 

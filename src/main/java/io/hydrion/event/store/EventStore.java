@@ -22,19 +22,13 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Uninterruptibles;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
-import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
-import java.util.function.Predicate;
-import java.util.function.Supplier;
-import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -96,13 +90,13 @@ public final class EventStore implements Closeable {
   private final EventStoreThreads threads;
   private final Closeable lock;
   private final OpenFiles files;
-  private final EventIndex index;
-  private final SegmentWriter writer;
-  private final Subscriptions subscriptions = new Subscriptions();
-  private final Appender appender;
-  private final EventReader reader;
+  final EventIndex index;
+  final SegmentWriter writer;
+  final Subscriptions subscriptions = new Subscriptions();
+  final Appender appender;
+  final EventReader reader;
   private final Scavenger scavenger;
-  private volatile @Nullable StreamRouter router;
+  volatile @Nullable StreamRouter router;
   private @Nullable Thread thread;
   private boolean isClosed;
 
@@ -136,7 +130,7 @@ public final class EventStore implements Closeable {
     }
   }
 
-  /** Opens a store without a thread: the caller must call {@link #turn}. */
+  /** Opens a store without a thread: the caller must call {@link #runOnce}. */
   EventStore(Path directory, SyncPolicy durability, Environment environment) throws IOException {
     Disk disk = environment.disk;
     threads = environment.threads;
@@ -366,171 +360,6 @@ public final class EventStore implements Closeable {
         new AppendRequest(Kind.NO_SNAPSHOT, reader.digest(name), name, Bytes.EMPTY, 0));
   }
 
-  // ---- copies of the store
-
-  /**
-   * Receives every appended record.
-   *
-   * @hidden for the server
-   */
-  @FunctionalInterface
-  public interface RecordListener {
-    /**
-     * Takes records, which are valid only during the call; must be quick.
-     *
-     * @param end the position after them
-     */
-    void appended(long end, byte[] a, int off, int len);
-  }
-
-  /**
-   * Records of several events, deletions and snapshots.
-   *
-   * @param bytes what {@link #follow} takes
-   * @param next the position after them
-   * @hidden for the server
-   */
-  @SuppressWarnings("ArrayRecordComponent") // not compared
-  public record Records(byte[] bytes, long next) {}
-
-  /**
-   * Sets the listener for appended records. It is called in order, before the writers are notified.
-   *
-   * @hidden for the server
-   */
-  public void setListener(RecordListener listener) {
-    appender.setListener(listener);
-  }
-
-  /**
-   * Sets what else a write waits for, such as copies of the store. The function gets the result of
-   * each write, and returns the one for its caller.
-   *
-   * @hidden for the server
-   */
-  public void confirm(UnaryOperator<CompletableFuture<AppendResult>> confirmation) {
-    appender.confirm(confirmation);
-  }
-
-  /**
-   * Sets a check that is called for each event. It returns the reason to reject appends, or null to
-   * allow them. Records from another store are exempt.
-   *
-   * @hidden for the server
-   */
-  public void refuse(Supplier<@Nullable AppendException> why) {
-    appender.refuse(why);
-  }
-
-  /**
-   * Reads a batch of records starting at a position; none at the end. Blocks like {@link #read}.
-   *
-   * @hidden for the server
-   */
-  public Records records(long from) throws IOException {
-    return reader.records(from);
-  }
-
-  /**
-   * Appends records from the store that this one replicates, preserving their positions, versions
-   * and times. Records that are already present are skipped. On return they are written but not
-   * synced: the other store still has whatever a power failure loses here.
-   *
-   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged
-   * @throws AppendException if they do not continue this store's log, or can't be written
-   * @throws IOException if the bytes are not valid records
-   * @hidden for the server
-   */
-  public void follow(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
-    appender.follow(requests(a, off, len), mayLeaveOut);
-  }
-
-  private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
-    List<AppendRequest> requests = new ArrayList<>();
-    EventRecord record = new EventRecord();
-    int end = off + len;
-    for (int at = off; at < end; at += record.size()) {
-      record.read(a, at, end);
-      requests.add(AppendRequest.of(record, record.stream(index.seed())));
-    }
-    return requests;
-  }
-
-  // ---- stores that divide the streams among them
-
-  /**
-   * Starts forwarding reads and appends to the stores that own their streams.
-   *
-   * @hidden for the server
-   */
-  public void join(StorePeers peers) {
-    StreamRouter joined = new StreamRouter(peers, appender, reader);
-    appender.setRouter(joined);
-    router = joined;
-  }
-
-  /**
-   * Handles a request from one of the {@link StorePeers}; blocks.
-   *
-   * @hidden for the server
-   */
-  public byte[] answer(byte[] question) throws IOException {
-    return Objects.requireNonNull(router, "the store has no peers").answer(question);
-  }
-
-  /**
-   * Lets subscribers look for events that other stores have appended to their streams.
-   *
-   * @hidden for the server
-   */
-  public void poll() {
-    subscriptions.wakeStreams();
-  }
-
-  /**
-   * Like {@link #end}, but first waits for the appends that are being written.
-   *
-   * @hidden for the server
-   */
-  public long awaitEnd() {
-    return appender.awaitEnd();
-  }
-
-  /**
-   * As {@link #records}, but keeps only those of some streams, and no outdated snapshots.
-   *
-   * @hidden for the server
-   */
-  public Records export(long from, Predicate<byte[]> streams) throws IOException {
-    Records all = records(from);
-    ByteArrayOutputStream kept = new ByteArrayOutputStream();
-    EventRecord record = new EventRecord();
-    for (int at = 0; at < all.bytes.length; at += record.size()) {
-      record.read(all.bytes, at, all.bytes.length);
-      if (streams.test(record.streamBytes())
-          && (!record.kind().isOfSnapshots()
-              || OpenFiles.read(() -> reader.lastSnapshot(record.stream(index.seed())))
-                  == record.position())) {
-        kept.write(all.bytes, at, record.size());
-      }
-    }
-    return new Records(kept.toByteArray(), all.next);
-  }
-
-  /**
-   * Appends and syncs what another store has {@link #export exported}. Events keep their versions,
-   * ids and times, and get new positions. Those that are here already are skipped.
-   *
-   * @throws AppendException when a stream has other events here, or they can't be written
-   * @hidden for the server
-   */
-  public void adopt(byte[] records) throws IOException {
-    List<AppendRequest> requests = requests(records, 0, records.length);
-    requests.forEach(request -> request.isMoved = true);
-    appender.follow(requests, false);
-    writer.sync();
-  }
-
   // ---- maintenance
 
   /**
@@ -556,8 +385,8 @@ public final class EventStore implements Closeable {
   }
 
   /** Does what the appending thread would do now; for a store without one. */
-  boolean turn() {
-    return appender.turn();
+  boolean runOnce() {
+    return appender.runOnce();
   }
 
   /** Appends and syncs the submitted requests, and ends subscriptions. */

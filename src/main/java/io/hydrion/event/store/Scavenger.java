@@ -40,7 +40,7 @@ final class Scavenger {
   }
 
   /** What to do with a record. */
-  private enum Fate {
+  private enum Verdict {
     KEPT,
     ERASED,
     DROPPED
@@ -49,12 +49,12 @@ final class Scavenger {
   /**
    * @param end the position after the segment
    */
-  private Fate fate(EventRecord record, long end) throws IOException {
+  private Verdict verdict(EventRecord record, long end) throws IOException {
     return switch (record.kind()) {
-      case EVENT -> reader.isDeleted(record) ? Fate.ERASED : Fate.KEPT;
+      case EVENT -> reader.isDeleted(record) ? Verdict.ERASED : Verdict.KEPT;
       case SNAPSHOT, NO_SNAPSHOT ->
-          record.position() == end - 1 || isLastSnapshot(record) ? Fate.KEPT : Fate.DROPPED;
-      case ERASED, DELETION -> Fate.KEPT;
+          record.position() == end - 1 || isLastSnapshot(record) ? Verdict.KEPT : Verdict.DROPPED;
+      case ERASED, DELETION -> Verdict.KEPT;
     };
   }
 
@@ -72,7 +72,7 @@ final class Scavenger {
     for (int i = 0; i < all.size() - 1; i++) {
       EventSegment old = all.get(i);
       long end = all.get(i + 1).first();
-      int superfluous = countSuperfluous(old, end);
+      int superfluous = countObsolete(old, end);
       if (superfluous > 0) {
         long before = segments.disk().size(old.file());
         EventSegment made = rewrite(old, end);
@@ -85,12 +85,12 @@ final class Scavenger {
     return new ScavengeReport(events, bytes, count);
   }
 
-  private int countSuperfluous(EventSegment segment, long end) throws IOException {
+  private int countObsolete(EventSegment segment, long end) throws IOException {
     int count = 0;
     RecordCursor cursor = new RecordCursor(segments, end);
     cursor.seek(segment.first());
     while (cursor.next()) {
-      count += fate(cursor.record(), end) == Fate.KEPT ? 0 : 1;
+      count += verdict(cursor.record(), end) == Verdict.KEPT ? 0 : 1;
     }
     return count;
   }
@@ -109,8 +109,8 @@ final class Scavenger {
       cursor.seek(old.first());
       while (cursor.next()) {
         EventRecord record = cursor.record();
-        Fate fate = fate(record, end);
-        if (fate == Fate.DROPPED) {
+        Verdict fate = verdict(record, end);
+        if (fate == Verdict.DROPPED) {
           continue;
         }
         if (record.size() > buffer.length - to) {
@@ -120,7 +120,7 @@ final class Scavenger {
         }
         int position = (int) (record.position() - old.first());
         made.offsets().add(position, (int) out.size() + to);
-        to = fate == Fate.KEPT ? record.put(buffer, to) : record.putErased(buffer, to);
+        to = fate == Verdict.KEPT ? record.put(buffer, to) : record.putErased(buffer, to);
       }
       out.write(buffer, 0, to);
       byte[] trailer = EventSegments.trailer(made.offsets(), (int) out.size(), end);

@@ -49,7 +49,7 @@ final class SyncSchedule {
   }
 
   /** Asks for a sync if one is due; waits for it when the last one is not over yet. */
-  void turn() {
+  void syncIfDue() {
     if (bytes == 0 || (bytes < durability.bytes() && clock.nanos() - dueNs < 0)) {
       return;
     }

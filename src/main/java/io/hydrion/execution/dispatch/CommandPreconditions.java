@@ -92,7 +92,7 @@ final class CommandPreconditions {
     if (error != null) {
       if (transaction != null
           && !command.has(CommandFlags.NOT_QUEUED)
-          && executor.mayPassOn(request, error)) {
+          && executor.mayForward(request, error)) {
         return queue(
             session,
             worker,
@@ -110,7 +110,7 @@ final class CommandPreconditions {
       return reject(session, worker, command, error);
     }
     if ((serverFlags.restrictions() & ServerFlags.LACKS_REPLICAS) != 0
-        && request.does(CommandFlags.WRITE)) {
+        && request.hasFlag(CommandFlags.WRITE)) {
       return reject(session, worker, command, Errors.NO_REPLICAS);
     }
     if ((session.restrictions() & Session.SUBSCRIBED) != 0
@@ -125,11 +125,11 @@ final class CommandPreconditions {
               + " this context");
     }
     if ((serverFlags.restrictions() & ServerFlags.STALE) != 0
-        && !request.does(CommandFlags.STALE)) {
+        && !request.hasFlag(CommandFlags.STALE)) {
       return reject(session, worker, command, Errors.STALE);
     }
     if ((serverFlags.restrictions() & ServerFlags.LOADING) != 0
-        && !request.does(CommandFlags.LOADING)) {
+        && !request.hasFlag(CommandFlags.LOADING)) {
       return reject(session, worker, command, Errors.LOADING);
     }
     if ((serverFlags.restrictions() & ServerFlags.BUSY) != 0
@@ -159,7 +159,7 @@ final class CommandPreconditions {
     long bytes =
         request.byteCount()
             + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
-    return (eviction.makeRoom(worker, bytes) || !request.does(CommandFlags.DENYOOM))
+    return (eviction.makeRoom(worker, bytes) || !request.hasFlag(CommandFlags.DENYOOM))
         && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, bytes));
   }
 
@@ -172,7 +172,7 @@ final class CommandPreconditions {
     return null;
   }
 
-  /** Replies what the guard says, unless another server runs the command. */
+  /** Replies what the interceptor says, unless another server runs the command. */
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
     if (executor.forward(request, error)) {
@@ -190,7 +190,7 @@ final class CommandPreconditions {
 
   /** Why a write is refused; PING, too, when changes cannot be persisted. */
   private @Nullable String writeError(Request request) {
-    if (request.does(CommandFlags.WRITE)) {
+    if (request.hasFlag(CommandFlags.WRITE)) {
       return serverFlags.writeError();
     }
     return request.command().name().equals("ping")

@@ -6,7 +6,6 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
-import io.hydrion.execution.InternalSession;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.PostCommandTasks;
 import io.hydrion.execution.ServerContext;
@@ -14,6 +13,7 @@ import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.session.InternalSession;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -43,7 +43,6 @@ public final class DirectAccess {
       CommandDefinition.row(
               "set", -3, "string", "1.0.0", CommandFlags.WRITE | CommandFlags.DENYOOM, "key value")
           .summary("Sets a string.")
-          .event("set")
           .run((request, out) -> {})
           .command();
 
@@ -132,7 +131,6 @@ public final class DirectAccess {
 
   /** As {@link #begin}, for a change: waits until writes are allowed. */
   private Caller beginChange(byte[] key) {
-
     String error = context.flags().writeError();
     if (error != null) {
       throw new UncheckedIOException(new IOException(error));
@@ -157,16 +155,16 @@ public final class DirectAccess {
     Worker worker = caller.worker;
     long position;
     PostCommandTasks changes = null;
-    PendingReplies unconfirmed = null;
+    PendingReplies pending = null;
     try {
       worker.effects().append();
       position = worker.effects().takePosition();
       ServerFlags flags = context.flags();
       if (flags.holdsReplies() && flags.holds(InternalSession.SESSION, isChange)) {
-        unconfirmed = new PendingReplies();
+        pending = new PendingReplies();
         long offset = context.journal().changedOffset();
         boolean needsAll = flags.needsAll(InternalSession.SESSION);
-        unconfirmed.add(0, 0, offset, isChange, needsAll);
+        pending.add(0, 0, offset, isChange, needsAll);
       }
       if (!worker.changes().isEmpty()) {
         changes = new PostCommandTasks();
@@ -184,8 +182,8 @@ public final class DirectAccess {
     if (position != 0) {
       awaitLog.accept(position);
     }
-    if (unconfirmed != null) {
-      awaitReplicas.accept(unconfirmed);
+    if (pending != null) {
+      awaitReplicas.accept(pending);
     }
   }
 
@@ -202,7 +200,6 @@ public final class DirectAccess {
   }
 
   private void makeRoom(int bytes) {
-
     boolean isLarge = bytes > Reclaimer.LARGE_BYTES;
     if (eviction.isWithinLimit() && !isLarge && !reclaimer.needsAssistance()) {
       return;
@@ -215,7 +212,7 @@ public final class DirectAccess {
         throw new StoreFullException("used memory is above maxmemory");
       }
     } finally {
-      executor.spareWorkers().giveBack(worker);
+      executor.spareWorkers().release(worker);
     }
   }
 

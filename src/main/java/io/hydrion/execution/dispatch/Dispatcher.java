@@ -1,9 +1,9 @@
 package io.hydrion.execution.dispatch;
 
 import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.LongCommands;
-import io.hydrion.execution.NoCommand;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
@@ -34,7 +34,7 @@ public final class Dispatcher {
   private final Eviction eviction;
   private final Sessions sessions;
   private final Reclaimer reclaimer;
-  private final CommandPreconditions gate;
+  private final CommandPreconditions preconditions;
 
   public Dispatcher(
       ServerContext context,
@@ -50,7 +50,8 @@ public final class Dispatcher {
     this.reclaimer = reclaimer;
     this.sessions = sessions;
     serverFlags = context.flags();
-    gate = new CommandPreconditions(context, executor, transactions, pause, eviction, reclaimer);
+    preconditions =
+        new CommandPreconditions(context, executor, transactions, pause, eviction, reclaimer);
   }
 
   /**
@@ -111,7 +112,7 @@ public final class Dispatcher {
       if (sessions.isReplyBufferResizing()) {
         session
             .buffers()
-            .noteReplies(
+            .recordReplies(
                 out.drained() - drained + out.length(),
                 worker.nowMillis(),
                 sessions.replyPeakResetMs());
@@ -173,7 +174,7 @@ public final class Dispatcher {
         && executor.joinLongTurn(worker, worker.request());
   }
 
-  /** Whether a command needs none of the gate's checks. */
+  /** Whether a command needs none of the preconditions. */
   private boolean isUnrestricted(Session session, CommandSpec command, Request request) {
     return (session.restrictions() | serverFlags.restrictions() | command.restrictions()) == 0
         && command.accepts(request.argc())
@@ -187,7 +188,7 @@ public final class Dispatcher {
     Request request = worker.request();
     request.point(
         session,
-        command == null ? NoCommand.COMMAND : command,
+        command == null ? CommandDefinition.NONE : command,
         a,
         batch.offsets(),
         batch.lengths(),
@@ -208,7 +209,7 @@ public final class Dispatcher {
     while (true) {
       Request request = point(session, worker, a, i, command);
       int restrictions = serverFlags.restrictions();
-      CommandSpec passed = gate.pass(session, worker, request, command);
+      CommandSpec passed = preconditions.pass(session, worker, request, command);
       if (passed == null) {
         return;
       }
@@ -217,7 +218,7 @@ public final class Dispatcher {
           return;
         }
         case BUSY -> {
-          gate.reject(session, worker, passed, Errors.BUSY);
+          preconditions.reject(session, worker, passed, Errors.BUSY);
           return;
         }
         case NO_MEMORY -> {
@@ -227,7 +228,7 @@ public final class Dispatcher {
           if (++failures > CommandExecutor.REPEATS_MAX
               || !(reclaimer.makeRoomOnHeap(worker, room)
                   || (room > lacking && reclaimer.makeRoomOnHeap(worker, lacking)))) {
-            gate.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
+            preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
             return;
           }
         }

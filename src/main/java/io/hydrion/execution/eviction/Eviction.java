@@ -5,8 +5,8 @@ import static io.hydrion.config.Directives.MAXMEMORY_EVICTION_TENACITY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.MAXMEMORY_SAMPLES;
 
-import io.hydrion.config.MaxmemoryPolicy;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.AccessTracker;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
@@ -59,7 +59,7 @@ public final class Eviction {
   private final CommandExecutor executor;
   private final Settings settings;
   private final ServerFlags flags;
-  private final AccessTracker usage;
+  private final AccessTracker accessTracker;
   private final Keyspace keyspace;
   private final MemoryBudget budget;
   private final Scheduler timers;
@@ -76,7 +76,7 @@ public final class Eviction {
     this.timers = timers;
     settings = context.settings();
     flags = context.flags();
-    usage = context.usage();
+    accessTracker = context.accessTracker();
     keyspace = context.keyspace();
     budget = context.budget();
     shrinker = new Worker(context);
@@ -174,7 +174,7 @@ public final class Eviction {
     } finally {
       outer.effects().endNested();
       outer.changes().takeOver(worker.changes());
-      executor.workers().giveBack(worker);
+      executor.workers().release(worker);
     }
   }
 
@@ -288,7 +288,9 @@ public final class Eviction {
       return Long.MAX_VALUE - key.expireAt();
     }
     // Another thread may have used the key in the next second, which must not look like 194 days.
-    return policy.lfu() ? 255 - usage.frequency(key, now) : usage.idleSeconds(key, now + 60_000);
+    return policy.lfu()
+        ? 255 - accessTracker.frequency(key, now)
+        : accessTracker.idleSeconds(key, now + 60_000);
   }
 
   /** Evicts a candidate, if it still is one; returns its size, or TRY_AGAIN. */
@@ -325,7 +327,7 @@ public final class Eviction {
       Database db = logger.request().db();
       int selected = db.index();
       db.select(candidate.database);
-      db.noteEvicted(key);
+      db.signalEvicted(key);
       db.select(selected);
       partition.delete(key);
       evictedKeys.increment();

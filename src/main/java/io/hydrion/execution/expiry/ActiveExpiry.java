@@ -147,7 +147,7 @@ public final class ActiveExpiry {
                 if (partition.find(entry) && entry.hasExpiry()) {
                   stays[0] = entry.expireAt() > worker.nowMillis();
                   if (!stays[0]) {
-                    db.noteExpired(entry);
+                    db.signalExpired(entry);
                     partition.delete(entry);
                   }
                 }
@@ -213,7 +213,7 @@ public final class ActiveExpiry {
     }
     Step step =
         (partition, db) ->
-            partition.expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db::noteExpired);
+            partition.expireDue(worker.nowMillis(), KEYS_PER_STEP, entry, db::signalExpired);
     return step(shard, database, step) >= KEYS_PER_STEP;
   }
 

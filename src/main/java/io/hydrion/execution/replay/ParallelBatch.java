@@ -87,7 +87,7 @@ public final class ParallelBatch {
     if (len > COMMAND_BYTES_MAX
         || a[off] != '*' // decoding has changed the bytes of an inline command
         || !command.has(CommandFlags.WRITE)
-        || request.does(
+        || request.hasFlag(
             CommandFlags.UNDECLARED_KEYS
                 | CommandFlags.LONG
                 | CommandFlags.BLOCKING

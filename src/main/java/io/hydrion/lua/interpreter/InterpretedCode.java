@@ -142,7 +142,7 @@ public final class InterpretedCode extends Code {
     for (int slot : b.captured) {
       slots[slot] = new Cell(slots[slot]);
     }
-    closure.prototype.heat(1);
+    closure.prototype.countInvocations(1);
     Object outcome = StatementNode.run(b.actions, slots, closure);
     state.leave(b.frames);
     return outcome == Signal.DONE ? LuaFunction.NONE : outcome;

@@ -35,7 +35,7 @@ final class LoopNodes {
         site.checkInterrupt(closure.state);
         turns++;
       }
-      closure.prototype.heat(turns);
+      closure.prototype.countInvocations(turns);
       return Signal.DONE;
     }
   }
@@ -67,7 +67,7 @@ final class LoopNodes {
         site.checkInterrupt(closure.state);
         turns++;
       } while (!condition.test(slots, closure));
-      closure.prototype.heat(turns);
+      closure.prototype.countInvocations(turns);
       return Signal.DONE;
     }
   }
@@ -115,7 +115,7 @@ final class LoopNodes {
         site.checkInterrupt(closure.state);
         turns++;
       }
-      closure.prototype.heat(turns);
+      closure.prototype.countInvocations(turns);
       return Signal.DONE;
     }
   }
@@ -154,7 +154,7 @@ final class LoopNodes {
         site.checkInterrupt(state);
         turns++;
       }
-      closure.prototype.heat(turns);
+      closure.prototype.countInvocations(turns);
       return Signal.DONE;
     }
 

@@ -47,9 +47,9 @@ record LuaPattern(boolean anchored, Item[] items, @Nullable Item first, int capt
    * @param literal the only byte that the item matches, or -1 to use {@code set}
    * @param set for each byte whether the item matches it; empty if it matches no bytes
    * @param argument see {@link Kind}
-   * @param mistake the message of an error item; else empty
+   * @param error the message of an error item; else empty
    */
-  record Item(Kind kind, int literal, boolean[] set, int argument, String mistake) {
+  record Item(Kind kind, int literal, boolean[] set, int argument, String error) {
     boolean takes(byte b) {
       return literal >= 0 ? literal == (b & 0xff) : set[b & 0xff];
     }

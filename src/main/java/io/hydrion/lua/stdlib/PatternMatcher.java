@@ -219,7 +219,7 @@ final class PatternMatcher {
         case MATCH -> {
           return at;
         }
-        case MISTAKE -> throw new LuaError(item.mistake());
+        case MISTAKE -> throw new LuaError(item.error());
       }
     }
   }

@@ -85,7 +85,7 @@ public final class AofDirectory extends LogDirectory {
     offset = value;
   }
 
-  /** Notes where the log ends, once it is closed; failures do no harm. */
+  /** Records where the log ends, once it is closed; failures do no harm. */
   public void endAt(long end) {
     lock.lock();
     try {
@@ -107,7 +107,7 @@ public final class AofDirectory extends LogDirectory {
   public LoadSummary load(LogSink sink, LoadOptions options) throws IOException {
     lock.lock();
     try {
-      files.find(sink::note);
+      files.find(sink::logMessage);
       AofLoader loader = new AofLoader(disk, files, sink, options);
       LoadSummary summary = loader.load(files.manifest().parts());
       otherSize = summary.bytes() - summary.cutBytes();

@@ -130,9 +130,9 @@ final class AofLoader {
               + ". 2) Alternatively you can set the 'aof-load-truncated' configuration option to"
               + " yes and restart the server.");
     }
-    sink.note("!!! Warning: short read while loading the AOF file " + part.name() + "!!!");
-    sink.note("AOF " + part.name() + " loaded anyway because aof-load-truncated is enabled");
-    sink.note("Truncating the AOF " + part.name() + " at offset " + valid);
+    sink.logMessage("!!! Warning: short read while loading the AOF file " + part.name() + "!!!");
+    sink.logMessage("AOF " + part.name() + " loaded anyway because aof-load-truncated is enabled");
+    sink.logMessage("Truncating the AOF " + part.name() + " at offset " + valid);
     disk.truncate(path, valid);
     cut = size - valid;
   }

@@ -42,7 +42,7 @@ public final class AofRewriter {
 
   private final Clock clock;
   private final Scheduler timers;
-  private final RdbSaver saving;
+  private final RdbSaver rdbSaver;
   private final DatasetLoader loading;
   private final Settings settings;
   private final AppendLogService durability;
@@ -97,14 +97,14 @@ public final class AofRewriter {
       Scheduler timers,
       AppendLogService durability,
       SnapshotService snapshots,
-      RdbSaver saving,
+      RdbSaver rdbSaver,
       DatasetLoader loading) {
     this.settings = settings;
     this.clock = clock;
     this.timers = timers;
     this.durability = durability;
     this.snapshots = snapshots;
-    this.saving = saving;
+    this.rdbSaver = rdbSaver;
     this.loading = loading;
   }
 
@@ -123,7 +123,7 @@ public final class AofRewriter {
 
   /** Whether the log is being rewritten or started, or will be shortly. */
   public boolean isRunning() {
-    return isUnderWay() || (durability.isPending() && !saving.isRunning());
+    return isUnderWay() || (durability.isPending() && !rdbSaver.isRunning());
   }
 
   /**
@@ -131,7 +131,7 @@ public final class AofRewriter {
    * save.
    */
   public boolean isScheduled() {
-    return scheduled || (durability.isPending() && saving.isRunning());
+    return scheduled || (durability.isPending() && rdbSaver.isRunning());
   }
 
   /** Whether a log is being started, or will be shortly, that could not be loaded yet. */

@@ -68,9 +68,9 @@ public final class AppendLogService implements AutoCloseable {
   private final ServerContext context;
   private final CommandExecutor executor;
   private final Journal journal;
-  private final RdbSaver saving;
+  private final RdbSaver rdbSaver;
   private final DatasetLoader loading;
-  private final AofRewriter rewriting;
+  private final AofRewriter aofRewriter;
   private final Settings settings;
   private final SnapshotService snapshots;
   private final Disk disk;
@@ -98,13 +98,13 @@ public final class AppendLogService implements AutoCloseable {
       ServerContext context,
       CommandExecutor executor,
       SnapshotService snapshots,
-      RdbSaver saving,
+      RdbSaver rdbSaver,
       DatasetLoader loading,
       Scheduler timers,
       Disk disk) {
     this.context = context;
     this.executor = executor;
-    this.saving = saving;
+    this.rdbSaver = rdbSaver;
     this.loading = loading;
     this.snapshots = snapshots;
     journal = context.journal();
@@ -112,8 +112,8 @@ public final class AppendLogService implements AutoCloseable {
     settings = context.settings();
     directoryLock = new DirectoryLock(settings, disk);
     report = new LogFailureReporter(context.clock());
-    rewriting =
-        new AofRewriter(settings, context.clock(), timers, this, snapshots, saving, loading);
+    aofRewriter =
+        new AofRewriter(settings, context.clock(), timers, this, snapshots, rdbSaver, loading);
     context.flags().refuseWrites(ServerFlags.CANNOT_LOG, this::writeError);
   }
 
@@ -123,8 +123,8 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /** The rewriting of the log. */
-  public AofRewriter rewriting() {
-    return rewriting;
+  public AofRewriter aofRewriter() {
+    return aofRewriter;
   }
 
   // ---- state
@@ -227,7 +227,7 @@ public final class AppendLogService implements AutoCloseable {
       directoryLock.acquire();
     }
     if (!settings.get(APPENDONLY)) {
-      saving.load();
+      rdbSaver.load();
       return;
     }
     LogDirectory directory = directory(isWal());
@@ -244,7 +244,7 @@ public final class AppendLogService implements AutoCloseable {
               + settings.get(LOG_FORMAT)
               + ")");
     } else {
-      saving.load();
+      rdbSaver.load();
       if (context.keyspace().isEmpty()) {
         resume(directory);
       } else {
@@ -281,7 +281,7 @@ public final class AppendLogService implements AutoCloseable {
 
   private void startWithSnapshot() throws IOException {
     wanted = true;
-    if (!rewriting.rewrite()) {
+    if (!aofRewriter.rewrite()) {
       throw new IOException("The append log cannot be started, see the server's log");
     }
   }
@@ -333,7 +333,7 @@ public final class AppendLogService implements AutoCloseable {
     lock.lock();
     try {
       wanted = false;
-      rewriting.drop();
+      aofRewriter.drop();
       closeLog(last);
     } finally {
       lock.unlock();
@@ -367,7 +367,7 @@ public final class AppendLogService implements AutoCloseable {
     if (log() != null) {
       LOG.info("Calling fsync() on the AOF file.");
     }
-    stop(this::placeNote);
+    stop(this::offsetMarker);
     if (directoryLock.isHeld()) {
       onEnd.run();
     }
@@ -375,13 +375,13 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   /**
-   * Writes the log with a note of where it ends in the replication stream, so that a replica can
+   * Writes the log with a marker of where it ends in the replication stream, so that a replica can
    * resume there after a crash. Only for the thread that applies the primary's changes.
    */
   public void recordPosition() {
     AppendLog current = log();
     if (current != null) {
-      journal.note(placeNote());
+      journal.appendMarker(offsetMarker());
       boolean unused = current.write();
     }
   }
@@ -390,9 +390,11 @@ public final class AppendLogService implements AutoCloseable {
    * Says where the log ends in the replication stream. A replica's changes reach the log and the
    * stream one after the other, so it must be between two commands.
    */
-  private byte[] placeNote() {
-    Replication place = snapshots.place();
-    return place.id().isEmpty() ? Bytes.EMPTY : ReplicationOffsetMarker.of(place);
+  private byte[] offsetMarker() {
+    Replication replicationOffset = snapshots.replicationOffset();
+    return replicationOffset.id().isEmpty()
+        ? Bytes.EMPTY
+        : ReplicationOffsetMarker.of(replicationOffset);
   }
 
   /**
@@ -413,7 +415,7 @@ public final class AppendLogService implements AutoCloseable {
         new LoadOptions(settings.get(AOF_LOAD_TRUNCATED), settings.get(WAL_LOAD_DAMAGED));
     LoadSummary summary = directory.load(replay, options);
     replay.flush();
-    loading.setPlace(replay.place());
+    loading.setReplicationOffset(replay.replicationOffset());
     double took = (context.clock().nanos() - began) / 1e9;
     LOG.info("DB loaded from append only file: {} bytes in {} seconds", summary.bytes(), took);
   }
@@ -431,7 +433,7 @@ public final class AppendLogService implements AutoCloseable {
     keyspace.locks().lock(keyspace.allShards());
     try {
       AppendLog current = log();
-      if (rewriting.isRunning() || (current != null && !current.sync())) {
+      if (aofRewriter.isRunning() || (current != null && !current.sync())) {
         return false;
       }
       LogDirectory directory = directory(isWal());
@@ -452,13 +454,13 @@ public final class AppendLogService implements AutoCloseable {
   // ---- settings
 
   /** Follows the settings. */
-  public void follow() {
+  public void applySettings() {
     settings.onChange(APPENDONLY, s -> switchLog(s.get(APPENDONLY)));
     settings.addListener(this::updatePolicy, APPENDFSYNC, NO_APPENDFSYNC_ON_REWRITE);
     settings.addListener(
         this::updateDirectory, AOF_TIMESTAMP_ENABLED, AOF_DISABLE_AUTO_GC, WAL_CHECKPOINTS);
     settings.onChange(DIR, s -> move());
-    settings.onChange(SAVE, s -> saving.isSavingWanted() ? directoryLock.take() : null);
+    settings.onChange(SAVE, s -> rdbSaver.isSavingWanted() ? directoryLock.take() : null);
   }
 
   /** Moves to another directory; returns the reason for a failure. */
@@ -531,7 +533,7 @@ public final class AppendLogService implements AutoCloseable {
         return "Unable to turn on AOF. Check server logs.";
       }
       wanted = true;
-      rewriting.checkSoon(); // takes locks that the caller may not wait for
+      aofRewriter.checkSoon(); // takes locks that the caller may not wait for
     }
     return null;
   }
@@ -557,7 +559,7 @@ public final class AppendLogService implements AutoCloseable {
   }
 
   private FsyncPolicy policy() {
-    boolean spared = rewriting.isUnderWay() && settings.get(NO_APPENDFSYNC_ON_REWRITE);
+    boolean spared = aofRewriter.isUnderWay() && settings.get(NO_APPENDFSYNC_ON_REWRITE);
     return spared ? FsyncPolicy.NO : FsyncPolicy.of(settings.get(APPENDFSYNC));
   }
 

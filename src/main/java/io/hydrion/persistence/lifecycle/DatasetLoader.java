@@ -49,7 +49,7 @@ public final class DatasetLoader {
   private volatile boolean isStopped;
   private volatile boolean isCopying;
   private volatile boolean hasObjectFormat;
-  private volatile Replication place = Replication.NONE;
+  private volatile Replication replicationOffset = Replication.NONE;
   private volatile @Nullable KeyspaceLoader loader;
 
   /**
@@ -170,7 +170,7 @@ public final class DatasetLoader {
             context.keyspace(),
             context.settings(),
             keepsExpired ? Long.MIN_VALUE : now,
-            (idle, frequency) -> context.usage().bits(idle, frequency, now),
+            (idle, frequency) -> context.accessTracker().bits(idle, frequency, now),
             this::progress,
             context.keyspace().shard(0).isHeld(),
             replaces);
@@ -204,7 +204,7 @@ public final class DatasetLoader {
     finish(by);
     restore(by, replaces ? Policy.REPLACE : Policy.APPEND);
     forEachPartition((shard, database, partition) -> signal(shard, database, null, partition));
-    place = by.place();
+    replicationOffset = by.place();
     hasObjectFormat = by.hasObjectFormat();
   }
 
@@ -284,14 +284,14 @@ public final class DatasetLoader {
     }
   }
 
-  /** The place in the replication stream at which the loaded files end. */
-  public Replication place() {
-    return place;
+  /** The replication offset at which the loaded files end. */
+  public Replication replicationOffset() {
+    return replicationOffset;
   }
 
   /** Sets it after changes that are not in the file. */
-  void setPlace(Replication value) {
-    place = value;
+  void setReplicationOffset(Replication value) {
+    replicationOffset = value;
   }
 
   /** Whether another server's keys are being loaded while this one's are served. */

@@ -37,7 +37,7 @@ final class FullSyncSnapshot {
   private final Disk.RandomInput in;
   private final String mark;
   private final boolean hasRest;
-  private Replication place = Replication.NONE;
+  private Replication replicationOffset = Replication.NONE;
   private Runnable stop = () -> {};
 
   /** How many bytes can be read. */
@@ -98,12 +98,12 @@ final class FullSyncSnapshot {
    * @param stop makes the writer fail soon; runs when nobody needs the copy any more
    */
   void begin(Replication at, Runnable stop) {
-    place = at;
+    replicationOffset = at;
     this.stop = stop;
   }
 
-  Replication place() {
-    return place;
+  Replication replicationOffset() {
+    return replicationOffset;
   }
 
   boolean isWhole() {

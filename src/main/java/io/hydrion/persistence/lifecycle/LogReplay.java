@@ -43,7 +43,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   private int length;
   private String file = "";
   private long delayNanos;
-  private Replication place = Replication.NONE;
+  private Replication replicationOffset = Replication.NONE;
 
   LogReplay(ServerContext context, CommandExecutor executor, DatasetLoader loading) {
     settings = context.settings();
@@ -64,7 +64,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
     try (KeyspaceLoader loader = loading.newLoader(true, false)) {
       reader.read(loader);
       loading.loaded(loader, false);
-      place = loading.place();
+      replicationOffset = loading.replicationOffset();
       return reader.offset();
     } catch (RdbFormatException e) {
       throw new LogDamageException(
@@ -80,7 +80,7 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
 
   @Override
   public void record(byte[] a, int off, int len) throws IOException {
-    place = ReplicationOffsetMarker.read(a, off, len);
+    replicationOffset = ReplicationOffsetMarker.read(a, off, len);
     if (len > GATHERED_MAX - length) {
       flush();
     }
@@ -98,13 +98,13 @@ final class LogReplay implements LogSink, RecordedCommands.Target {
   }
 
   @Override
-  public void note(String text) {
+  public void logMessage(String text) {
     LOG.warn(text);
   }
 
   /** Where the log ends in the replication stream, as far as it says so. */
-  Replication place() {
-    return place;
+  Replication replicationOffset() {
+    return replicationOffset;
   }
 
   /** Runs the batched commands; to be called at the end. */

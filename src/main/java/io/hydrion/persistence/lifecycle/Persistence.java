@@ -4,5 +4,5 @@ package io.hydrion.persistence.lifecycle;
 public record Persistence(
     DatasetLoader loading,
     SnapshotService snapshots,
-    RdbSaver saving,
+    RdbSaver rdbSaver,
     AppendLogService durability) {}

@@ -5,8 +5,8 @@ import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.SAVE;
 import static io.hydrion.config.Directives.STOP_WRITES_ON_BGSAVE_ERROR;
 
-import io.hydrion.config.SavePoint;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.SavePoint;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;

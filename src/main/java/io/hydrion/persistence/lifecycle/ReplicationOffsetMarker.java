@@ -19,8 +19,14 @@ final class ReplicationOffsetMarker {
 
   private ReplicationOffsetMarker() {}
 
-  static byte[] of(Replication place) {
-    String text = "REPL " + place.id() + " " + place.offset() + " " + place.database();
+  static byte[] of(Replication replicationOffset) {
+    String text =
+        "REPL "
+            + replicationOffset.id()
+            + " "
+            + replicationOffset.offset()
+            + " "
+            + replicationOffset.database();
     return Bytes.of(Bytes.string(BEGIN) + text.length() + "\r\n" + text + "\r\n");
   }
 

@@ -10,8 +10,8 @@ import static io.hydrion.config.Directives.RDB_KEY_SAVE_DELAY;
 import static io.hydrion.config.Directives.RDB_SAVE_INCREMENTAL_FSYNC;
 import static io.hydrion.config.Directives.REPL_TIMEOUT;
 
-import io.hydrion.config.MaxmemoryPolicy;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.MaxmemoryPolicy;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.persistence.log.SnapshotWriter;
 import io.hydrion.persistence.rdb.RdbFileWriter;
@@ -75,7 +75,7 @@ public final class SnapshotService {
   /** The latest copy for other servers, which may be gone. */
   private volatile @Nullable FullSyncSnapshot shared;
 
-  private volatile Supplier<Replication> place = () -> Replication.NONE;
+  private volatile Supplier<Replication> replicationOffset = () -> Replication.NONE;
   private volatile @Nullable Snapshot running;
   private volatile @Nullable Thread background;
   private volatile boolean ending;
@@ -100,16 +100,16 @@ public final class SnapshotService {
   }
 
   /**
-   * Sets what tells the current place in the replication stream, which every file contains. It is
-   * called while nothing can change.
+   * Sets what tells the current replication offset, which every file contains. It is called while
+   * nothing can change.
    */
-  public void setPlace(Supplier<Replication> value) {
-    place = value;
+  public void setReplicationOffset(Supplier<Replication> value) {
+    replicationOffset = value;
   }
 
-  /** The current place in the replication stream; {@link Replication#NONE} if nobody follows it. */
-  Replication place() {
-    return place.get();
+  /** The current replication offset; {@link Replication#NONE} if nobody follows it. */
+  Replication replicationOffset() {
+    return replicationOffset.get();
   }
 
   /** Whether a snapshot is being made for the server's own files. */
@@ -207,12 +207,12 @@ public final class SnapshotService {
 
   /** Makes the JVM compile the code for snapshots, in a thread of its own. */
   public void warmUp() {
-    Thread thread = new Thread(this::makeForNobody, "hydrion-warm-up");
+    Thread thread = new Thread(this::warmUpSnapshot, "hydrion-warm-up");
     thread.setDaemon(true);
     thread.start();
   }
 
-  private void makeForNobody() {
+  private void warmUpSnapshot() {
     try {
       SnapshotWarmUp.run(usage(), settings);
     } catch (IOException | RuntimeException | AssertionError e) {
@@ -245,10 +245,10 @@ public final class SnapshotService {
             slots,
             () -> {
               atMoment.run();
-              at[0] = place.get();
+              at[0] = replicationOffset.get();
             });
     assert snapshot != null : "more snapshots than there are rights to";
-    snapshot.setPlace(at[0]);
+    snapshot.setReplicationOffset(at[0]);
     snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
     return snapshot;
   }
@@ -265,12 +265,12 @@ public final class SnapshotService {
 
     @Override
     public long idleSeconds(Entry entry) {
-      return policy.lru() ? context.usage().idleSeconds(entry, now) : -1;
+      return policy.lru() ? context.accessTracker().idleSeconds(entry, now) : -1;
     }
 
     @Override
     public int frequency(Entry entry) {
-      return policy.lfu() ? context.usage().frequency(entry, now) : -1;
+      return policy.lfu() ? context.accessTracker().frequency(entry, now) : -1;
     }
   }
 
@@ -339,7 +339,7 @@ public final class SnapshotService {
   public long send(Taker to) throws IOException {
     FullSyncSnapshot copy = copyFor(to);
     try {
-      to.begun(copy.place());
+      to.begun(copy.replicationOffset());
       long patienceNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
       return copy.sendTo(to.session(), to.findsEnd(), to::sending, context.clock(), patienceNanos);
     } finally {
@@ -387,7 +387,10 @@ public final class SnapshotService {
     }
   }
 
-  /** Writes a snapshot to a file that is needed for a moment: without notes, functions, syncs. */
+  /**
+   * Writes a snapshot to a file that is needed for a moment: without auxiliary fields, functions,
+   * syncs.
+   */
   private void writeKeys(Snapshot snapshot, Path to) throws IOException {
     boolean begun = false;
     try {
@@ -414,7 +417,7 @@ public final class SnapshotService {
             && to.wantsKeys()
             && to.wantsRest() == current.hasRest()
             && current.join()) {
-          if (to.accepts(current.place(), current.isWhole())) {
+          if (to.accepts(current.replicationOffset(), current.isWhole())) {
             return current;
           }
           current.leave();
@@ -436,7 +439,7 @@ public final class SnapshotService {
       FullSyncSnapshot copy = new FullSyncSnapshot(disk, path, newMark(), to.wantsRest());
       Snapshot snapshot = to.wantsKeys() ? newSnapshot(to::atMoment) : null;
       if (snapshot != null) {
-        copy.begin(snapshot.place(), snapshot::abort);
+        copy.begin(snapshot.replicationOffset(), snapshot::abort);
         shared = copy;
       }
       Thread thread = new Thread(() -> write(snapshot, copy, to::writeRest), "hydrion-copy-" + id);
@@ -486,7 +489,7 @@ public final class SnapshotService {
     boolean begun = false;
     try {
       int version = snapshot == null ? RdbWriter.VERSION : snapshot.version();
-      Replication at = snapshot == null ? Replication.NONE : snapshot.place();
+      Replication at = snapshot == null ? Replication.NONE : snapshot.replicationOffset();
       RdbFileWriter writer = begin(output, version, isLogBase, at);
       begun = true;
       if (snapshot != null) {
@@ -558,15 +561,20 @@ public final class SnapshotService {
     };
   }
 
-  private RdbFileWriter begin(Disk.Output output, int version, boolean isLogBase, Replication place)
+  private RdbFileWriter begin(
+      Disk.Output output, int version, boolean isLogBase, Replication replicationOffset)
       throws IOException {
     RdbFileWriter writer = new RdbFileWriter(output, settings.get(RDBCHECKSUM));
     if (settings.get(isLogBase ? AOF_REWRITE_INCREMENTAL_FSYNC : RDB_SAVE_INCREMENTAL_FSYNC)) {
       writer.syncIncrementally();
     }
     writer.head(version);
-    writer.notes(
-        Version.REDIS, context.clock().millis() / 1000, usedMemory.getAsLong(), place, isLogBase);
+    writer.writeAuxFields(
+        Version.REDIS,
+        context.clock().millis() / 1000,
+        usedMemory.getAsLong(),
+        replicationOffset,
+        isLogBase);
     for (byte[] function : functions.codes()) {
       writer.function(function);
     }

@@ -52,7 +52,7 @@ public final class AppendLog implements Closeable {
    * is overwritten, so that the file system need not journal a new size.
    *
    * Threads that must not block call write(). It writes on the calling thread, which costs less
-   * than a hand-over, unless a sync or a change of file is running, during which the operating
+   * than a handover, unless a sync or a change of file is running, during which the operating
    * system may block writers of the file. Then the writer thread does it, and the caller is
    * notified later. Syncs have their own thread, so that the writer thread can continue if the
    * system lets it. Only when a sync under everysec takes longer than two seconds do writers wait
@@ -122,7 +122,7 @@ public final class AppendLog implements Closeable {
     writer.prepare(from);
   }
 
-  /** Starts the log's own threads; without them the caller has to call {@link #turn}. */
+  /** Starts the log's own threads; without them the caller has to call {@link #runOnce}. */
   public void start() {
     threads.start();
   }
@@ -384,7 +384,7 @@ public final class AppendLog implements Closeable {
    *
    * @param isSecond whether a second has passed as well
    */
-  public void turn(boolean isSecond) {
+  public void runOnce(boolean isSecond) {
     writerTurn();
     boolean isWanted = threads.takeSyncWanted();
     if (isWanted || (isSecond && policy != FsyncPolicy.NO)) {
@@ -397,7 +397,7 @@ public final class AppendLog implements Closeable {
     if (writer.isRotationDue() && health.failure() == null) {
       rotate();
     }
-    writer.write(health.mayHeal());
+    writer.write(health.isRetryDue());
     complete();
   }
 

@@ -248,12 +248,12 @@ public final class Journal {
    * Passes a command that changes no key to the readers, but not to the append log. Does nothing if
    * they get another server's stream.
    */
-  public void tell(byte[] command) {
+  public void propagateToReplicas(byte[] command) {
     lock.lock();
     try {
       if (!isFollowing) {
         toldFrom = offset == toldTo ? toldFrom : offset;
-        show(command, 0, command.length);
+        notifyReaders(command, 0, command.length);
         toldTo = offset;
       }
     } finally {
@@ -261,12 +261,15 @@ public final class Journal {
     }
   }
 
-  /** As {@link #tell}, for a change to something besides keys: it moves {@link #changedOffset}. */
+  /**
+   * As {@link #propagateToReplicas}, for a change to something besides keys: it moves {@link
+   * #changedOffset}.
+   */
   public void notifyChange(byte[] command) {
     lock.lock();
     try {
       if (!isFollowing) {
-        show(command, 0, command.length);
+        notifyReaders(command, 0, command.length);
       }
     } finally {
       lock.unlock();
@@ -274,7 +277,7 @@ public final class Journal {
   }
 
   /** Appends a command without effect to the append log only, unless it is empty. */
-  public void note(byte[] command) {
+  public void appendMarker(byte[] command) {
     lock.lock();
     try {
       AppendLog current = log;
@@ -296,7 +299,7 @@ public final class Journal {
   public long endLog(Supplier<byte[]> last) {
     lock.lock();
     try {
-      note(last.get());
+      appendMarker(last.get());
       return setLog(null);
     } finally {
       lock.unlock();
@@ -310,14 +313,14 @@ public final class Journal {
   public void pass(byte[] a, int off, int len) {
     lock.lock();
     try {
-      show(a, off, len);
+      notifyReaders(a, off, len);
     } finally {
       lock.unlock();
     }
   }
 
   @GuardedBy("lock")
-  private void show(byte[] a, int off, int len) {
+  private void notifyReaders(byte[] a, int off, int len) {
     long end = offset + (readers.isEmpty() ? 1 : len);
     offset = end;
     for (Reader reader : readers) {
@@ -360,7 +363,7 @@ public final class Journal {
         int first = firstDatabase == database ? off : putSelect(a, off, firstDatabase);
         int start = isGroup ? putMulti(a, first) : first;
         database = lastDatabase;
-        show(a, start, to - start);
+        notifyReaders(a, start, to - start);
       }
       AppendLog current = log;
       if (current == null || (targets & LOG) == 0) {

@@ -115,13 +115,13 @@ final class LogBuffer {
       if (hasTimestamps) {
         beginSecond();
       }
-      LogBatch b = active;
-      if (b.free() < needed) {
+      LogBatch batch = active;
+      if (batch.free() < needed) {
         return FULL;
       }
-      int before = b.to;
-      put(b, a, off, len, sum, first, last);
-      return advance(b.to - before);
+      int before = batch.to;
+      put(batch, a, off, len, sum, first, last);
+      return advance(batch.to - before);
     } finally {
       lock.unlock();
     }
@@ -152,9 +152,9 @@ final class LogBuffer {
   }
 
   /**
-   * Adds the mark of a sync, if the format has marks and there is room.
+   * Adds the sync marker, if the format has marks and there is room.
    *
-   * @return the end of what needs no mark of its own, or {@link #FULL} without a mark
+   * @return the end of what needs no marker of its own, or {@link #FULL} without a mark
    */
   long appendMark(long synced) {
     lock.lock();
@@ -175,25 +175,25 @@ final class LogBuffer {
   }
 
   @GuardedBy("lock")
-  private void put(LogBatch b, byte[] a, int off, int len, int sum, int first, int last) {
+  private void put(LogBatch batch, byte[] a, int off, int len, int sum, int first, int last) {
     if (first >= 0 && first != database) {
       int from = Journal.putSelect(a, off, first);
       int n = off + len - from;
-      put(b, a, from, n, directory.recordSum(a, from, n));
+      put(batch, a, from, n, directory.recordSum(a, from, n));
     } else {
-      put(b, a, off, len, sum);
+      put(batch, a, off, len, sum);
     }
     database = last;
   }
 
-  private void put(LogBatch b, byte[] a, int off, int len, int sum) {
-    int at = b.to;
+  private void put(LogBatch batch, byte[] a, int off, int len, int sum) {
+    int at = batch.to;
     if (head != 0) {
-      directory.putRecordHead(b.bytes, at, len, sum);
+      directory.putRecordHead(batch.bytes, at, len, sum);
       at += head;
     }
-    System.arraycopy(a, off, b.bytes, at, len);
-    b.to = at + len;
+    System.arraycopy(a, off, batch.bytes, at, len);
+    batch.to = at + len;
   }
 
   /**
@@ -234,18 +234,18 @@ final class LogBuffer {
   }
 
   /** Takes back a batch that has been written. */
-  void recycle(LogBatch b) {
-    if (b.capacity() != capacity) {
-      BufferPool.release(b.bytes);
+  void recycle(LogBatch batch) {
+    if (batch.capacity() != capacity) {
+      BufferPool.release(batch.bytes);
       return;
     }
-    b.clear();
+    batch.clear();
     lock.lock();
     try {
       if (spare != null) {
         BufferPool.release(spare.bytes);
       }
-      spare = b;
+      spare = batch;
     } finally {
       lock.unlock();
     }
@@ -254,13 +254,13 @@ final class LogBuffer {
   /** Closes the active batch, so that further records go to another one. */
   @GuardedBy("lock")
   private void seal(@Nullable LogRotation cut) {
-    LogBatch b = active;
-    if (b.isEmpty() && cut == null) {
+    LogBatch batch = active;
+    if (batch.isEmpty() && cut == null) {
       return;
     }
-    b.end = appended;
-    b.cut = cut;
-    sealed.add(b);
+    batch.end = appended;
+    batch.cut = cut;
+    sealed.add(batch);
     LogBatch next = spare;
     spare = null;
     active = next != null ? next : newBatch(capacity);
@@ -326,8 +326,8 @@ final class LogBuffer {
   }
 
   /** Drops a batch that will not be written, and its cut. */
-  void forget(LogBatch b) {
-    LogRotation cut = b.cut;
+  void forget(LogBatch batch) {
+    LogRotation cut = batch.cut;
     if (cut != null) {
       cut.failure = new IOException("the append log has failed");
       done(cut);

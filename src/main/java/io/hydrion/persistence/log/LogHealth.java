@@ -69,7 +69,7 @@ final class LogHealth {
   }
 
   /** Whether it is time to retry after the disk was full. */
-  boolean mayHeal() {
+  boolean isRetryDue() {
     LogFailure why = failure;
     return why != null && why.heals() && clock.nanos() - healAtNs >= 0;
   }
@@ -142,7 +142,7 @@ final class LogHealth {
   }
 
   /** Called when a write has succeeded after the disk was full. */
-  void healed() {
+  void recovered() {
     buffer.lock.lock();
     try {
       LogFailure why = failure;

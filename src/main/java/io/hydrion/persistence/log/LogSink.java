@@ -28,5 +28,5 @@ public interface LogSink {
   default void progress(long read, long total) {}
 
   /** A message for the server's log, such as which file is read or what was cut off. */
-  default void note(String text) {}
+  default void logMessage(String text) {}
 }

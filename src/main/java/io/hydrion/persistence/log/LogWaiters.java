@@ -15,21 +15,21 @@ import org.jspecify.annotations.Nullable;
  * waiters that it notifies.
  */
 final class LogWaiters {
-  private record Waiting(long position, LogWaiter waiter) {}
+  private record Registration(long position, LogWaiter waiter) {}
 
   @GuardedBy("this")
-  private final ArrayDeque<Waiting> forWriting = new ArrayDeque<>();
+  private final ArrayDeque<Registration> forWriting = new ArrayDeque<>();
 
   @GuardedBy("this")
-  private final ArrayDeque<Waiting> forSync = new ArrayDeque<>();
+  private final ArrayDeque<Registration> forSync = new ArrayDeque<>();
 
   synchronized void add(long position, boolean isForSync, LogWaiter waiter) {
-    (isForSync ? forSync : forWriting).add(new Waiting(position, waiter));
+    (isForSync ? forSync : forWriting).add(new Registration(position, waiter));
   }
 
   /** Notifies the waiters whose position has been reached, and all of them after a failure. */
   void complete(long written, long synced, @Nullable LogFailure why) {
-    for (Waiting w :
+    for (Registration w :
         take(why == null ? written : Long.MAX_VALUE, why == null ? synced : Long.MAX_VALUE)) {
       if (why == null) {
         w.waiter.reached(w.position);
@@ -39,18 +39,18 @@ final class LogWaiters {
     }
   }
 
-  private synchronized List<Waiting> take(long written, long synced) {
+  private synchronized List<Registration> take(long written, long synced) {
     if (forWriting.isEmpty() && forSync.isEmpty()) {
       return List.of();
     }
-    List<Waiting> ready = new ArrayList<>();
+    List<Registration> ready = new ArrayList<>();
     move(forWriting, written, ready);
     move(forSync, synced, ready);
     return ready;
   }
 
-  private static void move(ArrayDeque<Waiting> from, long upTo, List<Waiting> to) {
-    for (Waiting w = from.peek(); w != null && w.position <= upTo; w = from.peek()) {
+  private static void move(ArrayDeque<Registration> from, long upTo, List<Registration> to) {
+    for (Registration w = from.peek(); w != null && w.position <= upTo; w = from.peek()) {
       to.add(from.remove());
     }
   }

@@ -58,7 +58,7 @@ final class LogWriter {
   @GuardedBy("fileLock")
   private @Nullable LogRotation due;
 
-  /** The last synced position that needs no mark of its own; guarded by syncLock. */
+  /** The last synced position that needs no marker of its own; guarded by syncLock. */
   private long markEnd;
 
   private volatile long written;
@@ -289,23 +289,23 @@ final class LogWriter {
       } else if (health.isStopped() && !mayHeal) {
         return;
       }
-      LogBatch b = queue.peek();
-      if (b == null) {
-        b = written >= target && !buffer.hasOpenCuts() ? null : buffer.take();
-        if (b == null) {
+      LogBatch batch = queue.peek();
+      if (batch == null) {
+        batch = written >= target && !buffer.hasOpenCuts() ? null : buffer.take();
+        if (batch == null) {
           return;
         }
-        queue.add(b);
+        queue.add(batch);
       }
-      LogRotation then = b.cut;
+      LogRotation then = batch.cut;
       if (then != null && then.isRestart) {
         due = then;
-        queue.remove(b);
-      } else if (writeBatch(b)) {
-        written = b.end;
+        queue.remove(batch);
+      } else if (writeBatch(batch)) {
+        written = batch.end;
         due = then;
-        queue.remove(b);
-        buffer.recycle(b);
+        queue.remove(batch);
+        buffer.recycle(batch);
       } else {
         return;
       }
@@ -320,21 +320,21 @@ final class LogWriter {
   }
 
   @GuardedBy("fileLock")
-  private boolean writeBatch(LogBatch b) {
+  private boolean writeBatch(LogBatch batch) {
     Disk.Output out = file;
     assert out != null;
-    if (b.isEmpty()) {
+    if (batch.isEmpty()) {
       return true;
     }
     long began = System.nanoTime();
     delay(began);
-    int from = directory.putBatchHead(b.bytes, b.from, b.to, syncedSize, b.second);
-    int len = b.to - from;
+    int from = directory.putBatchHead(batch.bytes, batch.from, batch.to, syncedSize, batch.second);
+    int len = batch.to - from;
     try {
-      int head = putPaddingHead(out, b, len);
-      out.write(b.bytes, from, len + head, len);
+      int head = putPaddingHead(out, batch, len);
+      out.write(batch.bytes, from, len + head, len);
     } catch (IOException e) {
-      boolean heals = LogFailure.isNoSpace(e) && cutTorn(out);
+      boolean heals = LogFailure.isNoSpace(e) && truncateTornTail(out);
       health.fail(LogFailure.of(LogFailure.Step.WRITE, e, heals));
       return false;
     }
@@ -345,18 +345,19 @@ final class LogWriter {
       isRotationDue = true;
     }
     if (health.isStopped()) {
-      health.healed();
+      health.recovered();
     }
     return true;
   }
 
   /** Writes a new header for the remaining padding after a batch; returns its length. */
   @GuardedBy("fileLock")
-  private int putPaddingHead(Disk.Output out, LogBatch b, int len) throws IOException {
-    int head = pads ? directory.putPaddingHead(b.bytes, b.to, paddedTo - fileSize - len) : -1;
+  private int putPaddingHead(Disk.Output out, LogBatch batch, int len) throws IOException {
+    int head =
+        pads ? directory.putPaddingHead(batch.bytes, batch.to, paddedTo - fileSize - len) : -1;
     if (head < 0) {
       renewPadding(out, len);
-      head = directory.putPaddingHead(b.bytes, b.to, paddedTo - fileSize - len);
+      head = directory.putPaddingHead(batch.bytes, batch.to, paddedTo - fileSize - len);
     }
     return Math.max(head, 0);
   }
@@ -400,7 +401,7 @@ final class LogWriter {
 
   /** Removes the part of a batch that a failed write may have left; all before it stays. */
   @GuardedBy("fileLock")
-  private boolean cutTorn(Disk.Output out) {
+  private boolean truncateTornTail(Disk.Output out) {
     if (health.isRestarting()) {
       return false;
     }
@@ -477,7 +478,7 @@ final class LogWriter {
     }
   }
 
-  /** Appends the mark of a sync, unless only the previous mark has been synced. */
+  /** Appends the sync marker, unless only the previous mark has been synced. */
   private void mark(long upTo) {
     assert syncLock.isHeldByCurrentThread();
     if (upTo > markEnd) {

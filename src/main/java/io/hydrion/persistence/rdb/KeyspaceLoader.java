@@ -3,7 +3,7 @@ package io.hydrion.persistence.rdb;
 import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -45,7 +45,7 @@ public final class KeyspaceLoader
   private static final int KEY_KEPT_MAX = 64 * 1024;
 
   private final Keyspace keyspace;
-  private final ConfigView limits;
+  private final Settings limits;
   private long nowMillis;
   private final KeyBits bits;
   private final LongConsumer progress;
@@ -53,7 +53,7 @@ public final class KeyspaceLoader
   private final boolean replaces;
   private int firstDatabase;
   private long skipped;
-  private final Entry e = new Entry();
+  private final Entry current = new Entry();
   private final List<byte[]> functions = new ArrayList<>();
   private @Nullable ValueBuilder builder;
   private @Nullable Shard shard;
@@ -69,7 +69,7 @@ public final class KeyspaceLoader
   private long expired;
   private volatile long writerMemory;
   private int selected;
-  private BiConsumer<RdbString, RdbString> notes = (name, value) -> {};
+  private BiConsumer<RdbString, RdbString> auxFields = (name, value) -> {};
   private String streamId = "";
   private long streamOffset = -1;
   private boolean hasObjectFormat;
@@ -92,7 +92,7 @@ public final class KeyspaceLoader
    */
   public KeyspaceLoader(
       Keyspace keyspace,
-      ConfigView limits,
+      Settings limits,
       long nowMillis,
       KeyBits bits,
       LongConsumer progress,
@@ -116,7 +116,7 @@ public final class KeyspaceLoader
    */
   public void loadInBackground(BiConsumer<RdbString, RdbString> others) {
     firstDatabase = keyspace.databases();
-    notes = others;
+    auxFields = others;
   }
 
   /** Whether the file's writer had object values, so that its strings are only strings. */
@@ -155,7 +155,7 @@ public final class KeyspaceLoader
   }
 
   @Override
-  public void note(RdbString name, RdbString value) {
+  public void auxField(RdbString name, RdbString value) {
     boolean isNumber = Bytes.isLong(value.bytes(), value.offset(), value.length());
     long number = isNumber ? Long.parseLong(value.text()) : -1;
     switch (name.text().toLowerCase(Locale.ROOT)) {
@@ -169,7 +169,7 @@ public final class KeyspaceLoader
           nowMillis = Long.MIN_VALUE; // the removal of expired keys has to be told to replicas
         }
       }
-      default -> notes.accept(name, value);
+      default -> auxFields.accept(name, value);
     }
   }
 
@@ -221,15 +221,15 @@ public final class KeyspaceLoader
     if (to != null && shard != null) {
       return to;
     }
-    e.key(keyBytes, 0, keyLength, keyspace.seed());
-    Shard of = keyspace.shardOfSlot(e.slot());
+    current.key(keyBytes, 0, keyLength, keyspace.seed());
+    Shard of = keyspace.shardOfSlot(current.slot());
     of.lock();
     shard = of;
     Partition in = of.partitionForWrite(database);
     partition = in;
-    findPlace(in, e, replaces);
+    findPlace(in, current, replaces);
     if (to == null) {
-      to = new ValueBuilder(this, in, e);
+      to = new ValueBuilder(this, in, current);
       builder = to;
     } else {
       to.open(in);
@@ -258,7 +258,7 @@ public final class KeyspaceLoader
   public void object(String module, InputStream saved) {
     ObjectValue object = ValueBuilder.load(keyspace.types(), module, saved); // without the lock
     ValueBuilder unused = value();
-    requireNonNull(partition).storeObject(e, object, expireAt, access);
+    requireNonNull(partition).storeObject(current, object, expireAt, access);
   }
 
   @Override
@@ -344,7 +344,7 @@ public final class KeyspaceLoader
   }
 
   @Override
-  public ConfigView limits() {
+  public Settings limits() {
     return limits;
   }
 

@@ -37,7 +37,7 @@ public final class RdbFileReader {
   /** Slots that were being moved to the writer of the file: their keys are incomplete. */
   private final BitSet imported = new BitSet();
 
-  private String doing = "start";
+  private String state = "start";
   private int version;
   private boolean isChecked;
 
@@ -88,7 +88,7 @@ public final class RdbFileReader {
   }
 
   private String place() {
-    return type == NONE ? doing : doing + " of type " + type + " " + RdbType.name(type, version);
+    return type == NONE ? state : state + " of type " + type + " " + RdbType.name(type, version);
   }
 
   /** How many bytes of the file have been fetched; for any thread. */
@@ -117,8 +117,8 @@ public final class RdbFileReader {
   }
 
   /** What is being read, in redis-check-rdb's words. */
-  public String doing() {
-    return doing;
+  public String state() {
+    return state;
   }
 
   /** The type of the value being read; -1: none. */
@@ -177,15 +177,15 @@ public final class RdbFileReader {
 
   /** Reads a key, or something between keys; false at the end. */
   private boolean readPart(RdbFileSink sink) {
-    doing = "read-type";
+    state = "read-type";
     int opcode = in.u8();
     switch (opcode) {
       case RdbOpcode.EXPIRY -> {
-        doing = "read-expire";
+        state = "read-expire";
         setExpiry(in.int32() * 1000L);
       }
       case RdbOpcode.EXPIRY_MS -> {
-        doing = "read-expire";
+        state = "read-expire";
         setExpiry(in.int64());
       }
       case RdbOpcode.IDLE -> {
@@ -194,7 +194,7 @@ public final class RdbFileReader {
       }
       case RdbOpcode.FREQUENCY -> frequency = in.u8();
       case RdbOpcode.DATABASE -> {
-        doing = "read-len";
+        state = "read-len";
         long n = in.length();
         if (n < 0 || n > Integer.MAX_VALUE) {
           throw new RdbFormatException("invalid database number");
@@ -203,7 +203,7 @@ public final class RdbFileReader {
         sink.database(database);
       }
       case RdbOpcode.SIZES -> {
-        doing = "read-len";
+        state = "read-len";
         long keys = in.length();
         sink.sizes(database, keys, in.length());
       }
@@ -215,22 +215,22 @@ public final class RdbFileReader {
         }
       }
       case RdbOpcode.SLOT_INFO -> {
-        doing = "read-len";
+        state = "read-len";
         for (int i = 0; i < 3; i++) { // slot, keys, keys with expiry: a hint
           in.length();
         }
       }
       case RdbOpcode.AUX -> {
-        doing = "read-aux";
+        state = "read-aux";
         in.string(name);
         in.hold(name);
         in.string(text);
         in.release();
-        sink.note(name, text);
+        sink.auxField(name, text);
       }
-      case RdbOpcode.MODULE_AUX -> readModuleNote(sink);
+      case RdbOpcode.MODULE_AUX -> readModuleAux(sink);
       case RdbOpcode.FUNCTION_2 -> {
-        doing = "read-functions";
+        state = "read-functions";
         in.string(text);
         sink.function(text);
       }
@@ -246,7 +246,7 @@ public final class RdbFileReader {
 
   /** Data of modules about the next key. */
   private void readKeyMetadata() {
-    doing = "read-key-metadata";
+    state = "read-key-metadata";
     for (long classes = in.length(); classes > 0; classes--) {
       in.int32();
       RdbModules.skip(in, text);
@@ -254,7 +254,7 @@ public final class RdbFileReader {
   }
 
   private void readImportedSlots() {
-    doing = "read-slot-import";
+    state = "read-slot-import";
     in.string(text);
     for (long ranges = in.length(); ranges > 0; ranges--) {
       long first = in.length();
@@ -275,10 +275,10 @@ public final class RdbFileReader {
     if (!RdbType.isKnown(kind, version)) {
       throw new RdbFormatException("Invalid object type: " + kind);
     }
-    doing = "read-key";
+    state = "read-key";
     in.string(name);
     type = kind;
-    doing = "read-object-value";
+    state = "read-object-value";
     boolean isWanted =
         imported.isEmpty() || !imported.get(Slots.of(name.bytes(), name.offset(), name.length()));
     ValueSink value =
@@ -302,8 +302,8 @@ public final class RdbFileReader {
     type = NONE;
   }
 
-  private void readModuleNote(RdbFileSink sink) {
-    doing = "read-module-aux";
+  private void readModuleAux(RdbFileSink sink) {
+    state = "read-module-aux";
     String module = RdbModules.name(in.length());
     long opcode = in.length();
     in.length(); // when it was written
@@ -311,7 +311,7 @@ public final class RdbFileReader {
       throw new RdbFormatException("bad when_opcode");
     }
     RdbModules.skip(in, text);
-    sink.moduleNote(module);
+    sink.moduleAux(module);
   }
 
   /** Returns false for the value of a foreign module, which is skipped. */
@@ -334,7 +334,7 @@ public final class RdbFileReader {
     if (!hasChecksum()) {
       return;
     }
-    doing = "check-sum";
+    state = "check-sum";
     long actual = in.sum();
     long expected = in.int64();
     if (!checks || expected == 0) {

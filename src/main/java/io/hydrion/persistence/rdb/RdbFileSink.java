@@ -33,7 +33,7 @@ public interface RdbFileSink {
    * aof-base, and repl-stream-db, repl-id and repl-offset in files for replicas; readers ignore
    * unknown fields.
    */
-  default void note(RdbString name, RdbString value) {}
+  default void auxField(RdbString name, RdbString value) {}
 
   /** The following keys belong to this database; at first it is 0. */
   default void database(int number) {}
@@ -42,7 +42,7 @@ public interface RdbFileSink {
   default void sizes(int database, long keys, long expiring) {}
 
   /** A module's data outside of keys, which is skipped, since modules are not supported. */
-  default void moduleNote(String module) {}
+  default void moduleAux(String module) {}
 
   /**
    * The last key has a value of a module's type; if this returns, {@link #dropKey} skips the key.

@@ -27,7 +27,7 @@ public final class RdbFileWriter {
   private static final int SYNCED_BYTES = 4 << 20;
 
   private final Disk.Output file;
-  private final boolean sums;
+  private final boolean hasChecksum;
   private final RdbOutput out = new RdbOutput(false, BUFFER, this::drain);
   private long sum;
   private long written;
@@ -40,7 +40,7 @@ public final class RdbFileWriter {
    */
   public RdbFileWriter(Disk.Output file, boolean sums) {
     this.file = file;
-    this.sums = sums;
+    this.hasChecksum = sums;
   }
 
   /**
@@ -68,20 +68,20 @@ public final class RdbFileWriter {
    *
    * @param isLogBase whether the file is the base of a log of commands (aof-base)
    */
-  public void notes(
+  public void writeAuxFields(
       String redisVersion, long nowSeconds, long usedMemory, Replication at, boolean isLogBase)
       throws IOException {
-    note("redis-ver", redisVersion);
-    note("redis-bits", "64");
-    note("ctime", Long.toString(nowSeconds));
-    note("used-mem", Long.toString(usedMemory));
+    writeAuxField("redis-ver", redisVersion);
+    writeAuxField("redis-bits", "64");
+    writeAuxField("ctime", Long.toString(nowSeconds));
+    writeAuxField("used-mem", Long.toString(usedMemory));
     if (!at.id.isEmpty()) {
-      note("repl-stream-db", Integer.toString(at.database));
-      note("repl-id", at.id);
-      note("repl-offset", Long.toString(at.offset));
+      writeAuxField("repl-stream-db", Integer.toString(at.database));
+      writeAuxField("repl-id", at.id);
+      writeAuxField("repl-offset", Long.toString(at.offset));
     }
-    note("aof-base", isLogBase ? "1" : "0");
-    note(FORMAT_FIELD, "2");
+    writeAuxField("aof-base", isLogBase ? "1" : "0");
+    writeAuxField(FORMAT_FIELD, "2");
   }
 
   /**
@@ -94,12 +94,12 @@ public final class RdbFileWriter {
     public static final Replication NONE = new Replication(-1, "", -1);
   }
 
-  public void note(String name, String value) throws IOException {
-    note(name, Bytes.utf8(value));
+  public void writeAuxField(String name, String value) throws IOException {
+    writeAuxField(name, Bytes.utf8(value));
   }
 
   /** Writes an auxiliary field, which readers that don't know it ignore. */
-  public void note(String name, byte[] text) throws IOException {
+  public void writeAuxField(String name, byte[] text) throws IOException {
     byte[] key = Bytes.utf8(name);
     run(
         () -> {
@@ -151,7 +151,7 @@ public final class RdbFileWriter {
     run(() -> out.u8(RdbOpcode.END));
     flush();
     byte[] end = new byte[Long.BYTES];
-    Bytes.putLong(end, 0, sums ? sum : 0);
+    Bytes.putLong(end, 0, hasChecksum ? sum : 0);
     file.write(end, 0, end.length);
     written += end.length;
   }
@@ -173,7 +173,7 @@ public final class RdbFileWriter {
   }
 
   private void write(byte[] a, int off, int len) throws IOException {
-    if (sums) {
+    if (hasChecksum) {
       sum = Crc64.update(sum, a, off, len);
     }
     file.write(a, off, len);

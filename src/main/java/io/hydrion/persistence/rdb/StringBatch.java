@@ -26,7 +26,7 @@ final class StringBatch {
 
   private final Keyspace keyspace;
   private final boolean replaces;
-  private final Entry e = new Entry();
+  private final Entry current = new Entry();
   private final byte[] bytes = new byte[BYTES];
   private final int[] offsets = new int[KEYS_MAX];
   private final int[] keyLengths = new int[KEYS_MAX];
@@ -118,12 +118,12 @@ final class StringBatch {
   private void store(Partition partition, int i) {
     int at = offsets[i];
     int n = lengths[i];
-    e.key(bytes, at, keyLengths[i], slots[i], hashes[i]);
-    KeyspaceLoader.findPlace(partition, e, replaces);
+    current.key(bytes, at, keyLengths[i], slots[i], hashes[i]);
+    KeyspaceLoader.findPlace(partition, current, replaces);
     at += keyLengths[i];
     boolean isNumber = n <= Bytes.LONG_TEXT_MAX && Bytes.isLong(bytes, at, n);
     Encoding encoding = isNumber ? Encoding.INT : Encoding.RAW;
-    partition.store(e, ValueType.STRING, encoding, n, expiries[i], accesses[i], true);
-    System.arraycopy(bytes, at, e.bytes(), e.valueOffset(), n);
+    partition.store(current, ValueType.STRING, encoding, n, expiries[i], accesses[i], true);
+    System.arraycopy(bytes, at, current.bytes(), current.valueOffset(), n);
   }
 }

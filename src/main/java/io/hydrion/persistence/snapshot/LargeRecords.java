@@ -42,7 +42,7 @@ final class LargeRecords {
   private static final int STRING_COPIES_MAX = 16 << 20;
 
   /** A record that has been skipped. */
-  private record Left(Shard shard, Partition partition, byte[] key, int slot, int hash) {}
+  private record DeferredKey(Shard shard, Partition partition, byte[] key, int slot, int hash) {}
 
   private final Snapshot snapshot;
   private final int number;
@@ -50,8 +50,8 @@ final class LargeRecords {
   private final RdbOutput out;
   private final RdbKeyWriter keys;
   private final Snapshot.Pace pace = new Snapshot.Pace();
-  private final Entry e = new Entry();
-  private final List<Left> left = new ArrayList<>();
+  private final Entry lookup = new Entry();
+  private final List<DeferredKey> left = new ArrayList<>();
   private final AtomicLong stringCopies = new AtomicLong();
   private boolean isLast;
 
@@ -84,7 +84,7 @@ final class LargeRecords {
    */
   boolean take(int database, Shard shard, Partition partition, Entry of) {
     if (snapshot.isWalker() && !isLast) {
-      left.add(new Left(shard, partition, of.copyKey(), of.slot(), of.hash()));
+      left.add(new DeferredKey(shard, partition, of.copyKey(), of.slot(), of.hash()));
       return false;
     }
     BeforeImage now = current;
@@ -139,23 +139,23 @@ final class LargeRecords {
     }
     isLast = true;
     writeTaken();
-    for (Left record : left) {
-      show(record);
+    for (DeferredKey record : left) {
+      capture(record);
       BeforeImage image = current;
       if (image != null) {
         write(image);
-        show(record);
+        capture(record);
         current = null;
       }
       writeTaken();
     }
   }
 
-  private void show(Left record) {
+  private void capture(DeferredKey record) {
     record.shard.lock();
     try {
       record.partition.captureKey(
-          number, e.key(record.key, 0, record.key.length, record.slot, record.hash));
+          number, lookup.key(record.key, 0, record.key.length, record.slot, record.hash));
     } finally {
       record.shard.unlock();
     }

@@ -92,7 +92,7 @@ public final class Snapshot {
   private final long[] expiringOf;
   private long size;
   private int version;
-  private Replication place = Replication.NONE;
+  private Replication replicationOffset = Replication.NONE;
   private final SnapshotQueue queue;
   private final ReentrantLock order = new ReentrantLock();
   private final LargeRecords large;
@@ -208,13 +208,13 @@ public final class Snapshot {
     return version;
   }
 
-  /** The snapshot's place in the replication stream. */
-  public Replication place() {
-    return place;
+  /** The snapshot's replication offset. */
+  public Replication replicationOffset() {
+    return replicationOffset;
   }
 
-  public void setPlace(Replication value) {
-    place = value;
+  public void setReplicationOffset(Replication value) {
+    replicationOffset = value;
   }
 
   /** How many keys there are. */
@@ -342,7 +342,7 @@ public final class Snapshot {
       }
       for (SnapshotQueue.Chunk chunk; (chunk = queue.take()) != null; ) {
         file.append(chunk.bytes, 0, chunk.length());
-        queue.giveBack(chunk);
+        queue.recycle(chunk);
         if (queue.size() < QUEUED_BUSY) {
           pace.keep();
         }
@@ -375,7 +375,7 @@ public final class Snapshot {
 
     private final RdbOutput out = new RdbOutput(compresses, BUFFER, this::drain);
     private final RdbKeyWriter keys = new RdbKeyWriter(out);
-    private final Entry e = new Entry();
+    private final Entry current = new Entry();
     private long bytes;
     private long walked;
     private long stepUntil;
@@ -478,7 +478,7 @@ public final class Snapshot {
           stepUntil = bytes + out.size() + STEP_BYTES;
           stepBuckets = STEP_BUCKETS;
           do {
-            cursor = partition.captureSome(number, slot, cursor, e, this::wantsMore);
+            cursor = partition.captureSome(number, slot, cursor, current, this::wantsMore);
             if (cursor == 0) {
               slot++;
             }
@@ -520,7 +520,7 @@ public final class Snapshot {
             enqueueBuffer();
           }
           shard.endSnapshot(number);
-          e.clear();
+          current.clear();
         }
       } finally {
         shard.unlock();

@@ -114,7 +114,7 @@ final class SnapshotQueue {
   }
 
   /** Takes back a chunk that has been written. */
-  void giveBack(Chunk chunk) {
+  void recycle(Chunk chunk) {
     lock.lock();
     try {
       size = isClosed ? 0 : size - chunk.length;

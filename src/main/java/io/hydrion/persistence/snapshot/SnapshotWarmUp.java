@@ -2,7 +2,7 @@ package io.hydrion.persistence.snapshot;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.store.Shard;
@@ -34,7 +34,7 @@ public final class SnapshotWarmUp {
   private final Shard shard;
   private final RdbOutput out = new RdbOutput(true);
 
-  private SnapshotWarmUp(Snapshot.Usage usage, ConfigView limits) {
+  private SnapshotWarmUp(Snapshot.Usage usage, Settings limits) {
     this.usage = usage;
     keys = new WarmUpKeys(limits);
     shard = keys.keyspace().shard(0);
@@ -46,7 +46,7 @@ public final class SnapshotWarmUp {
    * @param usage as in real snapshots
    * @param limits of small collections
    */
-  public static void run(Snapshot.Usage usage, ConfigView limits) throws IOException {
+  public static void run(Snapshot.Usage usage, Settings limits) throws IOException {
     new SnapshotWarmUp(usage, limits).makeSnapshots();
   }
 
@@ -58,7 +58,7 @@ public final class SnapshotWarmUp {
       }
       Snapshot snapshot = requireNonNull(Snapshot.begin(keys.keyspace(), true, usage, () -> {}));
       keys.change(2);
-      RdbFileWriter file = new RdbFileWriter(new Nowhere(), true);
+      RdbFileWriter file = new RdbFileWriter(new NullSink(), true);
       snapshot.write(file);
       file.finish();
       encodeAlone();
@@ -93,7 +93,7 @@ public final class SnapshotWarmUp {
   }
 
   /** An output that only counts the bytes. */
-  private static final class Nowhere implements Disk.Output {
+  private static final class NullSink implements Disk.Output {
     private long size;
 
     @Override

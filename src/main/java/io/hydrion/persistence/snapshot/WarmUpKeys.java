@@ -1,6 +1,6 @@
 package io.hydrion.persistence.snapshot;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.persistence.rdb.ValueBuilder;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.AggregateValue;
@@ -28,14 +28,14 @@ final class WarmUpKeys implements AggregateValue.Owner {
   private final Keyspace keyspace = new Keyspace(1, 1, 0, ValueTypes.BUILT_IN);
   private final Shard shard = keyspace.shard(0);
   private final Partition partition;
-  private final ConfigView limits;
-  private final Entry e = new Entry();
+  private final Settings limits;
+  private final Entry current = new Entry();
   private final byte[] key = new byte[Long.BYTES];
   private final byte[][] values = new byte[VALUES][];
   private final RdbString element = new RdbString();
   private final ValueBuilder builder;
 
-  WarmUpKeys(ConfigView limits) {
+  WarmUpKeys(Settings limits) {
     this.limits = limits;
     SplittableRandom random = new SplittableRandom(VALUES);
     for (int i = 0; i < VALUES; i++) {
@@ -44,7 +44,7 @@ final class WarmUpKeys implements AggregateValue.Owner {
     shard.lock();
     try {
       partition = shard.partitionForWrite(0);
-      builder = new ValueBuilder(this, partition, e);
+      builder = new ValueBuilder(this, partition, current);
     } finally {
       shard.unlock();
     }
@@ -96,8 +96,8 @@ final class WarmUpKeys implements AggregateValue.Owner {
   /** Points at a key that is about to be changed; its shard is locked. */
   private void find(int number) {
     Bytes.putInt(key, 0, number);
-    partition.find(e.key(key, 0, key.length, keyspace.seed()));
-    partition.beforeChange(e);
+    partition.find(current.key(key, 0, key.length, keyspace.seed()));
+    partition.beforeChange(current);
   }
 
   private void changeString(int i) {
@@ -106,8 +106,8 @@ final class WarmUpKeys implements AggregateValue.Owner {
     shard.lock();
     try {
       find(i);
-      partition.store(e, ValueType.STRING, Encoding.RAW, n, Partition.NEVER, 0, false);
-      System.arraycopy(value, 0, e.bytes(), e.valueOffset(), n);
+      partition.store(current, ValueType.STRING, Encoding.RAW, n, Partition.NEVER, 0, false);
+      System.arraycopy(value, 0, current.bytes(), current.valueOffset(), n);
     } finally {
       shard.unlock();
     }
@@ -117,9 +117,9 @@ final class WarmUpKeys implements AggregateValue.Owner {
     shard.lock();
     try {
       find(STRINGS + i);
-      if (e.exists()) {
-        partition.delete(e);
-        partition.find(e);
+      if (current.exists()) {
+        partition.delete(current);
+        partition.find(current);
       }
       builder.open(partition);
       for (int j = 0; j < ELEMENTS; j++) {
@@ -142,7 +142,7 @@ final class WarmUpKeys implements AggregateValue.Owner {
   }
 
   @Override
-  public ConfigView limits() {
+  public Settings limits() {
     return limits;
   }
 }

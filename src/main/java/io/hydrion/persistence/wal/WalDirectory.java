@@ -31,7 +31,7 @@ public final class WalDirectory extends LogDirectory {
   /** Bytes in front of the first record. */
   public static final int SEGMENT_HEAD = 32;
 
-  /** Bytes in front of every record's payload: its length and its sum. */
+  /** Bytes in front of every record's payload: its length and its checksum. */
   public static final int RECORD_HEAD = 8;
 
   private static final byte[] MAGIC = Bytes.of("HYDRIWAL");
@@ -118,7 +118,7 @@ public final class WalDirectory extends LogDirectory {
     return sum(a, off, len);
   }
 
-  /** The sum of a record with such a payload. */
+  /** The checksum of a record with such a payload. */
   public static int sum(byte[] a, int off, int len) {
     CRC32C crc = new CRC32C();
     crc.update(len & 0xff);

@@ -126,7 +126,7 @@ final class WalFiles {
     checkpoints.sort(Comparator.naturalOrder());
   }
 
-  /** Notes that a segment has been created, replacing any that started there. */
+  /** Records that a segment has been created, replacing any that started there. */
   void begun(long first) {
     segments.remove(first);
     segments.add(first);

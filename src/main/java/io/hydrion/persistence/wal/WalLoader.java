@@ -80,11 +80,11 @@ final class WalLoader {
         }
         return found;
       } catch (LogDamageException e) {
-        sink.note(e.getMessage() + "; looking for an older checkpoint");
+        sink.logMessage(e.getMessage() + "; looking for an older checkpoint");
         newest = newest == null ? e : newest;
       } catch (NoSuchFileException e) {
         String text = "The snapshot of " + WalFiles.checkpointName(at) + " doesn't exist";
-        sink.note(text + "; looking for an older checkpoint");
+        sink.logMessage(text + "; looking for an older checkpoint");
         newest = newest == null ? new LogDamageException(e.getFile(), -1, text) : newest;
       }
     }
@@ -168,7 +168,7 @@ final class WalLoader {
           true,
           isTorn ? text + " (torn at its end)" : text + "; see ./hydrion check-log");
     }
-    sink.note(text + "; the log ends there (" + (size - reader.valid()) + " bytes cut off)");
+    sink.logMessage(text + "; the log ends there (" + (size - reader.valid()) + " bytes cut off)");
     cut += size - reader.valid();
     files.cutOff(first, reader.valid());
     return false;
@@ -178,7 +178,7 @@ final class WalLoader {
   private void discard(List<Long> rest) throws IOException {
     files.discard(rest);
     for (long first : rest) {
-      sink.note("The segment " + WalFiles.segmentName(first) + " was put aside");
+      sink.logMessage("The segment " + WalFiles.segmentName(first) + " was put aside");
     }
   }
 }

@@ -272,7 +272,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     isEndless |= version == HttpVersion.HTTP_2; // where a stream ends, not the connection
   }
 
-  /** Notes that the response keeps streaming until the client disconnects. */
+  /** Records that the response keeps streaming until the client disconnects. */
   public void expectNoEnd() {
     isEndless = true;
   }

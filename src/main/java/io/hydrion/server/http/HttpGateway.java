@@ -3,7 +3,7 @@ package io.hydrion.server.http;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.TRANSPORT;
 
-import io.hydrion.config.Transport;
+import io.hydrion.config.value.Transport;
 import io.hydrion.server.Backend;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.OsErrors;

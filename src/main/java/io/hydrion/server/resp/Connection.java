@@ -88,7 +88,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       byte[] bytes,
       BooleanSupplier wanted,
       long position,
-      @Nullable PendingReplies unconfirmed,
+      @Nullable PendingReplies pendingReplies,
       @Nullable Runnable sent) {}
 
   private final Backend backend;
@@ -442,11 +442,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     write(buffer, channel.voidPromise(), loop.worker.takePendingReplies());
   }
 
-  private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies unconfirmed) {
-    if (unconfirmed == null || confirmations().isConfirmed(unconfirmed)) {
+  private void write(ByteBuf buffer, ChannelPromise promise, @Nullable PendingReplies pending) {
+    if (pending == null || confirmations().isConfirmed(pending)) {
       write(buffer, promise);
     } else {
-      order().hold(buffer, promise, unconfirmed);
+      order().hold(buffer, promise, pending);
       checkOutput(pendingBytes());
     }
   }
@@ -470,7 +470,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   private ReplicaAckTracker confirmations() {
-    return backend.replication().confirmations();
+    return backend.replication().ackTracker();
   }
 
   private ReplyQueue order() {
@@ -546,7 +546,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   @Override
-  public @Nullable Place reserve() {
+  public @Nullable Slot reserve() {
     ReplyQueue current = order();
     if (current.isFull()) {
       return null;
@@ -726,8 +726,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   @Override
-  public void reply(byte[] bytes, long position, @Nullable PendingReplies unconfirmed) {
-    send(new Message(bytes, () -> true, position, unconfirmed, null));
+  public void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
+    send(new Message(bytes, () -> true, position, pending, null));
   }
 
   private void send(Message message) {
@@ -752,7 +752,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       messageBytes.addAndGet(-message.bytes.length);
       if (channel.isActive() && !session.isCutOff() && message.wanted.getAsBoolean()) {
         awaited = Math.max(awaited, message.position);
-        write(Unpooled.wrappedBuffer(message.bytes), promise(message.sent), message.unconfirmed);
+        write(Unpooled.wrappedBuffer(message.bytes), promise(message.sent), message.pendingReplies);
       }
     }
   }

@@ -56,7 +56,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   private long waitingBytes;
 
   // How the other node runs the next command.
-  private @Nullable AclRules rights;
+  private @Nullable AclRules rules;
   private long sentEpoch;
   private ClusterState.Acks acks = ClusterState.Acks.DEFAULT;
 
@@ -93,11 +93,11 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       Consumer<byte @Nullable []> then) {
     synchronized (lock) {
       if (!isClosed && waitingBytes < WAITING_MAX) {
-        if (caller.rights() != rights || caller.acks() != acks) {
-          rights = caller.rights();
+        if (caller.rules() != rules || caller.acks() != acks) {
+          rules = caller.rules();
           acks = caller.acks();
           add(
-              actFor(caller.user(), rights == null ? "" : rights.permissions(), acks),
+              impersonate(caller.user(), rules == null ? "" : rules.permissions(), acks),
               1,
               this::checkAccepted);
         }
@@ -119,7 +119,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     waitingBytes += commands.length;
   }
 
-  private static byte[] actFor(String user, String permissions, ClusterState.Acks acks) {
+  private static byte[] impersonate(String user, String permissions, ClusterState.Acks acks) {
     return command("REPLCONF", "cluster-node", user, permissions, acks.name());
   }
 
@@ -155,7 +155,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     }
     ctx.writeAndFlush(
         Unpooled.wrappedBuffer(
-            hello(), actFor("", "", ClusterState.Acks.DEFAULT), command("CLIENT", "ID")),
+            hello(), impersonate("", "", ClusterState.Acks.DEFAULT), command("CLIENT", "ID")),
         ctx.voidPromise());
   }
 
@@ -177,7 +177,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         : command("HELLO", version, "AUTH", "default", ConfigText.toByteString(password));
   }
 
-  /** Sends commands only to a node that runs them with the rights of their clients. */
+  /** Sends commands only to a node that runs them with the permissions of their clients. */
   private void checkAccepted(byte @Nullable [] reply) {
     if (reply != null && reply[0] == '+') {
       synchronized (lock) {

@@ -25,7 +25,7 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
   }
 
   /**
-   * Notes the size of a read, and the declared length of the command that it has left incomplete.
+   * Records the size of a read, and the declared length of the command that it has left incomplete.
    */
   void record(int bytes, long incomplete) {
     boolean wasWithinValue = isWithinValue;

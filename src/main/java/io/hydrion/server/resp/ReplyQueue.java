@@ -24,7 +24,7 @@ final class ReplyQueue {
     private final ChannelPromise promise;
 
     /** What it waits for from replicas; null: nothing. */
-    private @Nullable PendingReplies unconfirmed;
+    private @Nullable PendingReplies pendingReplies;
 
     private Item(@Nullable ByteBuf reply, ChannelPromise promise) {
       this.reply = reply;
@@ -77,14 +77,14 @@ final class ReplyQueue {
   }
 
   /** Adds replies some of which wait for replicas. */
-  void hold(ByteBuf replies, ChannelPromise promise, PendingReplies unconfirmed) {
+  void hold(ByteBuf replies, ChannelPromise promise, PendingReplies pending) {
     Item item = new Item(replies, promise);
-    item.unconfirmed = unconfirmed;
+    item.pendingReplies = pending;
     items.add(item);
     count(replies.readableBytes());
     held++;
     PendingReplies next = new PendingReplies(); // others may still look at the one before
-    next.include(unconfirmed);
+    next.include(pending);
     if (awaited != null) {
       next.include(awaited);
     }
@@ -112,10 +112,10 @@ final class ReplyQueue {
   boolean confirm(long offset, boolean isConfirmed, BiConsumer<ByteBuf, ChannelPromise> to) {
     boolean worked = true;
     for (Item item : items) {
-      PendingReplies why = item.unconfirmed;
+      PendingReplies why = item.pendingReplies;
       ByteBuf replies = item.reply;
       if (why != null && replies != null && why.offset() <= offset) {
-        item.unconfirmed = null;
+        item.pendingReplies = null;
         held--;
         if (!isConfirmed) {
           worked &= !why.isTorn();
@@ -144,7 +144,7 @@ final class ReplyQueue {
   private void drainTo(BiConsumer<ByteBuf, ChannelPromise> to) {
     for (Item next; (next = items.peek()) != null; ) {
       ByteBuf ready = next.reply;
-      if (ready == null || next.unconfirmed != null) {
+      if (ready == null || next.pendingReplies != null) {
         return;
       }
       items.remove();

@@ -14,7 +14,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.bus.ClusterTls;
-import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
 import io.hydrion.protocol.RespWriter;
@@ -118,16 +117,16 @@ public final class RespServer implements AutoCloseable {
   }
 
   /** Accepts connections on all configured addresses, the port and the Unix socket. */
-  public void listen(Config config, @Nullable ClusterTls clusterTls) throws IOException {
+  public void listen(@Nullable ClusterTls clusterTls) throws IOException {
     tls = clusterTls;
-    int wanted = config.get(PORT);
-    if (wanted != 0 || config.ephemeralPort()) {
-      listen(config.get(BIND), wanted);
+    int wanted = settings.get(PORT);
+    if (wanted != 0 || settings.isEphemeral(PORT)) {
+      listen(settings.get(BIND), wanted);
     }
-    String path = config.getOrNull(UNIXSOCKET);
+    String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
-      listenUnix(config.resolve(path));
-    } else if (config.get(BIND).isEmpty()) {
+      listenUnix(settings.resolve(path));
+    } else if (settings.get(BIND).isEmpty()) {
       throw new IOException("Configured to not listen anywhere, exiting.");
     }
     settings.update(PORT, Integer.toString(port));

@@ -1,7 +1,9 @@
 package io.hydrion.server.resp;
 
-import io.hydrion.config.ConfigException;
-import io.hydrion.config.Transport;
+import static io.hydrion.config.Directives.TRANSPORT;
+import static io.hydrion.config.Directives.UNIXSOCKET;
+
+import io.hydrion.config.value.Transport;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOption;
@@ -41,7 +43,7 @@ enum Transports {
     Throwable obstacle = transport.unavailability();
     if (obstacle != null) {
       String name = wanted.name().toLowerCase(Locale.ROOT);
-      throw ConfigException.of("transport", "transport " + name + " is not available: " + obstacle);
+      throw TRANSPORT.error("transport " + name + " is not available: " + obstacle);
     }
     return transport;
   }
@@ -84,8 +86,7 @@ enum Transports {
   Class<? extends ServerChannel> domainServerChannel() {
     return switch (this) {
       case EPOLL -> EpollServerDomainSocketChannel.class;
-      case IO_URING, NIO ->
-          throw ConfigException.of("unixsocket", "unixsocket needs the epoll transport");
+      case IO_URING, NIO -> throw UNIXSOCKET.error("unixsocket needs the epoll transport");
     };
   }
 

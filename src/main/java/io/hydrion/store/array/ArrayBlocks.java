@@ -43,7 +43,7 @@ final class ArrayBlocks {
 
   private static final int BLOCK_MAX = HEAD + (2 + NEAR_MAX << SHIFT);
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final IdTree tree;
 
   /** A block that is being changed. */
@@ -59,17 +59,17 @@ final class ArrayBlocks {
   private int offset;
   private int length;
 
-  ArrayBlocks(OverflowBlocks parts) {
-    this.parts = parts;
-    tree = new IdTree(parts, 4).at(0, TREE);
+  ArrayBlocks(OverflowBlocks overflow) {
+    this.overflow = overflow;
+    tree = new IdTree(overflow, 4).at(0, TREE);
   }
 
   long count() {
-    return parts.getLong(COUNT);
+    return overflow.getLong(COUNT);
   }
 
   private void addCount(int n) {
-    parts.putLong(COUNT, count() + n);
+    overflow.putLong(COUNT, count() + n);
   }
 
   /** The number of blocks. */
@@ -161,13 +161,13 @@ final class ArrayBlocks {
   /** Enters the block at the tree's cursor. */
   private void enter() {
     block = Bytes.getInt(tree.bytes(), tree.value());
-    bits = Bytes.getLong(parts.chunk(block), parts.offset(block));
+    bits = Bytes.getLong(overflow.chunk(block), overflow.offset(block));
   }
 
   private boolean select(int newBit) {
     bit = newBit;
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int rank = rank(bits, bit);
     int end = Bytes.getShort(a, at + HEAD + 2 * rank);
     int start = startOf(a, at, rank);
@@ -178,8 +178,8 @@ final class ArrayBlocks {
       length = end - start;
     } else {
       int address = Bytes.getInt(a, first + start);
-      bytes = parts.chunk(address);
-      offset = parts.offset(address);
+      bytes = overflow.chunk(address);
+      offset = overflow.offset(address);
       length = Bytes.getInt(a, first + start + 4);
     }
     return true;
@@ -212,15 +212,15 @@ final class ArrayBlocks {
     if (len <= NEAR_MAX) {
       return put(index, a, off, len, 0);
     }
-    int address = parts.allocate(len);
+    int address = overflow.allocate(len);
     try {
-      System.arraycopy(a, off, parts.chunk(address), parts.offset(address), len);
+      System.arraycopy(a, off, overflow.chunk(address), overflow.offset(address), len);
       byte[] reference = new byte[FAR_BYTES];
       Bytes.putInt(reference, 0, address);
       Bytes.putInt(reference, 4, len);
       return put(index, reference, 0, FAR_BYTES, FAR);
     } catch (StoreFullException full) {
-      parts.free(address, len);
+      overflow.free(address, len);
       throw full;
     }
   }
@@ -245,15 +245,15 @@ final class ArrayBlocks {
 
   /** Adds a block with its content; the number must be new. */
   private void addBlock(long number, byte[] a, int off, int n) {
-    int address = parts.allocate(n);
+    int address = overflow.allocate(n);
     try {
       tree.insert(0, number);
     } catch (StoreFullException full) {
-      parts.free(address, n);
+      overflow.free(address, n);
       throw full;
     }
     Bytes.putInt(tree.bytes(), tree.value(), address);
-    System.arraycopy(a, off, parts.chunk(address), parts.offset(address), n);
+    System.arraycopy(a, off, overflow.chunk(address), overflow.offset(address), n);
     addCount(Long.bitCount(Bytes.getLong(a, off)));
   }
 
@@ -262,8 +262,8 @@ final class ArrayBlocks {
    * if {@code from} is null; others must remain then.
    */
   private void splice(long range, byte @Nullable [] from, int off, int len, int far) {
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int n = Long.bitCount(bits);
     int first = rank(bits, Long.numberOfTrailingZeros(range));
     int gone = Long.bitCount(bits & range);
@@ -304,25 +304,25 @@ final class ArrayBlocks {
 
   /** Replaces the block just entered, from which some elements are missing now. */
   private void replaceBlock(byte[] by, int old, int n, int first, int gone) {
-    int target = Arena.blockBytes(n) == Arena.blockBytes(old) ? block : parts.allocate(n);
+    int target = Arena.blockBytes(n) == Arena.blockBytes(old) ? block : overflow.allocate(n);
     freeFar(first, gone);
     if (target != block) {
-      parts.free(block, old);
+      overflow.free(block, old);
 
       Bytes.putInt(tree.bytes(), tree.value(), target);
     }
-    System.arraycopy(by, 0, parts.chunk(target), parts.offset(target), n);
+    System.arraycopy(by, 0, overflow.chunk(target), overflow.offset(target), n);
   }
 
   /** Frees the blocks of far elements, by their ranks in the block just entered. */
   private void freeFar(int first, int n) {
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int elements = at + HEAD + 2 * Long.bitCount(bits);
     for (int i = first; i < first + n; i++) {
       if ((Bytes.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
         int reference = elements + startOf(a, at, i);
-        parts.free(Bytes.getInt(a, reference), Bytes.getInt(a, reference + 4));
+        overflow.free(Bytes.getInt(a, reference), Bytes.getInt(a, reference + 4));
       }
     }
   }
@@ -361,7 +361,7 @@ final class ArrayBlocks {
 
   private void freeBlock() {
     freeFar(0, Long.bitCount(bits));
-    parts.free(block, blockBytes(parts.chunk(block), parts.offset(block)));
+    overflow.free(block, blockBytes(overflow.chunk(block), overflow.offset(block)));
   }
 
   // ---- the whole array
@@ -377,11 +377,11 @@ final class ArrayBlocks {
 
   /** Copies all elements to an empty array. */
   void copyTo(ArrayBlocks to) {
-    to.parts.putLong(NEXT, parts.getLong(NEXT));
+    to.overflow.putLong(NEXT, overflow.getLong(NEXT));
     for (boolean more = tree.first(); more; more = tree.next()) {
       enter();
-      byte[] a = parts.chunk(block);
-      int at = parts.offset(block);
+      byte[] a = overflow.chunk(block);
+      int at = overflow.offset(block);
       if (hasFar(a, at)) {
         for (long rest = bits; rest != 0; rest &= rest - 1) {
           select(Long.numberOfTrailingZeros(rest));
@@ -408,15 +408,15 @@ final class ArrayBlocks {
 
   private void relocateBlock(DefragCursor cursor) {
     enter();
-    int size = blockBytes(parts.chunk(block), parts.offset(block));
-    block = parts.relocateAt(tree.bytes(), tree.value(), size, cursor);
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    int size = blockBytes(overflow.chunk(block), overflow.offset(block));
+    block = overflow.relocateAt(tree.bytes(), tree.value(), size, cursor);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int n = Long.bitCount(bits);
     for (int i = 0; i < n; i++) {
       if ((Bytes.getShort(a, at + HEAD + 2 * i) & FAR) != 0) {
         int reference = at + HEAD + 2 * n + startOf(a, at, i);
-        parts.relocateAt(a, reference, Bytes.getInt(a, reference + 4), cursor);
+        overflow.relocateAt(a, reference, Bytes.getInt(a, reference + 4), cursor);
       }
     }
   }

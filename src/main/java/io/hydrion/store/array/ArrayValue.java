@@ -25,7 +25,7 @@ public final class ArrayValue extends AggregateValue {
 
   public ArrayValue(Owner owner, Partition partition, Entry entry) {
     super(ValueType.ARRAY, owner, partition, entry);
-    blocks = new ArrayBlocks(parts);
+    blocks = new ArrayBlocks(overflow);
   }
 
   @Override
@@ -36,7 +36,7 @@ public final class ArrayValue extends AggregateValue {
   /** The number of elements. */
   @Override
   public long size() {
-    return e.exists() ? blocks.count() : 0;
+    return keyEntry.exists() ? blocks.count() : 0;
   }
 
   /** The highest index plus 1. */
@@ -46,23 +46,23 @@ public final class ArrayValue extends AggregateValue {
 
   /** The number of blocks that contain the elements. */
   public long blockCount() {
-    return e.exists() ? blocks.blocks() : 0;
+    return keyEntry.exists() ? blocks.blocks() : 0;
   }
 
   /** The index after that of the last insertion; 0 when there was none, -1 when it was the last. */
   public long nextIndex() {
-    return e.exists() ? parts.getLong(ArrayBlocks.NEXT) : 0;
+    return keyEntry.exists() ? overflow.getLong(ArrayBlocks.NEXT) : 0;
   }
 
   public void setNextIndex(long index) {
-    parts.putLong(ArrayBlocks.NEXT, index);
+    overflow.putLong(ArrayBlocks.NEXT, index);
   }
 
   // ---- the selected element
 
   /** Selects the element with an index; false when there is none. */
   public boolean find(long index) {
-    return e.exists() && blocks.find(index);
+    return keyEntry.exists() && blocks.find(index);
   }
 
   /**
@@ -70,7 +70,7 @@ public final class ArrayValue extends AggregateValue {
    * false when there is none.
    */
   public boolean seek(long index, boolean forward) {
-    return e.exists() && (forward ? blocks.ceiling(index) : blocks.floor(index));
+    return keyEntry.exists() && (forward ? blocks.ceiling(index) : blocks.floor(index));
   }
 
   /** Selects the next or previous element; false when there is none. */
@@ -107,11 +107,11 @@ public final class ArrayValue extends AggregateValue {
    * @throws StoreFullException when there is no room; nothing has changed then
    */
   public boolean put(long index, byte[] a, int off, int len) {
-    if (e.exists()) {
+    if (keyEntry.exists()) {
       settle();
       return blocks.put(index, a, off, len);
     }
-    OverflowBlocks built = new OverflowBlocks(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     ArrayBlocks own = new ArrayBlocks(built);
     own.put(index, a, off, len);
@@ -126,7 +126,7 @@ public final class ArrayValue extends AggregateValue {
 
   /** Removes all elements from one index to another, both included; returns how many. */
   public long remove(long from, long to) {
-    long removed = e.exists() ? blocks.remove(from, to) : 0;
+    long removed = keyEntry.exists() ? blocks.remove(from, to) : 0;
     if (removed > 0) {
       settle();
     }

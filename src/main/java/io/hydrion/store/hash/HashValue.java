@@ -141,7 +141,7 @@ public final class HashValue extends CellMap {
       return true;
     }
     if (removesExpired) {
-      partition.beforeChange(e); // callers that only read have not announced a change
+      partition.beforeChange(keyEntry); // callers that only read have not announced a change
       findCell(a, off, len); // its blocks may be copies now
       reportExpired(bytes(), fieldOffset(), fieldLength());
       removeFound();
@@ -212,15 +212,15 @@ public final class HashValue extends CellMap {
     if (n > Arena.BLOCK_MAX) {
       throw new StoreFullException("a field and its value hold at most 2 GiB");
     }
-    boolean wasAbsent = !e.exists();
+    boolean wasAbsent = !keyEntry.exists();
     if (expireAt != Partition.NEVER) {
-      noteExpiry(expireAt);
+      lowerSweepTime(expireAt);
     }
     long max = owner.limits().get(HASH_MAX_LISTPACK_VALUE);
     boolean isSmall = fl <= max && vl <= max;
     boolean wasLinked = isLinked();
     boolean isNew = !findCell(field, fo, fl);
-    long old = isNew || !e.hasFieldExpiry() ? Partition.NEVER : expireAt();
+    long old = isNew || !keyEntry.hasFieldExpiry() ? Partition.NEVER : expireAt();
     try {
       if (isNew) {
         insertCell(field, fo, fl, (int) n, isSmall);
@@ -228,8 +228,8 @@ public final class HashValue extends CellMap {
         resizeCell(field, fo, fl, (int) n, isSmall);
       }
     } catch (StoreFullException full) {
-      if (wasAbsent && e.exists()) {
-        partition.delete(e);
+      if (wasAbsent && keyEntry.exists()) {
+        partition.delete(keyEntry);
       }
       throw full;
     }
@@ -241,7 +241,7 @@ public final class HashValue extends CellMap {
     }
     System.arraycopy(field, fo, a, at, fl);
     System.arraycopy(value, vo, a, at + fl, vl);
-    if (e.hasFieldExpiry()) {
+    if (keyEntry.hasFieldExpiry()) {
       account(wasLinked, old, expireAt);
     }
     return isNew || old <= now;
@@ -276,7 +276,7 @@ public final class HashValue extends CellMap {
    */
   public void setExpiry(byte[] field, int off, int len, long at) {
     if (at != Partition.NEVER) {
-      noteExpiry(at);
+      lowerSweepTime(at);
     }
     boolean found = findCell(field, off, len);
     assert found;
@@ -293,26 +293,26 @@ public final class HashValue extends CellMap {
   // ---- expiry of fields
 
   /** Makes sure that the record's sweep time is not later than a field's expiry. */
-  private void noteExpiry(long at) {
-    if (!e.exists()) {
+  private void lowerSweepTime(long at) {
+    if (!keyEntry.exists()) {
       toPackedCells(0, 0);
       try {
-        partition.setFieldsExpiry(e, at);
+        partition.setFieldsExpiry(keyEntry, at);
       } catch (StoreFullException full) {
-        partition.delete(e);
+        partition.delete(keyEntry);
         throw full;
       }
       return;
     }
-    if (at < e.fieldsExpireAt()) {
-      boolean isFirst = !e.hasFieldExpiry();
-      partition.setFieldsExpiry(e, at);
+    if (at < keyEntry.fieldsExpireAt()) {
+      boolean isFirst = !keyEntry.hasFieldExpiry();
+      partition.setFieldsExpiry(keyEntry, at);
       if (isFirst && isLinked()) {
-        parts.putLong(SOONEST, at);
+        overflow.putLong(SOONEST, at);
       }
     }
     if (isLinked()) {
-      parts.putLong(SOONEST, Math.min(at, parts.getLong(SOONEST)));
+      overflow.putLong(SOONEST, Math.min(at, overflow.getLong(SOONEST)));
     }
   }
 
@@ -325,25 +325,25 @@ public final class HashValue extends CellMap {
     } else if (wasLinked) {
       int was = old != Partition.NEVER ? 1 : 0;
       int is = at != Partition.NEVER ? 1 : 0;
-      setExpiring(parts.getInt(EXPIRING) + is - was);
+      setExpiring(overflow.getInt(EXPIRING) + is - was);
     } else {
-      parts.putLong(SOONEST, soonest());
+      overflow.putLong(SOONEST, soonest());
       setExpiring(countExpiring());
     }
   }
 
   private void setExpiring(int n) {
-    parts.putInt(EXPIRING, n);
+    overflow.putInt(EXPIRING, n);
     if (n == 0) {
-      parts.putLong(CURSOR, 0);
+      overflow.putLong(CURSOR, 0);
       setSweep(Partition.NEVER);
     }
   }
 
   private void setSweep(long at) {
-    if (at != e.fieldsExpireAt()) {
+    if (at != keyEntry.fieldsExpireAt()) {
       try {
-        partition.setFieldsExpiry(e, at);
+        partition.setFieldsExpiry(keyEntry, at);
       } catch (StoreFullException full) { // it will be swept in vain
       }
     }
@@ -363,12 +363,12 @@ public final class HashValue extends CellMap {
 
   /** Whether there may be expired fields. */
   public boolean mayHaveExpired() {
-    if (!e.exists() || !e.hasFieldExpiry()) {
+    if (!keyEntry.exists() || !keyEntry.hasFieldExpiry()) {
       return false;
     }
     return isLinked()
-        ? parts.getLong(CURSOR) != 0 || parts.getLong(SOONEST) <= now
-        : e.fieldsExpireAt() <= now;
+        ? overflow.getLong(CURSOR) != 0 || overflow.getLong(SOONEST) <= now
+        : keyEntry.fieldsExpireAt() <= now;
   }
 
   /** The number of unexpired fields. */
@@ -388,7 +388,7 @@ public final class HashValue extends CellMap {
    * @return how many fields were scanned; less than {@code most} at the end of the hash
    */
   public int sweep(int most) {
-    partition.beforeChange(e);
+    partition.beforeChange(keyEntry);
     if (!isLinked()) {
       int looked = (int) Math.min(size(), most - 1);
       expired += retainPacked(this::staysPacked);
@@ -396,23 +396,23 @@ public final class HashValue extends CellMap {
       return looked;
     }
     swept = 0;
-    long cursor = parts.getLong(CURSOR);
+    long cursor = overflow.getLong(CURSOR);
     if (cursor == 0) {
-      parts.putLong(SOONEST, Partition.NEVER);
+      overflow.putLong(SOONEST, Partition.NEVER);
     }
     List<byte[]> due = new ArrayList<>();
     do {
       due.clear();
       cursor = scan(cursor, 1, (a, f, fl, v, vl, at) -> collectIfDue(a, f, fl, at, due));
-      parts.putLong(CURSOR, cursor);
+      overflow.putLong(CURSOR, cursor);
       for (byte[] field : due) {
         reportExpired(field, 0, field.length);
         remove(field, 0, field.length);
       }
       expired += due.size();
-    } while (cursor != 0 && swept < most && e.hasFieldExpiry());
-    if (cursor == 0 && e.hasFieldExpiry()) {
-      setSweep(Math.max(parts.getLong(SOONEST), now + size() / FIELDS_A_MILLI));
+    } while (cursor != 0 && swept < most && keyEntry.hasFieldExpiry());
+    if (cursor == 0 && keyEntry.hasFieldExpiry()) {
+      setSweep(Math.max(overflow.getLong(SOONEST), now + size() / FIELDS_A_MILLI));
     }
     return cursor == 0 ? Math.min(swept, most - 1) : swept;
   }
@@ -430,8 +430,8 @@ public final class HashValue extends CellMap {
     swept++;
     if (at <= now) {
       due.add(Bytes.copy(a, field, fieldLength));
-    } else if (at < parts.getLong(SOONEST)) {
-      parts.putLong(SOONEST, at);
+    } else if (at < overflow.getLong(SOONEST)) {
+      overflow.putLong(SOONEST, at);
     }
   }
 
@@ -497,15 +497,15 @@ public final class HashValue extends CellMap {
 
   /** Passes all fields to the visitor. */
   public void forEach(FieldVisitor visitor) {
-    forEachCell((a, at, n) -> show(visitor, a, at, n));
+    forEachCell((a, at, n) -> visit(visitor, a, at, n));
   }
 
   /** Passes fields from a cursor on to the visitor, as {@link HashTable#scan} does. */
   public long scan(long cursor, long count, FieldVisitor visitor) {
-    return scanCells(cursor, count, (a, at, n) -> show(visitor, a, at, n));
+    return scanCells(cursor, count, (a, at, n) -> visit(visitor, a, at, n));
   }
 
-  private static void show(FieldVisitor visitor, byte[] a, int at, int n) {
+  private static void visit(FieldVisitor visitor, byte[] a, int at, int n) {
     long head = Varint.get(a, at);
     int field = fieldAt(at, head);
     int length = (int) (head >>> 1);

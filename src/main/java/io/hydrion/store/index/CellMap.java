@@ -41,7 +41,7 @@ public abstract class CellMap extends AggregateValue {
 
   public CellMap(ValueType type, Owner owner, Partition partition, Entry entry) {
     super(type, owner, partition, entry);
-    table = new Table(parts);
+    table = new Table(overflow);
   }
 
   /** Whether a payload has a key. */
@@ -54,8 +54,8 @@ public abstract class CellMap extends AggregateValue {
   public abstract long packedMax();
 
   private final class Table extends HashTable {
-    Table(OverflowBlocks parts) {
-      super(parts, TABLE_FIELDS);
+    Table(OverflowBlocks overflow) {
+      super(overflow, TABLE_FIELDS);
     }
 
     @Override
@@ -75,15 +75,15 @@ public abstract class CellMap extends AggregateValue {
 
   @Override
   public long size() {
-    return !e.exists() ? 0 : isLinked() ? table.size() : count();
+    return !keyEntry.exists() ? 0 : isLinked() ? table.size() : count();
   }
 
   private int count() {
-    return Bytes.getShort(record(), e.valueOffset);
+    return Bytes.getShort(record(), keyEntry.valueOffset);
   }
 
   private void setCount(int n) {
-    Bytes.putShort(record(), e.valueOffset, n);
+    Bytes.putShort(record(), keyEntry.valueOffset, n);
   }
 
   /** The array of the payload last found or added; valid until the next change. */
@@ -92,7 +92,7 @@ public abstract class CellMap extends AggregateValue {
   }
 
   public final int payloadOffset() {
-    return isLinked() ? table.offset() : e.valueOffset + payload;
+    return isLinked() ? table.offset() : keyEntry.valueOffset + payload;
   }
 
   public final int payloadLength() {
@@ -106,15 +106,15 @@ public abstract class CellMap extends AggregateValue {
 
   /** Looks up a key's cell. */
   public final boolean findCell(byte[] key, int off, int len) {
-    if (!e.exists()) {
+    if (!keyEntry.exists()) {
       return false;
     }
     if (isLinked()) {
       return table.find(hash(key, off, len), key, off, len);
     }
     byte[] a = record();
-    int end = e.valueOffset + e.valueLength;
-    for (int at = e.valueOffset + HEAD; at < end; ) {
+    int end = keyEntry.valueOffset + keyEntry.valueLength;
+    for (int at = keyEntry.valueOffset + HEAD; at < end; ) {
       int n = (int) (Varint.get(a, at) >>> 1);
       int body = at + Varint.size((long) n << 1);
       if (hasKey(a, body, n, key, off, len)) {
@@ -127,8 +127,8 @@ public abstract class CellMap extends AggregateValue {
   }
 
   private void pointAt(int at, int body, int n) {
-    cell = at - e.valueOffset;
-    payload = body - e.valueOffset;
+    cell = at - keyEntry.valueOffset;
+    payload = body - keyEntry.valueOffset;
     length = n;
   }
 
@@ -140,14 +140,14 @@ public abstract class CellMap extends AggregateValue {
   public final void insertCell(byte[] key, int off, int len, int n, boolean isSmall) {
     if (!isLinked()) {
       int bytes = packedCellBytes(n);
-      int old = e.exists() ? e.valueLength : HEAD;
-      int count = e.exists() ? count() : 0;
+      int old = keyEntry.exists() ? keyEntry.valueLength : HEAD;
+      int count = keyEntry.exists() ? count() : 0;
       if (isSmall && count < maxPacked() && old + bytes <= PACKED_BYTES_MAX) {
         resize(Encoding.PACKED, old + bytes);
         setCount(count + 1);
         grew(1);
-        int at = e.valueOffset + old;
-        pointAt(at, Varint.put(e.chunk, at, (long) n << 1), n);
+        int at = keyEntry.valueOffset + old;
+        pointAt(at, Varint.put(keyEntry.chunk, at, (long) n << 1), n);
         return;
       }
       unpack();
@@ -157,7 +157,7 @@ public abstract class CellMap extends AggregateValue {
       table.insert(hash(key, off, len), n);
     } catch (StoreFullException full) {
       if (table.size() == 0) { // empty values do not exist
-        partition.delete(e);
+        partition.delete(keyEntry);
       }
       throw full;
     }
@@ -175,7 +175,7 @@ public abstract class CellMap extends AggregateValue {
     }
     if (!isLinked()) {
       int grows = Varint.size((long) n << 1) + n - (payload - cell) - length;
-      if (isSmall && e.valueLength + grows <= PACKED_BYTES_MAX) {
+      if (isSmall && keyEntry.valueLength + grows <= PACKED_BYTES_MAX) {
         resizePacked(n, grows);
         return;
       }
@@ -186,17 +186,17 @@ public abstract class CellMap extends AggregateValue {
 
   private void resizePacked(int n, int grows) {
     int behind = payload + length;
-    int tail = e.valueLength - behind;
+    int tail = keyEntry.valueLength - behind;
     if (grows > 0) {
-      resize(Encoding.PACKED, e.valueLength + grows);
+      resize(Encoding.PACKED, keyEntry.valueLength + grows);
     }
     byte[] a = record();
-    int value = e.valueOffset;
+    int value = keyEntry.valueOffset;
     System.arraycopy(a, value + behind, a, value + behind + grows, tail);
     if (grows < 0) {
-      resize(Encoding.PACKED, e.valueLength + grows);
+      resize(Encoding.PACKED, keyEntry.valueLength + grows);
     }
-    int at = e.valueOffset + cell;
+    int at = keyEntry.valueOffset + cell;
     pointAt(at, Varint.put(record(), at, (long) n << 1), n);
   }
 
@@ -210,11 +210,11 @@ public abstract class CellMap extends AggregateValue {
     }
     byte[] a = record();
     int behind = payload + length;
-    int value = e.valueOffset;
-    System.arraycopy(a, value + behind, a, value + cell, e.valueLength - behind);
+    int value = keyEntry.valueOffset;
+    System.arraycopy(a, value + behind, a, value + cell, keyEntry.valueLength - behind);
     setCount(count() - 1);
     grew(-1);
-    resize(Encoding.PACKED, e.valueLength - (behind - cell));
+    resize(Encoding.PACKED, keyEntry.valueLength - (behind - cell));
   }
 
   /** Decides which payloads to keep. */
@@ -226,8 +226,8 @@ public abstract class CellMap extends AggregateValue {
   /** Removes all cells of a packed value that a filter rejects, and returns how many. */
   public final int retainPacked(Filter filter) {
     byte[] a = record();
-    int value = e.valueOffset;
-    int end = value + e.valueLength;
+    int value = keyEntry.valueOffset;
+    int end = value + keyEntry.valueLength;
     int to = value + HEAD;
     int removed = 0;
     for (int at = to; at < end; ) {
@@ -254,13 +254,13 @@ public abstract class CellMap extends AggregateValue {
   private void unpack() {
     toTable(
         into -> {
-          int cells = e.exists() ? count() : 0;
+          int cells = keyEntry.exists() ? count() : 0;
           int at = HEAD;
           for (int i = 0; i < cells; i++) {
             byte[] a = record();
-            int n = (int) (Varint.get(a, e.valueOffset + at) >>> 1);
+            int n = (int) (Varint.get(a, keyEntry.valueOffset + at) >>> 1);
             at += Varint.size((long) n << 1);
-            copyCell(a, e.valueOffset + at, n, into);
+            copyCell(a, keyEntry.valueOffset + at, n, into);
             at += n;
           }
         });
@@ -268,7 +268,7 @@ public abstract class CellMap extends AggregateValue {
 
   /** Replaces the record's value by the root of a table. */
   public final void toTable(Consumer<HashTable> fill) {
-    OverflowBlocks built = new OverflowBlocks(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     HashTable into = new Table(built);
     try {
@@ -304,7 +304,7 @@ public abstract class CellMap extends AggregateValue {
 
   /** Moves to the next cell, whose payload the caller writes. */
   public final void appendPacked(int n) {
-    int at = e.valueOffset + payload + length;
+    int at = keyEntry.valueOffset + payload + length;
     pointAt(at, Varint.put(record(), at, (long) n << 1), n);
   }
 
@@ -324,7 +324,7 @@ public abstract class CellMap extends AggregateValue {
       throw full;
     }
     int fields = rootBytes() - OWN_FIELDS;
-    System.arraycopy(record(), e.valueOffset + OWN_FIELDS, to.root(), OWN_FIELDS, fields);
+    System.arraycopy(record(), keyEntry.valueOffset + OWN_FIELDS, to.root(), OWN_FIELDS, fields);
   }
 
   @Override
@@ -344,7 +344,7 @@ public abstract class CellMap extends AggregateValue {
 
   /** Passes all payloads to the visitor, which must not change the value. */
   public final void forEachCell(ElementVisitor visitor) {
-    if (!e.exists()) {
+    if (!keyEntry.exists()) {
       return;
     }
     if (isLinked()) {
@@ -352,8 +352,8 @@ public abstract class CellMap extends AggregateValue {
       return;
     }
     byte[] a = record();
-    int end = e.valueOffset + e.valueLength;
-    for (int at = e.valueOffset + HEAD; at < end; ) {
+    int end = keyEntry.valueOffset + keyEntry.valueLength;
+    for (int at = keyEntry.valueOffset + HEAD; at < end; ) {
       int n = (int) (Varint.get(a, at) >>> 1);
       int body = at + Varint.size((long) n << 1);
       visitor.visit(a, body, n);
@@ -382,7 +382,7 @@ public abstract class CellMap extends AggregateValue {
   /** Points at a cell of a packed value by its rank. */
   private void cellAt(int rank) {
     byte[] a = record();
-    int at = e.valueOffset + HEAD;
+    int at = keyEntry.valueOffset + HEAD;
     for (int i = 0; ; i++) {
       int n = (int) (Varint.get(a, at) >>> 1);
       int body = at + Varint.size((long) n << 1);

@@ -89,7 +89,7 @@ public abstract class HashTable {
   private static final int SPARSE = 16;
   private static final int RANDOM_TRIES = 1000;
 
-  protected final OverflowBlocks parts;
+  protected final OverflowBlocks overflowBlocks;
   private final int rootField;
 
   /** The size of every cell; 0 when sizes differ. */
@@ -111,13 +111,13 @@ public abstract class HashTable {
   private int payloadOffset;
   private int payloadLength;
 
-  HashTable(OverflowBlocks parts, int rootField) {
-    this(parts, rootField, false);
+  HashTable(OverflowBlocks overflow, int rootField) {
+    this(overflow, rootField, false);
   }
 
   /** Creates a table whose payloads may all be just addresses of blocks. */
-  public HashTable(OverflowBlocks parts, int rootField, boolean ofAddresses) {
-    this.parts = parts;
+  public HashTable(OverflowBlocks overflow, int rootField, boolean ofAddresses) {
+    this.overflowBlocks = overflow;
     this.rootField = rootField;
     cellSize = ofAddresses ? EVEN_CELL : 0;
   }
@@ -129,24 +129,24 @@ public abstract class HashTable {
   public abstract long hashOf(byte[] a, int at, int n);
 
   private int root() {
-    return parts.getInt(rootField);
+    return overflowBlocks.getInt(rootField);
   }
 
   private int pages() {
-    return parts.getInt(rootField + 4);
+    return overflowBlocks.getInt(rootField + 4);
   }
 
   private void addPages(int n) {
-    parts.putInt(rootField + 4, pages() + n);
+    overflowBlocks.putInt(rootField + 4, pages() + n);
   }
 
   /** How many cells there are. */
   public long size() {
-    return parts.getLong(rootField + 8);
+    return overflowBlocks.getLong(rootField + 8);
   }
 
   private void addSize(int n) {
-    parts.putLong(rootField + 8, size() + n);
+    overflowBlocks.putLong(rootField + 8, size() + n);
   }
 
   /** The array of the payload last found or added; valid until the next change. */
@@ -232,8 +232,8 @@ public abstract class HashTable {
       payloadOffset = behind;
     } else {
       int address = Bytes.getInt(a, behind);
-      payloadChunk = parts.chunk(address);
-      payloadOffset = parts.offset(address);
+      payloadChunk = overflowBlocks.chunk(address);
+      payloadOffset = overflowBlocks.offset(address);
     }
   }
 
@@ -246,9 +246,9 @@ public abstract class HashTable {
   private int newPage(int bits, int slots, int data) {
     int needed = dataStart(slots) + data;
     int bytes = Arena.blockBytes(cellSize == 0 ? needed + PAGE_STEP - 1 & -PAGE_STEP : needed);
-    int address = parts.allocate(bytes);
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    int address = overflowBlocks.allocate(bytes);
+    byte[] a = overflowBlocks.chunk(address);
+    int at = overflowBlocks.offset(address);
     a[at] = (byte) (cellSize == 0 ? PAGE : EVEN_PAGE);
     a[at + 1] = (byte) bits;
     a[at + 2] = 0;
@@ -259,7 +259,8 @@ public abstract class HashTable {
   }
 
   private void freePage(int address) {
-    parts.free(address, blockBytes(parts.chunk(address), parts.offset(address)));
+    overflowBlocks.free(
+        address, blockBytes(overflowBlocks.chunk(address), overflowBlocks.offset(address)));
   }
 
   private static int roundSlots(int cells) {
@@ -285,8 +286,8 @@ public abstract class HashTable {
   /** Descends to the page for a hash; the table must not be empty. */
   private void descend(long toHash) {
     int address = root();
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflowBlocks.chunk(address);
+    int at = overflowBlocks.offset(address);
     int consumed = 0;
     int n = 0;
     while (a[at] == DIRECTORY) {
@@ -295,8 +296,8 @@ public abstract class HashTable {
       directories[n] = address;
       indices[n++] = index;
       address = Bytes.getInt(a, at + HEAD + 4 * index);
-      a = parts.chunk(address);
-      at = parts.offset(address);
+      a = overflowBlocks.chunk(address);
+      at = overflowBlocks.offset(address);
       consumed += bits;
     }
     if (n > 0) {
@@ -311,13 +312,13 @@ public abstract class HashTable {
 
   private int directoryBits(int level) {
     int address = directories[level];
-    return bits(parts.chunk(address), parts.offset(address));
+    return bits(overflowBlocks.chunk(address), overflowBlocks.offset(address));
   }
 
   /** Replaces the address of the last descent's page everywhere. */
   private void link(int address, int pageBits) {
     if (levels == 0) {
-      parts.putInt(rootField, address);
+      overflowBlocks.putInt(rootField, address);
       return;
     }
     int run = 1 << directoryBits(levels - 1) - pageBits;
@@ -325,8 +326,8 @@ public abstract class HashTable {
   }
 
   private void fill(int directory, int from, int count, int address) {
-    byte[] a = parts.chunk(directory);
-    int at = parts.offset(directory) + HEAD;
+    byte[] a = overflowBlocks.chunk(directory);
+    int at = overflowBlocks.offset(directory) + HEAD;
     for (int i = from; i < from + count; i++) {
       Bytes.putInt(a, at + 4 * i, address);
     }
@@ -334,17 +335,17 @@ public abstract class HashTable {
 
   private int newDirectory(int bits) {
     int bytes = HEAD + (4 << bits);
-    int address = parts.allocate(bytes);
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    int address = overflowBlocks.allocate(bytes);
+    byte[] a = overflowBlocks.chunk(address);
+    int at = overflowBlocks.offset(address);
     a[at] = DIRECTORY;
     a[at + 1] = (byte) bits;
     return address;
   }
 
   private void freeDirectory(int address) {
-    int bits = bits(parts.chunk(address), parts.offset(address));
-    parts.free(address, HEAD + (4 << bits));
+    int bits = bits(overflowBlocks.chunk(address), overflowBlocks.offset(address));
+    overflowBlocks.free(address, HEAD + (4 << bits));
   }
 
   /**
@@ -363,19 +364,19 @@ public abstract class HashTable {
     for (int level = 0; level < LEVELS_MAX && !isDone; level++) {
       isDone = true;
       for (int i = from; i < to; i++) {
-        isDone &= !goDown(arena, hashes[i], places, i);
+        isDone &= !prefetchDirectory(arena, hashes[i], places, i);
       }
     }
     int sum = 0;
     for (int i = from; i < to; i++) {
-      sum += touchCell(arena, (int) places[i], (int) hashes[i]);
+      sum += prefetchCell(arena, (int) places[i], (int) hashes[i]);
     }
     return sum;
   }
 
   /** As above for the holder of the lock, in this table. */
   public int prefetch(long[] hashes, int count, long[] places) {
-    return prefetch(parts.arena(), root(), hashes, 0, count, places);
+    return prefetch(overflowBlocks.arena(), root(), hashes, 0, count, places);
   }
 
   /**
@@ -384,7 +385,7 @@ public abstract class HashTable {
    * @param places the address reached, and in the upper bits how many hash bits were used
    * @return false at a page
    */
-  private static boolean goDown(Arena arena, long hash, long[] places, int i) {
+  private static boolean prefetchDirectory(Arena arena, long hash, long[] places, int i) {
     int address = (int) places[i];
     byte[] a = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
@@ -399,7 +400,7 @@ public abstract class HashTable {
   }
 
   /** Reads two cache lines of a page's first cell with a tag. */
-  private static int touchCell(Arena arena, int address, int tag) {
+  private static int prefetchCell(Arena arena, int address, int tag) {
     byte[] a = arena.chunkOrNull(address);
     int at = arena.offsetOrAny(address);
     if (a == null || address == 0 || a[at] == DIRECTORY) {
@@ -415,7 +416,7 @@ public abstract class HashTable {
         int slot = Math.min(i + (Long.numberOfTrailingZeros(zeros) >> 3), cells - 1);
         if (a[at] == EVEN_PAGE) {
           int data = at + HEAD + slots;
-          return touchBlock(arena, Bytes.getInt(a, data + EVEN_CELL * slot))
+          return prefetchBlock(arena, Bytes.getInt(a, data + EVEN_CELL * slot))
               + a[data + EVEN_CELL * (cells - 1)]; // replaces the removed one
         }
         int cell = at + HEAD + 3 * slots + Bytes.getShort(a, at + HEAD + slots + 2 * slot);
@@ -426,7 +427,7 @@ public abstract class HashTable {
   }
 
   /** Reads the start of the block that a fixed-size cell refers to. */
-  private static int touchBlock(Arena arena, int address) {
+  private static int prefetchBlock(Arena arena, int address) {
     byte[] a = arena.chunkOrNull(address);
     return a == null ? 0 : a[arena.offsetOrAny(address)];
   }
@@ -469,12 +470,12 @@ public abstract class HashTable {
    * @throws StoreFullException when there is no room; the table is unchanged then
    */
   public void insert(long ofHash, int payload) {
-    int far = payload > NEAR_MAX ? parts.allocate(payload) : 0;
+    int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
     try {
       makeRoom(ofHash, cellBytes(payload));
     } catch (StoreFullException full) {
       if (far != 0) {
-        parts.free(far, payload);
+        overflowBlocks.free(far, payload);
       }
       throw full;
     }
@@ -497,8 +498,8 @@ public abstract class HashTable {
       payloadOffset = behind;
     } else {
       Bytes.putInt(chunk, behind, far);
-      payloadChunk = parts.chunk(far);
-      payloadOffset = parts.offset(far);
+      payloadChunk = overflowBlocks.chunk(far);
+      payloadOffset = overflowBlocks.offset(far);
     }
   }
 
@@ -509,7 +510,7 @@ public abstract class HashTable {
    * @throws StoreFullException when there is no room; the table is unchanged then
    */
   void resize(long ofHash, byte[] key, int off, int len, int payload) {
-    int far = payload > NEAR_MAX ? parts.allocate(payload) : 0;
+    int far = payload > NEAR_MAX ? overflowBlocks.allocate(payload) : 0;
     find(ofHash, key, off, len);
     if (cellBytes(payload) <= cellBytes(payloadLength)) {
       cut();
@@ -519,7 +520,7 @@ public abstract class HashTable {
         makeRoom(ofHash, cellBytes(payload));
       } catch (StoreFullException full) {
         if (far != 0) {
-          parts.free(far, payload);
+          overflowBlocks.free(far, payload);
         }
         throw full;
       }
@@ -533,7 +534,7 @@ public abstract class HashTable {
   public void remove() {
     cut();
     addSize(-1);
-    tidy();
+    shrinkIfSparse();
   }
 
   /** Removes the current cell from its page. */
@@ -553,7 +554,7 @@ public abstract class HashTable {
     int bytes = cellBytesAt(a, data + from);
     long head = Varint.get(a, data + from);
     if ((head & 1) != 0) {
-      parts.free(Bytes.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
+      overflowBlocks.free(Bytes.getInt(a, data + from + Varint.size(head)), (int) (head >>> 1));
     }
     int rest = dataBytes(a, base) - bytes;
     System.arraycopy(a, data + from + bytes, a, data + from, rest - from);
@@ -575,7 +576,7 @@ public abstract class HashTable {
   /** Descends to the page for a hash, and makes sure that a cell fits there. */
   private void makeRoom(long toHash, int bytes) {
     if (root() == 0) {
-      parts.putInt(rootField, newPage(0, SLOTS_STEP, dataFor(1, bytes)));
+      overflowBlocks.putInt(rootField, newPage(0, SLOTS_STEP, dataFor(1, bytes)));
       addPages(1);
     }
     while (true) {
@@ -601,7 +602,7 @@ public abstract class HashTable {
    */
   private boolean splitsEarly(int cells) {
     int bytes = blockBytes(chunk, base);
-    Arena arena = parts.arena();
+    Arena arena = overflowBlocks.arena();
     return cellSize == 0
         && cells >= SLOTS_MAX / 2
         && !arena.hasFree(bytes + PAGE_STEP)
@@ -616,9 +617,9 @@ public abstract class HashTable {
   /** Copies the current page, with cells in order, to a block of another size. */
   private void rebuild(int slots, int data) {
     int fresh = newPage(bits(chunk, base), slots, data);
-    chunk = parts.chunk(page);
-    byte[] a = parts.chunk(fresh);
-    int at = parts.offset(fresh);
+    chunk = overflowBlocks.chunk(page);
+    byte[] a = overflowBlocks.chunk(fresh);
+    int at = overflowBlocks.offset(fresh);
     int cells = cells(chunk, base);
     int oldSlots = slots(chunk, base);
     int used = dataBytes(chunk, base);
@@ -672,7 +673,7 @@ public abstract class HashTable {
       }
       throw full;
     }
-    chunk = parts.chunk(page);
+    chunk = overflowBlocks.chunk(page);
     distribute(upper, low, high);
     if (isBelow) {
       fill(directory, 0, 1, low);
@@ -705,13 +706,13 @@ public abstract class HashTable {
   private int directoryForSplit(boolean isBelow, int oldBits) {
     if (isBelow) {
       int address = newDirectory(1);
-      chunk = parts.chunk(page);
+      chunk = overflowBlocks.chunk(page);
       return address;
     }
     int level = levels - 1;
     if (oldBits == directoryBits(level)) {
       setDirectoryBits(level, oldBits + 1);
-      chunk = parts.chunk(page);
+      chunk = overflowBlocks.chunk(page);
     }
     return directories[level];
   }
@@ -722,10 +723,10 @@ public abstract class HashTable {
   private void setDirectoryBits(int level, int bits) {
     int old = directories[level];
     int fresh = newDirectory(bits);
-    byte[] from = parts.chunk(old);
-    byte[] to = parts.chunk(fresh);
-    int fromAt = parts.offset(old) + HEAD;
-    int toAt = parts.offset(fresh) + HEAD;
+    byte[] from = overflowBlocks.chunk(old);
+    byte[] to = overflowBlocks.chunk(fresh);
+    int fromAt = overflowBlocks.offset(old) + HEAD;
+    int toAt = overflowBlocks.offset(fresh) + HEAD;
     boolean doubles = bits > bits(from, fromAt - HEAD);
     for (int i = 0; i < 1 << bits; i++) {
       Bytes.putInt(to, toAt + 4 * i, Bytes.getInt(from, fromAt + 4 * (doubles ? i >> 1 : i << 1)));
@@ -739,7 +740,7 @@ public abstract class HashTable {
   /** Replaces a directory on the path. */
   private void linkDirectory(int level, int address) {
     if (level == 0) {
-      parts.putInt(rootField, address);
+      overflowBlocks.putInt(rootField, address);
     } else {
       fill(directories[level - 1], indices[level - 1], 1, address);
     }
@@ -751,10 +752,10 @@ public abstract class HashTable {
     int slots = slots(chunk, base);
     for (int i = 0; i < cells; i++) {
       int to = (upper >>> i & 1) != 0 ? high : low;
-      byte[] a = parts.chunk(to);
+      byte[] a = overflowBlocks.chunk(to);
       int from = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
       int bytes = cellBytesAt(chunk, from);
-      int at = append(a, parts.offset(to), chunk[base + HEAD + i], bytes);
+      int at = append(a, overflowBlocks.offset(to), chunk[base + HEAD + i], bytes);
       System.arraycopy(chunk, from, a, at, bytes);
     }
   }
@@ -762,7 +763,7 @@ public abstract class HashTable {
   // ---- shrinking
 
   /** Frees memory if the current page has become small; never needs more memory. */
-  private void tidy() {
+  private void shrinkIfSparse() {
     if (size() == 0) {
       freeAll();
       return;
@@ -798,8 +799,8 @@ public abstract class HashTable {
     int run = 1 << directoryBits(level) - bits;
     int from = indices[level] & -run;
     int neighbour = addressAt(directories[level], from ^ run);
-    byte[] a = parts.chunk(neighbour);
-    int at = parts.offset(neighbour);
+    byte[] a = overflowBlocks.chunk(neighbour);
+    int at = overflowBlocks.offset(neighbour);
     int cells = cells(chunk, base);
     int data = dataBytes(chunk, base);
     if (a[at] == DIRECTORY
@@ -812,8 +813,8 @@ public abstract class HashTable {
     int together = cells + cells(a, at) + 1;
     int merged = newPage(bits - 1, roundSlots(together), dataFor(together, both));
     for (int part : new int[] {page, neighbour}) {
-      chunk = parts.chunk(part);
-      base = parts.offset(part);
+      chunk = overflowBlocks.chunk(part);
+      base = overflowBlocks.offset(part);
       distribute(0, merged, merged);
     }
     fill(directories[level], from & ~run, 2 * run, merged);
@@ -834,7 +835,7 @@ public abstract class HashTable {
     int bits = directoryBits(level);
     if (bits == 1) {
       int ofParent = level == 0 ? 0 : directoryBits(level - 1);
-      parts.chunk(merged)[parts.offset(merged) + 1] = (byte) ofParent;
+      overflowBlocks.chunk(merged)[overflowBlocks.offset(merged) + 1] = (byte) ofParent;
       linkDirectory(level, merged);
       freeDirectory(directory);
       return;
@@ -848,22 +849,23 @@ public abstract class HashTable {
   }
 
   private int addressAt(int directory, int index) {
-    return Bytes.getInt(parts.chunk(directory), parts.offset(directory) + HEAD + 4 * index);
+    return Bytes.getInt(
+        overflowBlocks.chunk(directory), overflowBlocks.offset(directory) + HEAD + 4 * index);
   }
 
   /** Frees all blocks, which leaves the table empty. */
   public void freeAll() {
     if (root() != 0) {
       freeBelow(root());
-      parts.putInt(rootField, 0);
+      overflowBlocks.putInt(rootField, 0);
       addPages(-pages());
-      parts.putLong(rootField + 8, 0);
+      overflowBlocks.putLong(rootField + 8, 0);
     }
   }
 
   private void freeBelow(int address) {
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflowBlocks.chunk(address);
+    int at = overflowBlocks.offset(address);
     if (a[at] == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {
@@ -879,7 +881,7 @@ public abstract class HashTable {
       int cell = at + dataStart(slots) + cellOffset(a, at, slots, i);
       long head = Varint.get(a, cell);
       if ((head & 1) != 0) {
-        parts.free(Bytes.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
+        overflowBlocks.free(Bytes.getInt(a, cell + Varint.size(head)), (int) (head >>> 1));
       }
     }
     freePage(address);
@@ -887,8 +889,8 @@ public abstract class HashTable {
 
   /** How many neighboring addresses of a directory refer to a child. */
   private int runOf(int child, int bits) {
-    byte[] a = parts.chunk(child);
-    int at = parts.offset(child);
+    byte[] a = overflowBlocks.chunk(child);
+    int at = overflowBlocks.offset(child);
     return a[at] == DIRECTORY ? 1 : 1 << bits - bits(a, at);
   }
 
@@ -903,12 +905,12 @@ public abstract class HashTable {
       descend(cursor.high);
       for (int level = 0; level < levels; level++) {
         directories[level] =
-            parts.relocate(directories[level], HEAD + (4 << directoryBits(level)), cursor);
+            overflowBlocks.relocate(directories[level], HEAD + (4 << directoryBits(level)), cursor);
         linkDirectory(level, directories[level]);
       }
-      page = parts.relocate(page, blockBytes(chunk, base), cursor);
-      chunk = parts.chunk(page);
-      base = parts.offset(page);
+      page = overflowBlocks.relocate(page, blockBytes(chunk, base), cursor);
+      chunk = overflowBlocks.chunk(page);
+      base = overflowBlocks.offset(page);
       link(page, bits(chunk, base));
       relocateFar(cursor);
       cursor.high = depth == 0 ? 0 : (cursor.high >>> -depth) + 1 << -depth;
@@ -923,7 +925,7 @@ public abstract class HashTable {
       int cell = base + dataStart(slots) + cellOffset(chunk, base, slots, i);
       long head = Varint.get(chunk, cell);
       if ((head & 1) != 0) {
-        parts.relocateAt(chunk, cell + Varint.size(head), (int) (head >>> 1), cursor);
+        overflowBlocks.relocateAt(chunk, cell + Varint.size(head), (int) (head >>> 1), cursor);
       }
     }
     cursor.step.spend(slots / SLOTS_STEP);
@@ -939,8 +941,8 @@ public abstract class HashTable {
   }
 
   private void forEachBelow(int address, ElementVisitor visitor) {
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflowBlocks.chunk(address);
+    int at = overflowBlocks.offset(address);
     if (a[at] == DIRECTORY) {
       int bits = bits(a, at);
       for (int i = 0; i < 1 << bits; ) {

@@ -37,7 +37,7 @@ public final class IdTree {
   private static final int NODE_MIN = 4;
   private static final int LEVELS_MAX = 24;
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final int leafStride;
 
   // The location of the tree's header: a block, or 0 for the root.
@@ -52,8 +52,8 @@ public final class IdTree {
   private byte[] chunk = Bytes.EMPTY;
   private int base;
 
-  public IdTree(OverflowBlocks parts, int valueBytes) {
-    this.parts = parts;
+  public IdTree(OverflowBlocks overflow, int valueBytes) {
+    this.overflow = overflow;
     leafStride = ID_BYTES + valueBytes;
   }
 
@@ -70,31 +70,31 @@ public final class IdTree {
 
   private int getInt(int at) {
     return block == 0
-        ? parts.getInt(field + at)
-        : Bytes.getInt(parts.chunk(block), parts.offset(block) + field + at);
+        ? overflow.getInt(field + at)
+        : Bytes.getInt(overflow.chunk(block), overflow.offset(block) + field + at);
   }
 
   private void putInt(int at, int value) {
     if (block == 0) {
-      parts.putInt(field + at, value);
+      overflow.putInt(field + at, value);
     } else {
-      Bytes.putInt(parts.chunk(block), parts.offset(block) + field + at, value);
+      Bytes.putInt(overflow.chunk(block), overflow.offset(block) + field + at, value);
     }
   }
 
   /** How many entries there are. */
   public long size() {
     return block == 0
-        ? parts.getLong(field + SIZE)
-        : Bytes.getLong(parts.chunk(block), parts.offset(block) + field + SIZE);
+        ? overflow.getLong(field + SIZE)
+        : Bytes.getLong(overflow.chunk(block), overflow.offset(block) + field + SIZE);
   }
 
   private void addSize(long n) {
     long size = size() + n;
     if (block == 0) {
-      parts.putLong(field + SIZE, size);
+      overflow.putLong(field + SIZE, size);
     } else {
-      Bytes.putLong(parts.chunk(block), parts.offset(block) + field + SIZE, size);
+      Bytes.putLong(overflow.chunk(block), overflow.offset(block) + field + SIZE, size);
     }
   }
 
@@ -118,15 +118,15 @@ public final class IdTree {
   }
 
   private int count(int node) {
-    return count(parts.chunk(node), parts.offset(node));
+    return count(overflow.chunk(node), overflow.offset(node));
   }
 
   private void setCount(int node, int n) {
-    Bytes.putShort(parts.chunk(node), parts.offset(node), n);
+    Bytes.putShort(overflow.chunk(node), overflow.offset(node), n);
   }
 
   private int room(int node) {
-    return Bytes.getShort(parts.chunk(node), parts.offset(node) + 2);
+    return Bytes.getShort(overflow.chunk(node), overflow.offset(node) + 2);
   }
 
   private int stride(int level) {
@@ -138,26 +138,26 @@ public final class IdTree {
   }
 
   private int newNode(int level, int entries) {
-    int address = parts.allocate(nodeBytes(level, entries));
-    byte[] a = parts.chunk(address);
-    Bytes.putLong(a, parts.offset(address), (long) entries << 16);
+    int address = overflow.allocate(nodeBytes(level, entries));
+    byte[] a = overflow.chunk(address);
+    Bytes.putLong(a, overflow.offset(address), (long) entries << 16);
     return address;
   }
 
   private void freeNode(int address, int level) {
-    parts.free(address, nodeBytes(level, room(address)));
+    overflow.free(address, nodeBytes(level, room(address)));
   }
 
   private int entryAt(int node, int level, int slot) {
-    return parts.offset(node) + ENTRIES + stride(level) * slot;
+    return overflow.offset(node) + ENTRIES + stride(level) * slot;
   }
 
   private int child(int node, int level, int slot) {
-    return Bytes.getInt(parts.chunk(node), entryAt(node, level, slot) + ID_BYTES);
+    return Bytes.getInt(overflow.chunk(node), entryAt(node, level, slot) + ID_BYTES);
   }
 
   private void setChild(int node, int level, int slot, int address) {
-    Bytes.putInt(parts.chunk(node), entryAt(node, level, slot) + ID_BYTES, address);
+    Bytes.putInt(overflow.chunk(node), entryAt(node, level, slot) + ID_BYTES, address);
   }
 
   private static int compare(byte[] a, int at, long ms, long seq) {
@@ -189,16 +189,16 @@ public final class IdTree {
 
   private void enterLeaf(int address) {
     nodes[0] = address;
-    chunk = parts.chunk(address);
-    base = parts.offset(address);
+    chunk = overflow.chunk(address);
+    base = overflow.offset(address);
   }
 
   /** Descends to the leaf for an ID, and to the first entry there that is not below it. */
   private void descend(long ms, long seq) {
     int address = root();
     for (int level = height(); level > 0; level--) {
-      byte[] a = parts.chunk(address);
-      int at = parts.offset(address);
+      byte[] a = overflow.chunk(address);
+      int at = overflow.offset(address);
       int slot = Math.max(0, rank(a, at, ID_BYTES + 4, ms, seq, true) - 1);
       nodes[level] = address;
       slots[level] = slot;
@@ -363,7 +363,7 @@ public final class IdTree {
 
   /** Inserts an entry into a node that has room, and writes its ID. */
   private void open(int node, int level, int slot, long ms, long seq) {
-    byte[] a = parts.chunk(node);
+    byte[] a = overflow.chunk(node);
     int at = entryAt(node, level, slot);
     int stride = stride(level);
     int n = count(node);
@@ -387,9 +387,9 @@ public final class IdTree {
 
   private void copyEntries(int from, int fromSlot, int to, int toSlot, int n, int level) {
     System.arraycopy(
-        parts.chunk(from),
+        overflow.chunk(from),
         entryAt(from, level, fromSlot),
-        parts.chunk(to),
+        overflow.chunk(to),
         entryAt(to, level, toSlot),
         n * stride(level));
   }
@@ -420,7 +420,7 @@ public final class IdTree {
       if (level > 0) {
         setChild(into, level, at, child);
       }
-      byte[] a = parts.chunk(right);
+      byte[] a = overflow.chunk(right);
       int first = entryAt(right, level, 0);
       ms = Bytes.getLong(a, first);
       seq = Bytes.getLong(a, first + 8);
@@ -463,11 +463,11 @@ public final class IdTree {
   public void remove() {
     close(nodes[0], 0, slots[0]);
     addSize(-1);
-    tidy(0);
+    rebalance(0);
   }
 
   private void close(int node, int level, int slot) {
-    byte[] a = parts.chunk(node);
+    byte[] a = overflow.chunk(node);
     int at = entryAt(node, level, slot);
     int stride = stride(level);
     int n = count(node) - 1;
@@ -476,22 +476,22 @@ public final class IdTree {
   }
 
   /** Frees memory after a node on a level has lost an entry. */
-  private void tidy(int level) {
+  private void rebalance(int level) {
     int node = nodes[level];
     int n = count(node);
     int height = height();
     if (level == height) {
-      tidyRoot(node, n, level);
+      collapseRoot(node, n, level);
     } else if (n == 0) {
       freeNode(node, level);
       close(nodes[level + 1], level + 1, slots[level + 1]);
-      tidy(level + 1);
+      rebalance(level + 1);
     } else if (n <= NODE_MAX / 4) {
       mergeWithNeighbour(level);
     }
   }
 
-  private void tidyRoot(int node, int n, int level) {
+  private void collapseRoot(int node, int n, int level) {
     if (n == 0) {
       freeNode(node, level);
       setRoot(0, 0);
@@ -501,7 +501,7 @@ public final class IdTree {
         freeNode(node, level);
         setRoot(child, level - 1);
         nodes[level - 1] = child;
-        tidyRoot(child, count(child), level - 1);
+        collapseRoot(child, count(child), level - 1);
       }
     } else if (room(node) > NODE_MIN && n <= room(node) / 4) {
       try {
@@ -533,14 +533,14 @@ public final class IdTree {
     int more = count(right);
     copyEntries(right, 0, left, n, more, level);
     if (level > 0) { // the first entry's ID becomes relevant
-      byte[] from = parts.chunk(parent);
+      byte[] from = overflow.chunk(parent);
       int at = entryAt(parent, level + 1, slot + 1);
-      System.arraycopy(from, at, parts.chunk(left), entryAt(left, level, n), ID_BYTES);
+      System.arraycopy(from, at, overflow.chunk(left), entryAt(left, level, n), ID_BYTES);
     }
     setCount(left, n + more);
     freeNode(right, level);
     close(parent, level + 1, slot + 1);
-    tidy(level + 1);
+    rebalance(level + 1);
   }
 
   /** Frees all nodes, which leaves the tree empty. */
@@ -589,7 +589,7 @@ public final class IdTree {
   private void relocatePath(DefragCursor cursor) {
     int height = height();
     for (int level = height; level >= 0; level--) {
-      nodes[level] = parts.relocate(nodes[level], nodeBytes(level, room(nodes[level])), cursor);
+      nodes[level] = overflow.relocate(nodes[level], nodeBytes(level, room(nodes[level])), cursor);
       if (level == height) {
         setRoot(nodes[level], height);
       } else {
@@ -609,7 +609,7 @@ public final class IdTree {
   /** Checks that the IDs below a node are within the given bounds. */
   private boolean isSound(
       int node, int level, long lowMs, long lowSeq, long highMs, long highSeq, long[] seen) {
-    byte[] a = parts.chunk(node);
+    byte[] a = overflow.chunk(node);
     int n = count(node);
     boolean sound = n > 0 && n <= room(node);
     for (int i = 0; i < n && sound; i++) {

@@ -20,15 +20,15 @@ public final class NameTable {
   private static final int HEAD = 8;
   private static final int ROOM_MIN = 4;
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final int nameOffset;
 
   // The location of the table's address: a block, or 0 for the root.
   private int block;
   private int field;
 
-  public NameTable(OverflowBlocks parts, int nameOffset) {
-    this.parts = parts;
+  public NameTable(OverflowBlocks overflow, int nameOffset) {
+    this.overflow = overflow;
     this.nameOffset = nameOffset;
   }
 
@@ -43,36 +43,36 @@ public final class NameTable {
 
   private int table() {
     return block == 0
-        ? parts.getInt(field)
-        : Bytes.getInt(parts.chunk(block), parts.offset(block) + field);
+        ? overflow.getInt(field)
+        : Bytes.getInt(overflow.chunk(block), overflow.offset(block) + field);
   }
 
   private void setTable(int address) {
     if (block == 0) {
-      parts.putInt(field, address);
+      overflow.putInt(field, address);
     } else {
-      Bytes.putInt(parts.chunk(block), parts.offset(block) + field, address);
+      Bytes.putInt(overflow.chunk(block), overflow.offset(block) + field, address);
     }
   }
 
   public int size() {
     int table = table();
-    return table == 0 ? 0 : Bytes.getInt(parts.chunk(table), parts.offset(table) + 4);
+    return table == 0 ? 0 : Bytes.getInt(overflow.chunk(table), overflow.offset(table) + 4);
   }
 
   /** The block with this rank in the order of names. */
   public int get(int rank) {
     int table = table();
-    return Bytes.getInt(parts.chunk(table), parts.offset(table) + HEAD + 4 * rank);
+    return Bytes.getInt(overflow.chunk(table), overflow.offset(table) + HEAD + 4 * rank);
   }
 
   public int nameLength(int named) {
-    return Bytes.getInt(parts.chunk(named), parts.offset(named));
+    return Bytes.getInt(overflow.chunk(named), overflow.offset(named));
   }
 
   private int compare(int named, byte[] name, int off, int len) {
-    byte[] a = parts.chunk(named);
-    int at = parts.offset(named) + nameOffset;
+    byte[] a = overflow.chunk(named);
+    int at = overflow.offset(named) + nameOffset;
     return Bytes.compare(a, at, nameLength(named), name, off, len);
   }
 
@@ -109,21 +109,21 @@ public final class NameTable {
     if (len > Arena.BLOCK_MAX - nameOffset) {
       throw new StoreFullException("a name holds at most 2 GiB");
     }
-    int named = parts.allocate(nameOffset + len);
+    int named = overflow.allocate(nameOffset + len);
     try {
       makeRoom();
     } catch (StoreFullException full) {
-      parts.free(named, nameOffset + len);
+      overflow.free(named, nameOffset + len);
       throw full;
     }
-    byte[] a = parts.chunk(named);
-    int at = parts.offset(named);
+    byte[] a = overflow.chunk(named);
+    int at = overflow.offset(named);
     Arrays.fill(a, at, at + nameOffset, (byte) 0);
     Bytes.putInt(a, at, len);
     System.arraycopy(name, off, a, at + nameOffset, len);
     int table = table();
-    byte[] t = parts.chunk(table);
-    int head = parts.offset(table);
+    byte[] t = overflow.chunk(table);
+    int head = overflow.offset(table);
     int n = Bytes.getInt(t, head + 4);
     int place = head + HEAD + 4 * rank;
     System.arraycopy(t, place, t, place + 4, 4 * (n - rank));
@@ -135,7 +135,7 @@ public final class NameTable {
   private void makeRoom() {
     int old = table();
     int n = size();
-    int room = old == 0 ? 0 : Bytes.getInt(parts.chunk(old), parts.offset(old));
+    int room = old == 0 ? 0 : Bytes.getInt(overflow.chunk(old), overflow.offset(old));
     if (n < room) {
       return;
     }
@@ -143,37 +143,37 @@ public final class NameTable {
   }
 
   private void resize(int old, int n, int room) {
-    int table = parts.allocate(HEAD + 4 * room);
-    byte[] t = parts.chunk(table);
-    int head = parts.offset(table);
+    int table = overflow.allocate(HEAD + 4 * room);
+    byte[] t = overflow.chunk(table);
+    int head = overflow.offset(table);
     Bytes.putInt(t, head, room);
     Bytes.putInt(t, head + 4, n);
     if (old != 0) {
-      System.arraycopy(parts.chunk(old), parts.offset(old) + HEAD, t, head + HEAD, 4 * n);
+      System.arraycopy(overflow.chunk(old), overflow.offset(old) + HEAD, t, head + HEAD, 4 * n);
       freeTable(old);
     }
     setTable(table);
   }
 
   private void freeTable(int table) {
-    parts.free(table, tableBytes(table));
+    overflow.free(table, tableBytes(table));
   }
 
   private int tableBytes(int table) {
-    return HEAD + 4 * Bytes.getInt(parts.chunk(table), parts.offset(table));
+    return HEAD + 4 * Bytes.getInt(overflow.chunk(table), overflow.offset(table));
   }
 
   /** Frees a block and removes its name. */
   public void remove(int rank) {
     int table = table();
-    byte[] t = parts.chunk(table);
-    int head = parts.offset(table);
+    byte[] t = overflow.chunk(table);
+    int head = overflow.offset(table);
     int n = Bytes.getInt(t, head + 4) - 1;
     int place = head + HEAD + 4 * rank;
     int named = Bytes.getInt(t, place);
     System.arraycopy(t, place + 4, t, place, 4 * (n - rank));
     Bytes.putInt(t, head + 4, n);
-    parts.free(named, nameOffset + nameLength(named));
+    overflow.free(named, nameOffset + nameLength(named));
     int room = Bytes.getInt(t, head);
     if (n == 0) {
       freeTable(table);
@@ -188,10 +188,10 @@ public final class NameTable {
 
   /** Relocates the table and the block with a rank, whose address is returned. */
   public int relocate(int rank, DefragCursor cursor) {
-    int table = parts.relocate(table(), tableBytes(table()), cursor);
+    int table = overflow.relocate(table(), tableBytes(table()), cursor);
     setTable(table);
     int bytes = nameOffset + nameLength(get(rank));
-    return parts.relocateAt(
-        parts.chunk(table), parts.offset(table) + HEAD + 4 * rank, bytes, cursor);
+    return overflow.relocateAt(
+        overflow.chunk(table), overflow.offset(table) + HEAD + 4 * rank, bytes, cursor);
   }
 }

@@ -98,7 +98,7 @@ final class ListElements {
   }
 
   /** Passes up to {@code most} elements between two positions to the visitor; returns how many. */
-  static long show(byte[] a, int from, int end, long most, ElementVisitor visitor) {
+  static long visit(byte[] a, int from, int end, long most, ElementVisitor visitor) {
     long shown = 0;
     for (int at = from; at < end && shown < most; shown++) {
       int length = length(a, at);

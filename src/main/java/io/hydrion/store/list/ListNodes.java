@@ -2,7 +2,7 @@ package io.hydrion.store.list;
 
 import static io.hydrion.config.Directives.LIST_MAX_LISTPACK_SIZE;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.OverflowBlocks;
@@ -57,7 +57,7 @@ final class ListNodes {
   /** A single node above this size shrinks when it is nearly empty. */
   private static final int SHRINKS_FROM = 2048;
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final int first;
   private final int last;
   private final int size;
@@ -75,45 +75,45 @@ final class ListNodes {
   /**
    * @param fields the offset of the root's fields
    */
-  ListNodes(OverflowBlocks parts, int fields) {
-    this.parts = parts;
+  ListNodes(OverflowBlocks overflow, int fields) {
+    this.overflow = overflow;
     first = fields;
     last = fields + 4;
     size = fields + 8;
   }
 
   /** Reads the limits from the settings; to be called before elements are added or removed. */
-  void limit(ConfigView settings) {
+  void limit(Settings settings) {
     bytesMax = bytesMax(settings);
     countMax = countMax(settings);
   }
 
   /** The maximum size of a node; Redis also uses it when the limit is a number of elements. */
-  static int bytesMax(ConfigView settings) {
+  static int bytesMax(Settings settings) {
     int fill = settings.get(LIST_MAX_LISTPACK_SIZE);
     return fill >= 0 ? 8192 : 4096 << Math.min(-fill - 1, 4);
   }
 
   /** The maximum number of elements in a node. */
-  static int countMax(ConfigView settings) {
+  static int countMax(Settings settings) {
     int fill = settings.get(LIST_MAX_LISTPACK_SIZE);
     return fill >= 0 ? Math.max(fill, 1) : Integer.MAX_VALUE;
   }
 
   long size() {
-    return parts.getLong(size);
+    return overflow.getLong(size);
   }
 
   private void addSize(long n) {
-    parts.putLong(size, parts.getLong(size) + n);
+    overflow.putLong(size, overflow.getLong(size) + n);
   }
 
   private int first() {
-    return parts.getInt(first);
+    return overflow.getInt(first);
   }
 
   private int last() {
-    return parts.getInt(last);
+    return overflow.getInt(last);
   }
 
   /** Whether there is only one node. */
@@ -122,11 +122,11 @@ final class ListNodes {
   }
 
   private int get(int ofNode, int field) {
-    return Bytes.getInt(parts.chunk(ofNode), parts.offset(ofNode) + field);
+    return Bytes.getInt(overflow.chunk(ofNode), overflow.offset(ofNode) + field);
   }
 
   private void put(int ofNode, int field, int value) {
-    Bytes.putInt(parts.chunk(ofNode), parts.offset(ofNode) + field, value);
+    Bytes.putInt(overflow.chunk(ofNode), overflow.offset(ofNode) + field, value);
   }
 
   private int used(int ofNode) {
@@ -136,11 +136,11 @@ final class ListNodes {
   // ---- the current element
 
   byte[] bytes() {
-    return parts.chunk(node);
+    return overflow.chunk(node);
   }
 
   int offset() {
-    return parts.offset(node) + body;
+    return overflow.offset(node) + body;
   }
 
   int length() {
@@ -150,7 +150,7 @@ final class ListNodes {
   private void pointAt(int inNode, int place) {
     node = inNode;
     at = place;
-    length = ListElements.length(parts.chunk(inNode), parts.offset(inNode) + place);
+    length = ListElements.length(overflow.chunk(inNode), overflow.offset(inNode) + place);
     body = ListElements.body(place, length);
   }
 
@@ -163,7 +163,7 @@ final class ListNodes {
       pointAt(toNode, get(toNode, START));
     } else {
       int end = get(toNode, END);
-      int n = ListElements.lengthBefore(parts.chunk(toNode), parts.offset(toNode) + end);
+      int n = ListElements.lengthBefore(overflow.chunk(toNode), overflow.offset(toNode) + end);
       pointAt(toNode, end - ListElements.size(n));
     }
     return true;
@@ -200,8 +200,8 @@ final class ListNodes {
   }
 
   private int placeOf(int ofNode, long rank) {
-    byte[] a = parts.chunk(ofNode);
-    int base = parts.offset(ofNode);
+    byte[] a = overflow.chunk(ofNode);
+    int base = overflow.offset(ofNode);
     int from = base + Bytes.getInt(a, base + START);
     int to = base + Bytes.getInt(a, base + END);
     return ListElements.seek(a, from, to, rank, Bytes.getInt(a, base + COUNT)) - base;
@@ -222,21 +222,21 @@ final class ListNodes {
     if (at == get(node, START)) {
       return enter(get(node, PREVIOUS), false);
     }
-    int base = parts.offset(node);
-    int n = ListElements.lengthBefore(parts.chunk(node), base + at);
+    int base = overflow.offset(node);
+    int n = ListElements.lengthBefore(overflow.chunk(node), base + at);
     pointAt(node, at - ListElements.size(n));
     return true;
   }
 
   /** Passes up to this many elements to the visitor, starting with the current one. */
-  void show(long n, ElementVisitor visitor) {
+  void visit(long n, ElementVisitor visitor) {
     int from = at;
     long left = n;
     for (int in = node; in != 0 && left > 0; ) {
-      byte[] a = parts.chunk(in);
-      int base = parts.offset(in);
+      byte[] a = overflow.chunk(in);
+      int base = overflow.offset(in);
       int end = base + Bytes.getInt(a, base + END);
-      left -= ListElements.show(a, base + from, end, left, visitor);
+      left -= ListElements.visit(a, base + from, end, left, visitor);
       in = Bytes.getInt(a, base + NEXT);
       from = in == 0 ? 0 : get(in, START);
     }
@@ -246,9 +246,9 @@ final class ListNodes {
 
   /** Inserts a new, empty node between two others, each of which may be 0. */
   private int insertNode(int before, int behind, int capacity, int start) {
-    int fresh = parts.allocate(capacity);
-    byte[] a = parts.chunk(fresh);
-    int base = parts.offset(fresh);
+    int fresh = overflow.allocate(capacity);
+    byte[] a = overflow.chunk(fresh);
+    int base = overflow.offset(fresh);
     Bytes.putInt(a, base + CAPACITY, capacity);
     Bytes.putInt(a, base + COUNT, 0);
     Bytes.putInt(a, base + START, start);
@@ -261,12 +261,12 @@ final class ListNodes {
   /** Links two nodes; 0 stands for the list's end. */
   private void join(int before, int behind) {
     if (before == 0) {
-      parts.putInt(first, behind);
+      overflow.putInt(first, behind);
     } else {
       put(before, NEXT, behind);
     }
     if (behind == 0) {
-      parts.putInt(last, before);
+      overflow.putInt(last, before);
     } else {
       put(behind, PREVIOUS, before);
     }
@@ -274,16 +274,16 @@ final class ListNodes {
 
   private void removeNode(int gone) {
     join(get(gone, PREVIOUS), get(gone, NEXT));
-    parts.free(gone, get(gone, CAPACITY));
+    overflow.free(gone, get(gone, CAPACITY));
   }
 
   /** Copies a node's elements to a position in another node. */
   private void copy(int from, int to, int place) {
     System.arraycopy(
-        parts.chunk(from),
-        parts.offset(from) + get(from, START),
-        parts.chunk(to),
-        parts.offset(to) + place,
+        overflow.chunk(from),
+        overflow.offset(from) + get(from, START),
+        overflow.chunk(to),
+        overflow.offset(to) + place,
         used(from));
   }
 
@@ -307,7 +307,7 @@ final class ListNodes {
       body = ListElements.body(at, length);
     }
     if (moved != old) {
-      parts.free(old, get(old, CAPACITY));
+      overflow.free(old, get(old, CAPACITY));
     }
     put(moved, START, start);
     put(moved, END, start + used);
@@ -327,8 +327,8 @@ final class ListNodes {
     if (to == 0 || !hasRoom(to, need, front)) {
       to = makeRoom(to, need, front);
     }
-    byte[] chunk = parts.chunk(to);
-    int base = parts.offset(to);
+    byte[] chunk = overflow.chunk(to);
+    int base = overflow.offset(to);
     Bytes.putInt(chunk, base + COUNT, Bytes.getInt(chunk, base + COUNT) + 1);
     int field = base + (front ? START : END);
     int place = Bytes.getInt(chunk, field);
@@ -343,8 +343,8 @@ final class ListNodes {
   }
 
   private boolean hasRoom(int inNode, int need, boolean front) {
-    byte[] a = parts.chunk(inNode);
-    int base = parts.offset(inNode);
+    byte[] a = overflow.chunk(inNode);
+    int base = overflow.offset(inNode);
     int room =
         front
             ? Bytes.getInt(a, base + START) - HEAD
@@ -372,7 +372,7 @@ final class ListNodes {
 
   /** The capacity of a new node whose first element has this size. */
   private int capacityFor(int need) {
-    long wanted = Math.max(CAPACITY_MIN, parts.bytes() / 4);
+    long wanted = Math.max(CAPACITY_MIN, overflow.bytes() / 4);
     if (countMax < CAPACITY_MIN) {
       wanted = Math.min(wanted, HEAD + (long) need * countMax);
     }
@@ -389,8 +389,8 @@ final class ListNodes {
   /** Removes the first or last element. */
   void pop(boolean front) {
     int from = front ? first() : last();
-    byte[] a = parts.chunk(from);
-    int base = parts.offset(from);
+    byte[] a = overflow.chunk(from);
+    int base = overflow.offset(from);
     int count = Bytes.getInt(a, base + COUNT);
     addSize(-1);
     if (count == 1) {
@@ -420,8 +420,8 @@ final class ListNodes {
    * @return the new position of the bytes, or -1 when there is no room
    */
   private int resize(int inNode, int place, int old, int n) {
-    byte[] a = parts.chunk(inNode);
-    int base = parts.offset(inNode);
+    byte[] a = overflow.chunk(inNode);
+    int base = overflow.offset(inNode);
     int start = Bytes.getInt(a, base + START);
     int end = Bytes.getInt(a, base + END);
     int more = n - old;
@@ -458,7 +458,7 @@ final class ListNodes {
 
   /** Writes an element where room has been made for it. */
   private void write(byte[] a, int off, int n) {
-    ListElements.put(parts.chunk(node), parts.offset(node) + at, a, off, n);
+    ListElements.put(overflow.chunk(node), overflow.offset(node) + at, a, off, n);
     length = n;
     body = ListElements.body(at, n);
   }
@@ -512,9 +512,9 @@ final class ListNodes {
   private int split(int left, int place) {
     int moved = get(left, END) - place;
     int right = insertNode(left, get(left, NEXT), HEAD + moved + moved / 4, HEAD);
-    byte[] a = parts.chunk(left);
-    int base = parts.offset(left);
-    System.arraycopy(a, base + place, parts.chunk(right), parts.offset(right) + HEAD, moved);
+    byte[] a = overflow.chunk(left);
+    int base = overflow.offset(left);
+    System.arraycopy(a, base + place, overflow.chunk(right), overflow.offset(right) + HEAD, moved);
     int count = 0;
     for (int i = base + place; i < base + place + moved; count++) {
       i += ListElements.size(ListElements.length(a, i));
@@ -608,8 +608,8 @@ final class ListNodes {
     }
     body = ListElements.body(at, length);
     join(merged, get(right, NEXT));
-    parts.free(left, get(left, CAPACITY));
-    parts.free(right, get(right, CAPACITY));
+    overflow.free(left, get(left, CAPACITY));
+    overflow.free(right, get(right, CAPACITY));
     return true;
   }
 
@@ -640,12 +640,12 @@ final class ListNodes {
 
   /** Removes all elements; an arena of the value's own is dropped with the key. */
   void clear() {
-    if (!parts.isOwn()) {
+    if (!overflow.isOwn()) {
       freeAll();
     }
-    parts.putInt(first, 0);
-    parts.putInt(last, 0);
-    parts.putLong(size, 0);
+    overflow.putInt(first, 0);
+    overflow.putInt(last, 0);
+    overflow.putLong(size, 0);
   }
 
   // ---- the whole list
@@ -670,8 +670,8 @@ final class ListNodes {
   /** A copy of a single node's elements. */
   byte[] copySingle() {
     int only = first();
-    int from = parts.offset(only) + get(only, START);
-    return Bytes.copy(parts.chunk(only), from, used(only));
+    int from = overflow.offset(only) + get(only, START);
+    return Bytes.copy(overflow.chunk(only), from, used(only));
   }
 
   /** Frees a single node whose root no longer exists. */
@@ -693,7 +693,7 @@ final class ListNodes {
   int begin(byte[] a, int from, int n, int count) {
     int start = HEAD + n / 4;
     int only = insertNode(0, 0, HEAD + n + n / 2, start);
-    System.arraycopy(a, from, parts.chunk(only), parts.offset(only) + start, n);
+    System.arraycopy(a, from, overflow.chunk(only), overflow.offset(only) + start, n);
     put(only, END, start + n);
     put(only, COUNT, count);
     addSize(count);
@@ -713,10 +713,10 @@ final class ListNodes {
         int room = Math.min(get(from, CAPACITY) - HEAD - used, used / 4);
         int copy = to.insertNode(to.last(), 0, HEAD + used + room, HEAD + room / 2);
         System.arraycopy(
-            parts.chunk(from),
-            parts.offset(from) + get(from, START),
-            to.parts.chunk(copy),
-            to.parts.offset(copy) + HEAD + room / 2,
+            overflow.chunk(from),
+            overflow.offset(from) + get(from, START),
+            to.overflow.chunk(copy),
+            to.overflow.offset(copy) + HEAD + room / 2,
             used);
         to.put(copy, END, HEAD + room / 2 + used);
         to.put(copy, COUNT, get(from, COUNT));
@@ -732,7 +732,7 @@ final class ListNodes {
   void freeAll() {
     for (int gone = first(); gone != 0; ) {
       int next = get(gone, NEXT);
-      parts.free(gone, get(gone, CAPACITY));
+      overflow.free(gone, get(gone, CAPACITY));
       gone = next;
     }
   }
@@ -742,9 +742,9 @@ final class ListNodes {
    * continues at the arena's bookmark.
    */
   boolean relocate(DefragCursor cursor) {
-    int next = parts.arena().bookmark() != 0 ? parts.arena().bookmark() : first();
+    int next = overflow.arena().bookmark() != 0 ? overflow.arena().bookmark() : first();
     while (next != 0) {
-      int moved = parts.relocate(next, get(next, CAPACITY), cursor);
+      int moved = overflow.relocate(next, get(next, CAPACITY), cursor);
       next = get(moved, NEXT);
       join(get(moved, PREVIOUS), moved);
       join(moved, next);
@@ -752,7 +752,7 @@ final class ListNodes {
         break;
       }
     }
-    parts.arena().setBookmark(next);
+    overflow.arena().setBookmark(next);
     return next == 0;
   }
 }

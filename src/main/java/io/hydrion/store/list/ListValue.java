@@ -47,7 +47,7 @@ public final class ListValue extends AggregateValue {
 
   public ListValue(Owner owner, Partition partition, Entry entry) {
     super(ValueType.LIST, owner, partition, entry);
-    nodes = new ListNodes(parts, OverflowBlocks.ROOT);
+    nodes = new ListNodes(overflow, OverflowBlocks.ROOT);
   }
 
   @Override
@@ -57,15 +57,15 @@ public final class ListValue extends AggregateValue {
 
   @Override
   public long size() {
-    return !e.exists() ? 0 : isLinked() ? nodes.size() : count();
+    return !keyEntry.exists() ? 0 : isLinked() ? nodes.size() : count();
   }
 
   private int count() {
-    return Bytes.getShort(record(), e.valueOffset);
+    return Bytes.getShort(record(), keyEntry.valueOffset);
   }
 
   private void setCount(int n) {
-    Bytes.putShort(record(), e.valueOffset, n);
+    Bytes.putShort(record(), keyEntry.valueOffset, n);
   }
 
   // ---- the current element
@@ -77,7 +77,7 @@ public final class ListValue extends AggregateValue {
 
   /** The start of the current element in {@link #bytes}. */
   public int offset() {
-    return isLinked() ? nodes.offset() : e.valueOffset + body;
+    return isLinked() ? nodes.offset() : keyEntry.valueOffset + body;
   }
 
   /** The length of the current element. */
@@ -105,7 +105,7 @@ public final class ListValue extends AggregateValue {
 
   private void pointAt(int place) {
     at = place;
-    length = ListElements.length(record(), e.valueOffset + place);
+    length = ListElements.length(record(), keyEntry.valueOffset + place);
     body = ListElements.body(place, length);
   }
 
@@ -116,13 +116,13 @@ public final class ListValue extends AggregateValue {
     } else if (front) {
       pointAt(HEAD);
     } else {
-      pointAt(e.valueLength - sizeBefore(e.valueLength));
+      pointAt(keyEntry.valueLength - sizeBefore(keyEntry.valueLength));
     }
   }
 
   /** The size of a packed value's element that ends at a position. */
   private int sizeBefore(int place) {
-    return ListElements.size(ListElements.lengthBefore(record(), e.valueOffset + place));
+    return ListElements.size(ListElements.lengthBefore(record(), keyEntry.valueOffset + place));
   }
 
   /** Selects the element with an index, which must exist. */
@@ -138,9 +138,9 @@ public final class ListValue extends AggregateValue {
    * The start of a packed value's element, or, for its size as the index, the end of the last one.
    */
   private int placeOf(long index) {
-    int value = e.valueOffset;
+    int value = keyEntry.valueOffset;
     int from = value + HEAD;
-    return ListElements.seek(record(), from, value + e.valueLength, index, count()) - value;
+    return ListElements.seek(record(), from, value + keyEntry.valueLength, index, count()) - value;
   }
 
   /** Moves to the next element; false when there is none. */
@@ -149,7 +149,7 @@ public final class ListValue extends AggregateValue {
   }
 
   private boolean pointBehind(int place) {
-    if (place == e.valueLength) {
+    if (place == keyEntry.valueLength) {
       return false;
     }
     pointAt(place);
@@ -193,7 +193,7 @@ public final class ListValue extends AggregateValue {
   public void push(byte[] a, int off, int len, boolean front) {
     int size = ListElements.size(len);
     if (!isLinked()) {
-      int old = e.exists() ? e.valueLength : HEAD;
+      int old = keyEntry.exists() ? keyEntry.valueLength : HEAD;
       if (old + size <= PACKED_MAX) {
         insertPacked(front ? HEAD : old, a, off, len);
         return;
@@ -209,32 +209,32 @@ public final class ListValue extends AggregateValue {
   }
 
   private void insertPacked(int place, byte[] a, int off, int len) {
-    int count = e.exists() ? count() : 0;
+    int count = keyEntry.exists() ? count() : 0;
     resizePacked(place, 0, ListElements.size(len));
     setCount(count + 1);
     grew(1);
-    ListElements.put(record(), e.valueOffset + place, a, off, len);
+    ListElements.put(record(), keyEntry.valueOffset + place, a, off, len);
   }
 
   /** Changes the number of bytes at a position in a packed value, unless there is no room. */
   private void resizePacked(int place, int old, int n) {
-    int whole = e.exists() ? e.valueLength : HEAD;
+    int whole = keyEntry.exists() ? keyEntry.valueLength : HEAD;
     int behind = whole - place - old;
     if (behind > 0) {
       if (tail.length == 0) {
         tail = new byte[PACKED_MAX];
       }
-      System.arraycopy(record(), e.valueOffset + place + old, tail, 0, behind);
+      System.arraycopy(record(), keyEntry.valueOffset + place + old, tail, 0, behind);
     }
     resize(Encoding.PACKED, whole + n - old);
     if (behind > 0) {
-      System.arraycopy(tail, 0, record(), e.valueOffset + place + n, behind);
+      System.arraycopy(tail, 0, record(), keyEntry.valueOffset + place + n, behind);
     }
   }
 
   /** Converts a packed or missing value to nodes, with one more element. */
   private void unpack(byte[] a, int off, int len, boolean front) {
-    OverflowBlocks built = new OverflowBlocks(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     ListNodes into = new ListNodes(built, OverflowBlocks.ROOT);
     into.limit(owner.limits());
@@ -250,15 +250,17 @@ public final class ListValue extends AggregateValue {
 
   /** Allocations may replace the array of the record. */
   private void beginWithPacked(ListNodes into) {
-    if (e.exists()) {
-      byte[] value = Arrays.copyOfRange(record(), e.valueOffset, e.valueOffset + e.valueLength);
+    if (keyEntry.exists()) {
+      byte[] value =
+          Arrays.copyOfRange(
+              record(), keyEntry.valueOffset, keyEntry.valueOffset + keyEntry.valueLength);
       into.begin(value, HEAD, value.length - HEAD, count());
     }
   }
 
   /** Converts a packed value to nodes, keeping the current element. */
   private void unpack() {
-    OverflowBlocks built = new OverflowBlocks(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     ListNodes into = new ListNodes(built, OverflowBlocks.ROOT);
     try {
@@ -279,11 +281,11 @@ public final class ListValue extends AggregateValue {
       grew(-1);
       compact();
     } else {
-      int place = front ? HEAD : e.valueLength - sizeBefore(e.valueLength);
+      int place = front ? HEAD : keyEntry.valueLength - sizeBefore(keyEntry.valueLength);
       int behind =
           front
-              ? HEAD + ListElements.size(ListElements.length(record(), e.valueOffset + HEAD))
-              : e.valueLength;
+              ? HEAD + ListElements.size(ListElements.length(record(), keyEntry.valueOffset + HEAD))
+              : keyEntry.valueLength;
       removePacked(place, behind, 1);
     }
   }
@@ -303,9 +305,9 @@ public final class ListValue extends AggregateValue {
     if (!isLinked()) {
       int old = ListElements.size(length);
       int size = ListElements.size(len);
-      if (e.valueLength - old + size <= PACKED_MAX) {
+      if (keyEntry.valueLength - old + size <= PACKED_MAX) {
         resizePacked(at, old, size);
-        ListElements.put(record(), e.valueOffset + at, a, off, len);
+        ListElements.put(record(), keyEntry.valueOffset + at, a, off, len);
         return;
       }
       unpack();
@@ -321,7 +323,7 @@ public final class ListValue extends AggregateValue {
    */
   public void insert(byte[] a, int off, int len, boolean before) {
     if (!isLinked()) {
-      if (e.valueLength + ListElements.size(len) <= PACKED_MAX) {
+      if (keyEntry.valueLength + ListElements.size(len) <= PACKED_MAX) {
         insertPacked(before ? at : at + ListElements.size(length), a, off, len);
         return;
       }
@@ -352,7 +354,7 @@ public final class ListValue extends AggregateValue {
 
   /** Removes this many elements from an end, or all if there are fewer. */
   public void trim(long n, boolean front) {
-    if (n <= 0 || !e.exists()) {
+    if (n <= 0 || !keyEntry.exists()) {
       return;
     }
     if (isLinked()) {
@@ -373,7 +375,7 @@ public final class ListValue extends AggregateValue {
     if (front) {
       removePacked(HEAD, placeOf(gone), gone);
     } else {
-      removePacked(placeOf(count - gone), e.valueLength, gone);
+      removePacked(placeOf(count - gone), keyEntry.valueLength, gone);
     }
   }
 
@@ -395,7 +397,7 @@ public final class ListValue extends AggregateValue {
     }
     settle();
     int n = nodes.singleBytes();
-    if (n > PACKED_AGAIN || parts.isOwn()) {
+    if (n > PACKED_AGAIN || overflow.isOwn()) {
       nodes.shrink();
       return;
     }
@@ -408,7 +410,7 @@ public final class ListValue extends AggregateValue {
       return;
     }
     ListNodes.freeSingle(partition.arena(), node);
-    System.arraycopy(elements, 0, record(), e.valueOffset + HEAD, n);
+    System.arraycopy(elements, 0, record(), keyEntry.valueOffset + HEAD, n);
     setCount(count);
   }
 
@@ -416,7 +418,7 @@ public final class ListValue extends AggregateValue {
   public void forEach(ElementVisitor visitor) {
     if (!isEmpty()) {
       end(true);
-      show(Long.MAX_VALUE, visitor);
+      visit(Long.MAX_VALUE, visitor);
     }
   }
 
@@ -424,12 +426,12 @@ public final class ListValue extends AggregateValue {
    * Passes up to this many elements to the visitor, starting with the current one, which stays the
    * current one.
    */
-  public void show(long n, ElementVisitor visitor) {
+  public void visit(long n, ElementVisitor visitor) {
     if (isLinked()) {
-      nodes.show(n, visitor);
+      nodes.visit(n, visitor);
     } else {
-      int value = e.valueOffset;
-      ListElements.show(record(), value + at, value + e.valueLength, n, visitor);
+      int value = keyEntry.valueOffset;
+      ListElements.visit(record(), value + at, value + keyEntry.valueLength, n, visitor);
     }
   }
 

@@ -53,7 +53,7 @@ public final class SetValue extends CellMap {
 
   /** Whether the set is stored as sorted integers. */
   public boolean isIntegers() {
-    return e.exists() && e.encoding() == Encoding.INTEGERS;
+    return keyEntry.exists() && keyEntry.encoding() == Encoding.INTEGERS;
   }
 
   @Override
@@ -79,12 +79,12 @@ public final class SetValue extends CellMap {
 
   /** Adds a member; false when it already exists. */
   public boolean add(byte[] a, int off, int len) {
-    if (!e.exists() || isIntegers()) {
+    if (!keyEntry.exists() || isIntegers()) {
       if (isInteger(a, off, len)) {
         return addInteger(Bytes.parseLong(a, off, len));
       }
-      if (e.exists()) {
-        spellOut();
+      if (keyEntry.exists()) {
+        convertToCells();
       }
     }
     if (findCell(a, off, len)) {
@@ -96,7 +96,7 @@ public final class SetValue extends CellMap {
 
   /** Adds a member known to be absent. */
   public void addAbsent(byte[] a, int off, int len) {
-    if (!e.exists() || isIntegers()) {
+    if (!keyEntry.exists() || isIntegers()) {
       add(a, off, len);
     } else {
       addCell(a, off, len);
@@ -146,7 +146,7 @@ public final class SetValue extends CellMap {
 
   /** Whether both are the value of the same key. */
   public boolean isSameAs(SetValue other) {
-    return partition == other.partition && e.place() == other.e.place();
+    return partition == other.partition && keyEntry.place() == other.keyEntry.place();
   }
 
   /** The array that contains the current member, until the next change. */
@@ -192,11 +192,11 @@ public final class SetValue extends CellMap {
   // ---- integers
 
   private int width() {
-    return record()[e.valueOffset];
+    return record()[keyEntry.valueOffset];
   }
 
   private int integers() {
-    return integers(record(), e.valueOffset, e.valueLength);
+    return integers(record(), keyEntry.valueOffset, keyEntry.valueLength);
   }
 
   /** The number of members of a value that consists of integers. */
@@ -206,7 +206,7 @@ public final class SetValue extends CellMap {
 
   private long integer(int index) {
     int width = width();
-    return get(record(), e.valueOffset + INTEGERS_HEAD + index * width, width);
+    return get(record(), keyEntry.valueOffset + INTEGERS_HEAD + index * width, width);
   }
 
   private static long get(byte[] a, int at, int width) {
@@ -254,7 +254,7 @@ public final class SetValue extends CellMap {
     int count = 0;
     int width = widthOf(value);
     found = 0;
-    if (e.exists()) {
+    if (keyEntry.exists()) {
       if (findInteger(value)) {
         return false;
       }
@@ -266,15 +266,15 @@ public final class SetValue extends CellMap {
     }
     if (count >= Math.min(owner.limits().get(SET_MAX_INTSET_ENTRIES), INTEGERS_MAX)) {
       if (count > 0) {
-        spellOut();
+        convertToCells();
       }
       insertText(Bytes.putDecimal(text, 0, value));
       return true;
     }
     resize(Encoding.INTEGERS, INTEGERS_HEAD + (count + 1) * width);
     byte[] a = record();
-    a[e.valueOffset] = (byte) width;
-    int at = e.valueOffset + INTEGERS_HEAD + found * width;
+    a[keyEntry.valueOffset] = (byte) width;
+    int at = keyEntry.valueOffset + INTEGERS_HEAD + found * width;
     System.arraycopy(a, at, a, at + width, (count - found) * width);
     put(a, at, width, value);
     grew(1);
@@ -285,24 +285,25 @@ public final class SetValue extends CellMap {
     int old = width();
     resize(Encoding.INTEGERS, INTEGERS_HEAD + count * width);
     byte[] a = record();
-    int base = e.valueOffset + INTEGERS_HEAD;
+    int base = keyEntry.valueOffset + INTEGERS_HEAD;
     for (int i = count - 1; i >= 0; i--) {
       put(a, base + i * width, width, get(a, base + i * old, old));
     }
-    a[e.valueOffset] = (byte) width;
+    a[keyEntry.valueOffset] = (byte) width;
   }
 
   private void removeInteger() {
     int width = width();
     byte[] a = record();
-    int at = e.valueOffset + INTEGERS_HEAD + found * width;
-    System.arraycopy(a, at + width, a, at, e.valueOffset + e.valueLength - at - width);
-    resize(Encoding.INTEGERS, e.valueLength - width);
+    int at = keyEntry.valueOffset + INTEGERS_HEAD + found * width;
+    System.arraycopy(
+        a, at + width, a, at, keyEntry.valueOffset + keyEntry.valueLength - at - width);
+    resize(Encoding.INTEGERS, keyEntry.valueLength - width);
     grew(-1);
   }
 
   /** Converts integers to cells. */
-  private void spellOut() {
+  private void convertToCells() {
     int n = integers();
     long[] values = new long[n];
     for (int i = 0; i < n; i++) {

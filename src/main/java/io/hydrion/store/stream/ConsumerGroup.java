@@ -57,19 +57,19 @@ public final class ConsumerGroup {
   /** The value of {@link #entriesRead} when it is unknown. */
   public static final long UNKNOWN = -1;
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final NameTable consumers;
   private final IdTree pending;
   private final IdTree own;
   private final IdTree times;
   private int block;
 
-  ConsumerGroup(OverflowBlocks parts) {
-    this.parts = parts;
-    consumers = new NameTable(parts, CONSUMER_NAME);
-    pending = new IdTree(parts, PENDING_BYTES);
-    own = new IdTree(parts, 0);
-    times = new IdTree(parts, 16);
+  ConsumerGroup(OverflowBlocks overflow) {
+    this.overflow = overflow;
+    consumers = new NameTable(overflow, CONSUMER_NAME);
+    pending = new IdTree(overflow, PENDING_BYTES);
+    own = new IdTree(overflow, 0);
+    times = new IdTree(overflow, 16);
   }
 
   /** Points at the group in a block. */
@@ -82,20 +82,20 @@ public final class ConsumerGroup {
   }
 
   private long getLong(int ofBlock, int field) {
-    return Bytes.getLong(parts.chunk(ofBlock), parts.offset(ofBlock) + field);
+    return Bytes.getLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field);
   }
 
   private void putLong(int ofBlock, int field, long value) {
-    Bytes.putLong(parts.chunk(ofBlock), parts.offset(ofBlock) + field, value);
+    Bytes.putLong(overflow.chunk(ofBlock), overflow.offset(ofBlock) + field, value);
   }
 
   /** The array that contains the group's name. */
   public byte[] nameBytes() {
-    return parts.chunk(block);
+    return overflow.chunk(block);
   }
 
   public int nameOffset() {
-    return parts.offset(block) + NAME;
+    return overflow.offset(block) + NAME;
   }
 
   public int nameLength() {
@@ -168,11 +168,11 @@ public final class ConsumerGroup {
   }
 
   public byte[] consumerNameBytes(int consumer) {
-    return parts.chunk(consumer);
+    return overflow.chunk(consumer);
   }
 
   public int consumerNameOffset(int consumer) {
-    return parts.offset(consumer) + CONSUMER_NAME;
+    return overflow.offset(consumer) + CONSUMER_NAME;
   }
 
   public int consumerNameLength(int consumer) {
@@ -274,7 +274,7 @@ public final class ConsumerGroup {
     forgetTime();
     Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, at);
     Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
-    noteTime();
+    indexTime();
   }
 
   /**
@@ -290,7 +290,7 @@ public final class ConsumerGroup {
       Bytes.putInt(pending.bytes(), pending.value(), 0);
     }
     setDelivery(0, deliveryCount);
-    parts.noteNewer();
+    overflow.markNewer();
   }
 
   /** Adds a pending entry without a consumer. */
@@ -299,8 +299,8 @@ public final class ConsumerGroup {
     Bytes.putInt(pending.bytes(), pending.value(), 0);
     Bytes.putLong(pending.bytes(), pending.value() + DELIVERED, 0);
     Bytes.putLong(pending.bytes(), pending.value() + DELIVERIES, deliveryCount);
-    noteTime();
-    parts.noteNewer();
+    indexTime();
+    overflow.markNewer();
   }
 
   /** The number of pending entries without a consumer. */
@@ -315,11 +315,11 @@ public final class ConsumerGroup {
   // ---- pending entries by the time of their last delivery
 
   private boolean hasTimes() {
-    return Bytes.getInt(parts.chunk(block), parts.offset(block) + HAS_TIMES) != 0;
+    return Bytes.getInt(overflow.chunk(block), overflow.offset(block) + HAS_TIMES) != 0;
   }
 
   private void setHasTimes(boolean value) {
-    Bytes.putInt(parts.chunk(block), parts.offset(block) + HAS_TIMES, value ? 1 : 0);
+    Bytes.putInt(overflow.chunk(block), overflow.offset(block) + HAS_TIMES, value ? 1 : 0);
   }
 
   private static long keyOf(long ms, long seq) {
@@ -334,7 +334,7 @@ public final class ConsumerGroup {
     if (!hasTimes()) {
       setHasTimes(true);
       for (boolean more = pending.first(); more && hasTimes(); more = pending.next()) {
-        noteTime();
+        indexTime();
       }
       if (!hasTimes()) {
         throw new StoreFullException("no room for the times of pending entries");
@@ -361,7 +361,7 @@ public final class ConsumerGroup {
   }
 
   /** Adds the current pending entry, which stays the current one, to the tree of times. */
-  private void noteTime() {
+  private void indexTime() {
     if (!hasTimes()) {
       return;
     }
@@ -418,7 +418,7 @@ public final class ConsumerGroup {
       pending.remove();
       throw full;
     }
-    noteTime();
+    indexTime();
   }
 
   /** Assigns the current pending entry, which stays the current one, to a consumer. */

@@ -3,7 +3,7 @@ package io.hydrion.store.stream;
 import static io.hydrion.config.Directives.STREAM_NODE_MAX_BYTES;
 import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.OverflowBlocks;
 import io.hydrion.store.arena.Arena;
@@ -39,20 +39,20 @@ public final class StreamBlocks {
   /** Up to this size, a new block gets as much room as the previous one has needed. */
   private static final int ROOM_AHEAD_MAX = 8192;
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final IdTree tree;
 
-  StreamBlocks(OverflowBlocks parts) {
-    this.parts = parts;
-    tree = new IdTree(parts, 4).at(0, TREE);
+  StreamBlocks(OverflowBlocks overflow) {
+    this.overflow = overflow;
+    tree = new IdTree(overflow, 4).at(0, TREE);
   }
 
   long length() {
-    return parts.getLong(LENGTH);
+    return overflow.getLong(LENGTH);
   }
 
   int lastBlock() {
-    return parts.getInt(LAST_BLOCK);
+    return overflow.getInt(LAST_BLOCK);
   }
 
   /** The number of blocks. */
@@ -62,7 +62,7 @@ public final class StreamBlocks {
 
   /** A tree of the blocks, for iterating. */
   IdTree newTree() {
-    return new IdTree(parts, 4).at(0, TREE);
+    return new IdTree(overflow, 4).at(0, TREE);
   }
 
   static int address(IdTree at) {
@@ -70,8 +70,8 @@ public final class StreamBlocks {
   }
 
   private void putId(int field, long ms, long seq) {
-    parts.putLong(field, ms);
-    parts.putLong(field + 8, seq);
+    overflow.putLong(field, ms);
+    overflow.putLong(field + 8, seq);
   }
 
   public static int compare(long ms, long seq, long otherMs, long otherSeq) {
@@ -81,7 +81,7 @@ public final class StreamBlocks {
 
   /** Compares an ID in the root with another. */
   int compareTo(int field, long ms, long seq) {
-    return compare(parts.getLong(field), parts.getLong(field + 8), ms, seq);
+    return compare(overflow.getLong(field), overflow.getLong(field + 8), ms, seq);
   }
 
   // ---- appending
@@ -92,7 +92,7 @@ public final class StreamBlocks {
    * @param words the number of ranges, fields and values in turn, starting at {@code first}
    * @throws StoreFullException when there is no room; nothing has changed then
    */
-  void append(ConfigView limits, long ms, long seq, ByteRanges from, int first, int words) {
+  void append(Settings limits, long ms, long seq, ByteRanges from, int first, int words) {
     int last = lastBlock();
     long payload = StreamBlock.payload(from, first, words);
     if (last == 0 || isFull(limits, last, payload)) {
@@ -105,17 +105,17 @@ public final class StreamBlocks {
     }
     putId(LAST_ID, ms, seq);
     long length = length() + 1;
-    parts.putLong(LENGTH, length);
-    parts.putLong(ADDED, parts.getLong(ADDED) + 1);
+    overflow.putLong(LENGTH, length);
+    overflow.putLong(ADDED, overflow.getLong(ADDED) + 1);
     if (length == 1) {
       putId(FIRST_ID, ms, seq);
     }
   }
 
-  private boolean isFull(ConfigView limits, int block, long payload) {
+  private boolean isFull(Settings limits, int block, long payload) {
     return StreamBlock.isFull(
-        parts.chunk(block),
-        parts.offset(block),
+        overflow.chunk(block),
+        overflow.offset(block),
         payload,
         limits.get(STREAM_NODE_MAX_BYTES),
         limits.get(STREAM_NODE_MAX_ENTRIES));
@@ -123,8 +123,8 @@ public final class StreamBlocks {
 
   private void appendToBlock(int last, long ms, long seq, ByteRanges from, int first, int words) {
     int block = last;
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     long msDelta = ms - Bytes.getLong(a, at + StreamBlock.MS);
     long seqDelta = seq - Bytes.getLong(a, at + StreamBlock.SEQ);
     boolean same = StreamBlock.hasFields(a, at, from, first, words);
@@ -132,8 +132,8 @@ public final class StreamBlocks {
     long needed = Bytes.getInt(a, at + StreamBlock.USED) + StreamBlock.entryBytes(body);
     if (needed > Bytes.getInt(a, at + StreamBlock.BYTES)) {
       block = grow(block, needed);
-      a = parts.chunk(block);
-      at = parts.offset(block);
+      a = overflow.chunk(block);
+      at = overflow.offset(block);
     }
     StreamBlock.append(a, at, from, first, words, same, msDelta, seqDelta, (int) body);
   }
@@ -143,21 +143,21 @@ public final class StreamBlocks {
     if (needed > Arena.BLOCK_MAX) {
       throw new StoreFullException("a block of a stream holds at most 2 GiB");
     }
-    int old = Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES);
+    int old = Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
     long ample = old < 1 << 16 ? 2L * old : old + (old >> 2);
     int fresh = moveBlock(block, (int) Math.max(needed, Math.min(ample, Arena.BLOCK_MAX)));
-    parts.putInt(LAST_BLOCK, fresh);
+    overflow.putInt(LAST_BLOCK, fresh);
     return fresh;
   }
 
   /** Moves a block to an arena block of another size. */
   private int moveBlock(int block, int bytes) {
     int size = Arena.blockBytes(bytes);
-    int fresh = parts.allocate(size);
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
-    byte[] to = parts.chunk(fresh);
-    int toAt = parts.offset(fresh);
+    int fresh = overflow.allocate(size);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
+    byte[] to = overflow.chunk(fresh);
+    int toAt = overflow.offset(fresh);
     int old = Bytes.getInt(a, at + StreamBlock.BYTES);
     System.arraycopy(a, at, to, toAt, Bytes.getInt(a, at + StreamBlock.USED));
     Bytes.putInt(to, toAt + StreamBlock.BYTES, size);
@@ -166,7 +166,7 @@ public final class StreamBlocks {
             Bytes.getLong(to, toAt + StreamBlock.MS), Bytes.getLong(to, toAt + StreamBlock.SEQ));
     assert found;
     Bytes.putInt(tree.bytes(), tree.value(), fresh);
-    parts.free(block, old);
+    overflow.free(block, old);
     return fresh;
   }
 
@@ -181,22 +181,22 @@ public final class StreamBlocks {
     }
     int last = lastBlock();
     if (last != 0) {
-      int used = Bytes.getInt(parts.chunk(last), parts.offset(last) + StreamBlock.USED);
+      int used = Bytes.getInt(overflow.chunk(last), overflow.offset(last) + StreamBlock.USED);
       needed = Math.max(needed, Math.min(used, ROOM_AHEAD_MAX));
     }
     int size = Arena.blockBytes((int) needed);
-    int block = parts.allocate(size);
+    int block = overflow.allocate(size);
     try {
       link(block, ms, seq);
     } catch (StoreFullException full) {
-      parts.free(block, size);
+      overflow.free(block, size);
       throw full;
     }
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     StreamBlock.begin(a, at, size, ms, seq, from, first, words);
     StreamBlock.append(a, at, from, first, words, true, 0, 0, (int) body);
-    parts.putInt(LAST_BLOCK, block);
+    overflow.putInt(LAST_BLOCK, block);
   }
 
   private void link(int block, long ms, long seq) {
@@ -206,8 +206,8 @@ public final class StreamBlocks {
 
   /** Frees the unused room of a block that will get no more entries. */
   private void trimBlock(int block) {
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int used = Bytes.getInt(a, at + StreamBlock.USED);
     if (Arena.blockBytes(used) < Bytes.getInt(a, at + StreamBlock.BYTES)) {
       try {
@@ -225,8 +225,8 @@ public final class StreamBlocks {
    */
   void delete(StreamCursor cursor) {
     int block = cursor.block();
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int live = StreamBlock.liveCount(a, at) - 1;
     if (live == 0) {
       boolean found =
@@ -238,20 +238,21 @@ public final class StreamBlocks {
       Bytes.putInt(a, at + StreamBlock.LIVE, live);
       Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + 1);
     }
-    parts.putLong(LENGTH, length() - 1);
+    overflow.putLong(LENGTH, length() - 1);
   }
 
   /** Frees the block at the tree's cursor. */
   private void dropBlock(int block) {
-    parts.free(block, Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES));
+    overflow.free(
+        block, Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES));
     tree.remove();
     if (block == lastBlock()) {
-      parts.putInt(LAST_BLOCK, tree.last() ? address(tree) : 0);
+      overflow.putInt(LAST_BLOCK, tree.last() ? address(tree) : 0);
     }
   }
 
-  /** Notes that an ID has been deleted. */
-  void noteDeleted(long ms, long seq) {
+  /** Records that an ID has been deleted. */
+  void recordDeleted(long ms, long seq) {
     if (compareTo(DELETED_ID, ms, seq) < 0) {
       putId(DELETED_ID, ms, seq);
     }
@@ -287,13 +288,13 @@ public final class StreamBlocks {
     long deleted = 0;
     while ((byId || length() > length) && tree.first()) {
       int block = address(tree);
-      int live = StreamBlock.liveCount(parts.chunk(block), parts.offset(block));
+      int live = StreamBlock.liveCount(overflow.chunk(block), overflow.offset(block));
       if (limit > 0 && deleted + live > limit) {
         break;
       }
       if (byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length) {
         dropBlock(block);
-        parts.putLong(LENGTH, length() - live);
+        overflow.putLong(LENGTH, length() - live);
         deleted += live;
         continue;
       }
@@ -313,8 +314,8 @@ public final class StreamBlocks {
    */
   private int trimWithin(
       int block, boolean byId, long length, long ms, long seq, StreamValue.Trimming trimming) {
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     int end = at + Bytes.getInt(a, at + StreamBlock.USED);
     long left = length();
     int deleted = 0;
@@ -323,7 +324,7 @@ public final class StreamBlocks {
         i = StreamBlock.behind(a, i)) {
       if ((a[i] & StreamBlock.GONE) == 0
           && trimming.allows(entryMs(a, at, i), entrySeq(a, at, i))) {
-        a = parts.chunk(block); // references to the entry may have been changed
+        a = overflow.chunk(block); // references to the entry may have been changed
         a[i] |= StreamBlock.GONE;
         deleted++;
         left--;
@@ -332,7 +333,7 @@ public final class StreamBlocks {
     int live = StreamBlock.liveCount(a, at) - deleted;
     Bytes.putInt(a, at + StreamBlock.LIVE, live);
     Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + deleted);
-    parts.putLong(LENGTH, left);
+    overflow.putLong(LENGTH, left);
     return deleted;
   }
 
@@ -349,12 +350,12 @@ public final class StreamBlocks {
     boolean more = at.first();
     while (more && (byId || length() > length)) {
       int block = address(at);
-      int live = StreamBlock.liveCount(parts.chunk(block), parts.offset(block));
+      int live = StreamBlock.liveCount(overflow.chunk(block), overflow.offset(block));
       boolean isWhole = byId ? cursor.isBlockBelow(block, ms, seq) : length() - live >= length;
       long blockMs = at.ms();
       long blockSeq = at.seq();
       deleted += trimWithin(block, byId, length, ms, seq, trimming);
-      if (isWhole && StreamBlock.liveCount(parts.chunk(block), parts.offset(block)) == 0) {
+      if (isWhole && StreamBlock.liveCount(overflow.chunk(block), overflow.offset(block)) == 0) {
         tree.find(blockMs, blockSeq);
         dropBlock(block);
         more = at.ceiling(blockMs, blockSeq);
@@ -442,11 +443,11 @@ public final class StreamBlocks {
   /** Copies all blocks and statistics to a stream under construction. */
   void copyTo(OverflowBlocks to) {
     for (int field = LENGTH; field < ROOT_END; field += 8) {
-      to.putLong(field, parts.getLong(field));
+      to.putLong(field, overflow.getLong(field));
     }
     StreamBlocks copy = new StreamBlocks(to);
     for (boolean more = tree.first(); more; more = tree.next()) {
-      copy.addCopy(parts, address(tree));
+      copy.addCopy(overflow, address(tree));
     }
   }
 
@@ -455,27 +456,28 @@ public final class StreamBlocks {
     int at = from.offset(block);
     int used = Bytes.getInt(a, at + StreamBlock.USED);
     int size = Arena.blockBytes(used);
-    int copy = parts.allocate(size);
+    int copy = overflow.allocate(size);
     try {
       link(copy, Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ));
     } catch (StoreFullException full) {
-      parts.free(copy, size);
+      overflow.free(copy, size);
       throw full;
     }
-    byte[] to = parts.chunk(copy);
-    System.arraycopy(from.chunk(block), at, to, parts.offset(copy), used);
-    Bytes.putInt(to, parts.offset(copy) + StreamBlock.BYTES, size);
-    parts.putInt(LAST_BLOCK, copy);
+    byte[] to = overflow.chunk(copy);
+    System.arraycopy(from.chunk(block), at, to, overflow.offset(copy), used);
+    Bytes.putInt(to, overflow.offset(copy) + StreamBlock.BYTES, size);
+    overflow.putInt(LAST_BLOCK, copy);
   }
 
   /** Frees all blocks, but keeps the statistics. */
   void free() {
     for (boolean more = tree.first(); more; more = tree.next()) {
       int block = address(tree);
-      parts.free(block, Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES));
+      overflow.free(
+          block, Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES));
     }
     tree.clear();
-    parts.putInt(LAST_BLOCK, 0);
+    overflow.putInt(LAST_BLOCK, 0);
   }
 
   /** See {@link AggregateValue#relocateParts}. */
@@ -485,10 +487,10 @@ public final class StreamBlocks {
 
   private void relocateBlock(DefragCursor cursor) {
     int block = address(tree);
-    int size = Bytes.getInt(parts.chunk(block), parts.offset(block) + StreamBlock.BYTES);
-    int moved = parts.relocateAt(tree.bytes(), tree.value(), size, cursor);
+    int size = Bytes.getInt(overflow.chunk(block), overflow.offset(block) + StreamBlock.BYTES);
+    int moved = overflow.relocateAt(tree.bytes(), tree.value(), size, cursor);
     if (block == lastBlock()) {
-      parts.putInt(LAST_BLOCK, moved);
+      overflow.putInt(LAST_BLOCK, moved);
     }
   }
 }

@@ -11,7 +11,7 @@ import io.hydrion.util.Varint;
  * again.
  */
 public final class StreamCursor {
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final StreamBlocks blocks;
   private final IdTree tree;
 
@@ -59,8 +59,8 @@ public final class StreamCursor {
   private int valueOffset;
   private int valueLength;
 
-  StreamCursor(OverflowBlocks parts, StreamBlocks blocks) {
-    this.parts = parts;
+  StreamCursor(OverflowBlocks overflow, StreamBlocks blocks) {
+    this.overflow = overflow;
     this.blocks = blocks;
     tree = blocks.newTree();
   }
@@ -86,8 +86,8 @@ public final class StreamCursor {
   }
 
   private int compareFirst(int ofBlock, long toMs, long toSeq) {
-    byte[] a = parts.chunk(ofBlock);
-    int at = parts.offset(ofBlock);
+    byte[] a = overflow.chunk(ofBlock);
+    int at = overflow.offset(ofBlock);
     return StreamBlocks.compare(
         Bytes.getLong(a, at + StreamBlock.MS), Bytes.getLong(a, at + StreamBlock.SEQ), toMs, toSeq);
   }
@@ -96,8 +96,8 @@ public final class StreamCursor {
     block = address;
     if (address != 0) {
       entered = address;
-      chunk = parts.chunk(address);
-      base = parts.offset(address);
+      chunk = overflow.chunk(address);
+      base = overflow.offset(address);
       start = base + Bytes.getInt(chunk, base + StreamBlock.START);
       end = base + Bytes.getInt(chunk, base + StreamBlock.USED);
       place = reverse ? end : start;
@@ -214,8 +214,8 @@ public final class StreamCursor {
 
   /** Whether the last entry of a block, deleted or not, has an ID below the given one. */
   boolean isBlockBelow(int ofBlock, long toMs, long toSeq) {
-    byte[] a = parts.chunk(ofBlock);
-    int at = parts.offset(ofBlock);
+    byte[] a = overflow.chunk(ofBlock);
+    int at = overflow.offset(ofBlock);
     int last = StreamBlock.before(a, at + Bytes.getInt(a, at + StreamBlock.USED));
     return StreamBlocks.compareEntry(a, at, last, toMs, toSeq) < 0;
   }

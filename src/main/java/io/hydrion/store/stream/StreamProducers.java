@@ -48,7 +48,7 @@ public final class StreamProducers {
     void visit(byte[] id, int off, int len, long ms, long seq);
   }
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final int field;
   private final NameTable producers;
   private final NameTable ids;
@@ -57,16 +57,16 @@ public final class StreamProducers {
   /**
    * @param field the offset of the block's address in the root
    */
-  StreamProducers(OverflowBlocks parts, int field) {
-    this.parts = parts;
+  StreamProducers(OverflowBlocks overflow, int field) {
+    this.overflow = overflow;
     this.field = field;
-    producers = new NameTable(parts, PRODUCER_NAME);
-    ids = new NameTable(parts, ID_NAME);
-    queue = new IdTree(parts, 4);
+    producers = new NameTable(overflow, PRODUCER_NAME);
+    ids = new NameTable(overflow, ID_NAME);
+    queue = new IdTree(overflow, 4);
   }
 
   private int block() {
-    return parts.getInt(field);
+    return overflow.getInt(field);
   }
 
   /** Whether the stream has ever had idempotent IDs or settings for them. */
@@ -76,17 +76,17 @@ public final class StreamProducers {
 
   private long getLong(int at) {
     int block = block();
-    return Bytes.getLong(parts.chunk(block), parts.offset(block) + at);
+    return Bytes.getLong(overflow.chunk(block), overflow.offset(block) + at);
   }
 
   private void putLong(int at, long value) {
     int block = block();
-    Bytes.putLong(parts.chunk(block), parts.offset(block) + at, value);
+    Bytes.putLong(overflow.chunk(block), overflow.offset(block) + at, value);
   }
 
   private int getInt(int at) {
     int block = block();
-    return Bytes.getInt(parts.chunk(block), parts.offset(block) + at);
+    return Bytes.getInt(overflow.chunk(block), overflow.offset(block) + at);
   }
 
   /** For how many seconds an ID is kept. */
@@ -117,16 +117,16 @@ public final class StreamProducers {
   /** Sets for how long and how many IDs are kept; creates the block if necessary. */
   public void configure(int seconds, int most) {
     if (block() == 0) {
-      int made = parts.allocate(BLOCK_BYTES);
-      byte[] a = parts.chunk(made);
-      int at = parts.offset(made);
+      int made = overflow.allocate(BLOCK_BYTES);
+      byte[] a = overflow.chunk(made);
+      int at = overflow.offset(made);
       Arrays.fill(a, at, at + BLOCK_BYTES, (byte) 0);
-      parts.putInt(field, made);
-      parts.noteNewer();
+      overflow.putInt(field, made);
+      overflow.markNewer();
     }
     int block = block();
-    Bytes.putInt(parts.chunk(block), parts.offset(block) + DURATION, seconds);
-    Bytes.putInt(parts.chunk(block), parts.offset(block) + SIZE_MAX, most);
+    Bytes.putInt(overflow.chunk(block), overflow.offset(block) + DURATION, seconds);
+    Bytes.putInt(overflow.chunk(block), overflow.offset(block) + SIZE_MAX, most);
   }
 
   // ---- IDs
@@ -162,11 +162,11 @@ public final class StreamProducers {
 
   /** The first half of the ID of the entry found by {@link #find}. */
   public long ms(int found) {
-    return Bytes.getLong(parts.chunk(found), parts.offset(found) + ENTRY_ID);
+    return Bytes.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID);
   }
 
   public long seq(int found) {
-    return Bytes.getLong(parts.chunk(found), parts.offset(found) + ENTRY_ID + 8);
+    return Bytes.getLong(overflow.chunk(found), overflow.offset(found) + ENTRY_ID + 8);
   }
 
   public void countDuplicate() {
@@ -199,8 +199,8 @@ public final class StreamProducers {
       throw full;
     }
     Bytes.putInt(queue.bytes(), queue.value(), marked);
-    Bytes.putLong(parts.chunk(marked), parts.offset(marked) + ENTRY_ID, ms);
-    Bytes.putLong(parts.chunk(marked), parts.offset(marked) + ENTRY_ID + 8, seq);
+    Bytes.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID, ms);
+    Bytes.putLong(overflow.chunk(marked), overflow.offset(marked) + ENTRY_ID + 8, seq);
     putLong(ADDED, added() + 1);
     if (queue.size() > sizeMax()) {
       removeOldest(producer);
@@ -212,8 +212,8 @@ public final class StreamProducers {
     assert found;
     int marked = Bytes.getInt(queue.bytes(), queue.value());
     queue.remove();
-    byte[] a = parts.chunk(marked);
-    int name = parts.offset(marked) + ID_NAME;
+    byte[] a = overflow.chunk(marked);
+    int name = overflow.offset(marked) + ID_NAME;
     ids.at(producer, IDS).remove(ids.rank(a, name, ids.nameLength(marked)));
   }
 
@@ -261,11 +261,11 @@ public final class StreamProducers {
 
   /** The array that contains the name of the producer with this rank in the order of names. */
   public byte[] nameBytes(int rank) {
-    return parts.chunk(producers().get(rank));
+    return overflow.chunk(producers().get(rank));
   }
 
   public int nameOffset(int rank) {
-    return parts.offset(producers().get(rank)) + PRODUCER_NAME;
+    return overflow.offset(producers().get(rank)) + PRODUCER_NAME;
   }
 
   public int nameLength(int rank) {
@@ -282,8 +282,8 @@ public final class StreamProducers {
     queue.at(producers().get(rank), QUEUE);
     for (boolean more = queue.first(); more; more = queue.next()) {
       int marked = Bytes.getInt(queue.bytes(), queue.value());
-      byte[] a = parts.chunk(marked);
-      int name = parts.offset(marked) + ID_NAME;
+      byte[] a = overflow.chunk(marked);
+      int name = overflow.offset(marked) + ID_NAME;
       visitor.visit(a, name, ids.nameLength(marked), queue.ms(), queue.seq());
     }
   }
@@ -305,15 +305,15 @@ public final class StreamProducers {
   void free() {
     if (exists()) {
       clear();
-      parts.free(block(), BLOCK_BYTES);
-      parts.putInt(field, 0);
+      overflow.free(block(), BLOCK_BYTES);
+      overflow.putInt(field, 0);
     }
   }
 
   /** See {@link AggregateValue#relocateParts}. */
   boolean relocate(DefragCursor cursor) {
     if (exists()) {
-      parts.putInt(field, parts.relocate(block(), BLOCK_BYTES, cursor));
+      overflow.putInt(field, overflow.relocate(block(), BLOCK_BYTES, cursor));
     }
     return cursor.each(
         producerCount(),
@@ -327,7 +327,7 @@ public final class StreamProducers {
   private void relocateId(DefragCursor cursor) {
     int marked = Bytes.getInt(queue.bytes(), queue.value());
     int rank =
-        ids.rank(parts.chunk(marked), parts.offset(marked) + ID_NAME, ids.nameLength(marked));
+        ids.rank(overflow.chunk(marked), overflow.offset(marked) + ID_NAME, ids.nameLength(marked));
     Bytes.putInt(queue.bytes(), queue.value(), ids.relocate(rank, cursor));
   }
 }

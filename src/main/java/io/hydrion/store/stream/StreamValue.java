@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A stream: entries of fields and values in the order of their IDs, and the consumer groups that
- * read them. Unlike other values, it may exist while empty. After changes, call {@link #tidy} once
- * the stream's cursor and groups are no longer in use.
+ * read them. Unlike other values, it may exist while empty. After changes, call {@link #rehome}
+ * once the stream's cursor and groups are no longer in use.
  */
 public final class StreamValue extends AggregateValue {
   /*
@@ -33,11 +33,11 @@ public final class StreamValue extends AggregateValue {
 
   public StreamValue(Owner owner, Partition partition, Entry entry) {
     super(ValueType.STREAM, owner, partition, entry);
-    blocks = new StreamBlocks(parts);
-    cursor = new StreamCursor(parts, blocks);
-    groups = new NameTable(parts, ConsumerGroup.NAME).at(0, GROUPS);
-    group = new ConsumerGroup(parts);
-    producers = new StreamProducers(parts, PRODUCERS);
+    blocks = new StreamBlocks(overflow);
+    cursor = new StreamCursor(overflow, blocks);
+    groups = new NameTable(overflow, ConsumerGroup.NAME).at(0, GROUPS);
+    group = new ConsumerGroup(overflow);
+    producers = new StreamProducers(overflow, PRODUCERS);
   }
 
   @Override
@@ -48,59 +48,59 @@ public final class StreamValue extends AggregateValue {
   /** The number of entries. */
   @Override
   public long size() {
-    return e.exists() ? blocks.length() : 0;
+    return keyEntry.exists() ? blocks.length() : 0;
   }
 
   // ---- statistics
 
   public long lastMs() {
-    return e.exists() ? parts.getLong(StreamBlocks.LAST_ID) : 0;
+    return keyEntry.exists() ? overflow.getLong(StreamBlocks.LAST_ID) : 0;
   }
 
   public long lastSeq() {
-    return e.exists() ? parts.getLong(StreamBlocks.LAST_ID + 8) : 0;
+    return keyEntry.exists() ? overflow.getLong(StreamBlocks.LAST_ID + 8) : 0;
   }
 
   public void setLastId(long ms, long seq) {
-    parts.putLong(StreamBlocks.LAST_ID, ms);
-    parts.putLong(StreamBlocks.LAST_ID + 8, seq);
+    overflow.putLong(StreamBlocks.LAST_ID, ms);
+    overflow.putLong(StreamBlocks.LAST_ID + 8, seq);
   }
 
   /** The ID of the first entry; 0-0 when there is none. */
   public long firstMs() {
-    return parts.getLong(StreamBlocks.FIRST_ID);
+    return overflow.getLong(StreamBlocks.FIRST_ID);
   }
 
   public long firstSeq() {
-    return parts.getLong(StreamBlocks.FIRST_ID + 8);
+    return overflow.getLong(StreamBlocks.FIRST_ID + 8);
   }
 
   public void setFirstId(long ms, long seq) {
-    parts.putLong(StreamBlocks.FIRST_ID, ms);
-    parts.putLong(StreamBlocks.FIRST_ID + 8, seq);
+    overflow.putLong(StreamBlocks.FIRST_ID, ms);
+    overflow.putLong(StreamBlocks.FIRST_ID + 8, seq);
   }
 
   /** The highest ID deleted other than by trimming; 0-0 when there is none. */
   public long deletedMs() {
-    return parts.getLong(StreamBlocks.DELETED_ID);
+    return overflow.getLong(StreamBlocks.DELETED_ID);
   }
 
   public long deletedSeq() {
-    return parts.getLong(StreamBlocks.DELETED_ID + 8);
+    return overflow.getLong(StreamBlocks.DELETED_ID + 8);
   }
 
   public void setDeletedId(long ms, long seq) {
-    parts.putLong(StreamBlocks.DELETED_ID, ms);
-    parts.putLong(StreamBlocks.DELETED_ID + 8, seq);
+    overflow.putLong(StreamBlocks.DELETED_ID, ms);
+    overflow.putLong(StreamBlocks.DELETED_ID + 8, seq);
   }
 
   /** How many entries have ever been added. */
   public long entriesAdded() {
-    return parts.getLong(StreamBlocks.ADDED);
+    return overflow.getLong(StreamBlocks.ADDED);
   }
 
   public void setEntriesAdded(long n) {
-    parts.putLong(StreamBlocks.ADDED, n);
+    overflow.putLong(StreamBlocks.ADDED, n);
   }
 
   /** The number of blocks that contain the entries. */
@@ -140,7 +140,7 @@ public final class StreamValue extends AggregateValue {
   }
 
   private OverflowBlocks build() {
-    OverflowBlocks built = new OverflowBlocks(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), ROOT_BYTES);
     return built;
   }
@@ -157,7 +157,7 @@ public final class StreamValue extends AggregateValue {
    * @throws StoreFullException when there is no room; nothing has changed then
    */
   public void append(long ms, long seq, ByteRanges from, int first, int words) {
-    if (e.exists()) {
+    if (keyEntry.exists()) {
       settle();
       blocks.append(owner.limits(), ms, seq, from, first, words);
       return;
@@ -179,7 +179,7 @@ public final class StreamValue extends AggregateValue {
       return false;
     }
     blocks.delete(cursor);
-    blocks.noteDeleted(ms, seq);
+    blocks.recordDeleted(ms, seq);
     if (blocks.compareTo(StreamBlocks.FIRST_ID, ms, seq) == 0) {
       blocks.findFirstId(cursor);
     }
@@ -188,7 +188,7 @@ public final class StreamValue extends AggregateValue {
 
   /** Deletes the oldest entries until a given number is left; see {@link #trimBelow}. */
   public long trimTo(long length, boolean wholeBlocks, long limit) {
-    return e.exists() ? blocks.trim(false, length, 0, 0, wholeBlocks, limit, cursor) : 0;
+    return keyEntry.exists() ? blocks.trim(false, length, 0, 0, wholeBlocks, limit, cursor) : 0;
   }
 
   /**
@@ -199,7 +199,7 @@ public final class StreamValue extends AggregateValue {
    * @return how many were deleted
    */
   public long trimBelow(long ms, long seq, boolean wholeBlocks, long limit) {
-    return e.exists() ? blocks.trim(true, 0, ms, seq, wholeBlocks, limit, cursor) : 0;
+    return keyEntry.exists() ? blocks.trim(true, 0, ms, seq, wholeBlocks, limit, cursor) : 0;
   }
 
   /** Decides whether an entry may be trimmed; if so, it also handles references to the entry. */
@@ -215,14 +215,14 @@ public final class StreamValue extends AggregateValue {
    * @return how many were deleted
    */
   public long trimAllowed(boolean byId, long length, long ms, long seq, Trimming trimming) {
-    return e.exists() ? blocks.trimAllowed(byId, length, ms, seq, trimming, cursor) : 0;
+    return keyEntry.exists() ? blocks.trimAllowed(byId, length, ms, seq, trimming, cursor) : 0;
   }
 
   /** Moves a stream that has grown to an arena of its own, or one that has shrunk out of it. */
-  public void tidy() {
+  public void rehome() {
     settle();
-    if (e.isNewer()) {
-      partition.setNewer(e, isNewer());
+    if (keyEntry.isNewer()) {
+      partition.setNewer(keyEntry, isNewer());
     }
   }
 
@@ -238,7 +238,7 @@ public final class StreamValue extends AggregateValue {
   // ---- groups
 
   public int groupCount() {
-    return e.exists() ? groups.size() : 0;
+    return keyEntry.exists() ? groups.size() : 0;
   }
 
   /** The group with this rank in the order of names. Valid until another one is requested. */
@@ -248,7 +248,7 @@ public final class StreamValue extends AggregateValue {
 
   /** The group with a name; null when there is none. Valid until another one is requested. */
   public @Nullable ConsumerGroup group(byte[] name, int off, int len) {
-    int address = e.exists() ? groups.find(name, off, len) : 0;
+    int address = keyEntry.exists() ? groups.find(name, off, len) : 0;
     return address == 0 ? null : group.at(address);
   }
 
@@ -258,7 +258,7 @@ public final class StreamValue extends AggregateValue {
    * @throws StoreFullException when there is no room; nothing has changed then
    */
   public ConsumerGroup createGroup(byte[] name, int off, int len, long ms, long seq, long read) {
-    if (e.exists()) {
+    if (keyEntry.exists()) {
       group.at(groups.add(-1 - groups.rank(name, off, len), name, off, len));
     } else {
       OverflowBlocks built = build();
@@ -394,7 +394,7 @@ public final class StreamValue extends AggregateValue {
 
   @Override
   public void freeParts() {
-    freeIn(parts);
+    freeIn(overflow);
   }
 
   @Override

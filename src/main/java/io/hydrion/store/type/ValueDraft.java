@@ -1,6 +1,6 @@
 package io.hydrion.store.type;
 
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
@@ -24,12 +24,12 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   private final Shard alone;
   private final Partition partition;
   private final Entry entry = new Entry();
-  private final ConfigView limits;
+  private final Settings limits;
 
   /**
    * @param keyspace the one that the value is meant for
    */
-  public ValueDraft(ConfigView limits, Keyspace keyspace) {
+  public ValueDraft(Settings limits, Keyspace keyspace) {
     long seed = keyspace.seed();
     this.limits = limits;
     alone = new Shard(0, Slots.COUNT, 1, seed, keyspace.types(), keyspace.slabs()); // of one slot
@@ -44,7 +44,7 @@ public final class ValueDraft implements AggregateValue.Owner, AutoCloseable {
   }
 
   @Override
-  public ConfigView limits() {
+  public Settings limits() {
     return limits;
   }
 

@@ -35,7 +35,7 @@ final class LinkedMembers {
     void visit(byte[] a, int at);
   }
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final long seed;
   private final Table table;
   private final RankTree tree;
@@ -51,28 +51,29 @@ final class LinkedMembers {
   /** The block of the current member. */
   private int address;
 
-  LinkedMembers(OverflowBlocks parts, long seed) {
-    this.parts = parts;
+  LinkedMembers(OverflowBlocks overflow, long seed) {
+    this.overflow = overflow;
     this.seed = seed;
-    table = new Table(parts);
-    tree = new RankTree(parts, TREE_FIELDS);
+    table = new Table(overflow);
+    tree = new RankTree(overflow, TREE_FIELDS);
   }
 
   private final class Table extends HashTable {
-    Table(OverflowBlocks parts) {
-      super(parts, TABLE_FIELDS, true);
+    Table(OverflowBlocks overflow) {
+      super(overflow, TABLE_FIELDS, true);
     }
 
     @Override
     public boolean hasKey(byte[] a, int at, int n, byte[] key, int off, int len) {
       int block = Bytes.getInt(a, at);
-      return ScoredMember.hasMember(parts.chunk(block), parts.offset(block), key, off, len);
+      return ScoredMember.hasMember(
+          overflowBlocks.chunk(block), overflowBlocks.offset(block), key, off, len);
     }
 
     @Override
     public long hashOf(byte[] a, int at, int n) {
       int block = Bytes.getInt(a, at);
-      return hashOfBlock(parts.chunk(block), parts.offset(block));
+      return hashOfBlock(overflowBlocks.chunk(block), overflowBlocks.offset(block));
     }
 
     int cell() {
@@ -98,11 +99,11 @@ final class LinkedMembers {
 
   /** The array that contains the current member, in the layout of {@link ScoredMember}. */
   byte[] bytes() {
-    return parts.chunk(address);
+    return overflow.chunk(address);
   }
 
   int offset() {
-    return parts.offset(address);
+    return overflow.offset(address);
   }
 
   /** Identifies the current member, until the next change. */
@@ -148,8 +149,8 @@ final class LinkedMembers {
     if (bytes > Arena.BLOCK_MAX) {
       throw new StoreFullException("a member holds at most 2 GiB");
     }
-    int block = parts.allocate((int) bytes);
-    ScoredMember.put(parts.chunk(block), parts.offset(block), score, a, off, len);
+    int block = overflow.allocate((int) bytes);
+    ScoredMember.put(overflow.chunk(block), overflow.offset(block), score, a, off, len);
     return block;
   }
 
@@ -231,10 +232,10 @@ final class LinkedMembers {
     int n = tree.next(nextBlocks);
     int sum = 0;
     for (int i = 0; i < n; i++) {
-      sum += parts.chunk(nextBlocks[i])[parts.offset(nextBlocks[i])];
+      sum += overflow.chunk(nextBlocks[i])[overflow.offset(nextBlocks[i])];
     }
     for (int i = 0; i < n; i++) {
-      nextHashes[i] = hashOfBlock(parts.chunk(nextBlocks[i]), parts.offset(nextBlocks[i]));
+      nextHashes[i] = hashOfBlock(overflow.chunk(nextBlocks[i]), overflow.offset(nextBlocks[i]));
     }
     if (n > 0) {
       touched[0] = sum + table.prefetch(nextHashes, n, nextPlaces);
@@ -283,7 +284,7 @@ final class LinkedMembers {
         count,
         (a, at, n) -> {
           int block = Bytes.getInt(a, at);
-          visitor.visit(parts.chunk(block), parts.offset(block));
+          visitor.visit(overflow.chunk(block), overflow.offset(block));
         });
   }
 
@@ -295,7 +296,7 @@ final class LinkedMembers {
    * @throws StoreFullException when there is no room; the set is empty then
    */
   void build(long members, ScoredSource source) {
-    RankTreeBuilder builder = new RankTreeBuilder(tree, parts, members);
+    RankTreeBuilder builder = new RankTreeBuilder(tree, overflow, members);
     int block = 0;
     try {
       while (source.next()) {
@@ -379,14 +380,14 @@ final class LinkedMembers {
   }
 
   private int relocateMember(int block, DefragCursor cursor) {
-    if (!parts.arena().isEvacuating(block)) {
+    if (!overflow.arena().isEvacuating(block)) {
       cursor.step.kept();
       return block;
     }
-    byte[] a = parts.chunk(block);
-    int at = parts.offset(block);
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
     boolean found = find(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
     assert found;
-    return parts.relocateAt(table.bytes(), table.offset(), ScoredMember.end(a, at) - at, cursor);
+    return overflow.relocateAt(table.bytes(), table.offset(), ScoredMember.end(a, at) - at, cursor);
   }
 }

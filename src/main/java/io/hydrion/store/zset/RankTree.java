@@ -45,7 +45,7 @@ final class RankTree {
     TEXT
   }
 
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final int rootField;
 
   // The search target.
@@ -69,22 +69,22 @@ final class RankTree {
   private int leaf;
   private int place;
 
-  RankTree(OverflowBlocks parts, int rootField) {
-    this.parts = parts;
+  RankTree(OverflowBlocks overflow, int rootField) {
+    this.overflow = overflow;
     this.rootField = rootField;
   }
 
   int top() {
-    return parts.getInt(rootField);
+    return overflow.getInt(rootField);
   }
 
   private int height() {
-    return parts.getInt(rootField + 4);
+    return overflow.getInt(rootField + 4);
   }
 
   void setTop(int address, int height) {
-    parts.putInt(rootField, address);
-    parts.putInt(rootField + 4, height);
+    overflow.putInt(rootField, address);
+    overflow.putInt(rootField + 4, height);
   }
 
   static long entry(double score, int address) {
@@ -120,8 +120,8 @@ final class RankTree {
     if (address == blockAddress) {
       return inclusive;
     }
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflow.chunk(address);
+    int at = overflow.offset(address);
     if (target != Target.TEXT) {
       double there = ScoredMember.score(a, at);
       if (there != score) {
@@ -166,15 +166,15 @@ final class RankTree {
     int address = top();
     int height = height();
     for (int level = 0; level < height; level++) {
-      byte[] a = parts.chunk(address);
-      int at = parts.offset(address);
+      byte[] a = overflow.chunk(address);
+      int at = overflow.offset(address);
       int i = search(a, at, 1, RankNode.count(a, at)) - 1;
       path[level] = address;
       places[level] = i;
       address = RankNode.child(a, at, i);
     }
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflow.chunk(address);
+    int at = overflow.offset(address);
     path[height] = address;
     places[height] = search(a, at, 0, RankNode.count(a, at));
   }
@@ -184,8 +184,8 @@ final class RankTree {
     int height = height();
     long rank = places[height];
     for (int level = 0; level < height; level++) {
-      byte[] a = parts.chunk(path[level]);
-      rank += RankNode.sizes(a, parts.offset(path[level]), 0, places[level]);
+      byte[] a = overflow.chunk(path[level]);
+      rank += RankNode.sizes(a, overflow.offset(path[level]), 0, places[level]);
     }
     return rank;
   }
@@ -218,8 +218,8 @@ final class RankTree {
   }
 
   private void setTargetBlock(int address, boolean includes) {
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflow.chunk(address);
+    int at = overflow.offset(address);
     setTarget(Target.MEMBER, includes, ScoredMember.score(a, at));
     setText(a, ScoredMember.member(a, at), ScoredMember.length(a, at));
     blockAddress = address;
@@ -233,8 +233,8 @@ final class RankTree {
     int address = top();
     int height = height();
     for (int level = 0; level < height; level++) {
-      byte[] a = parts.chunk(address);
-      int at = parts.offset(address);
+      byte[] a = overflow.chunk(address);
+      int at = overflow.offset(address);
       int i = 0;
       for (int size; rest >= (size = RankNode.size(a, at, i)); i++) {
         rest -= size;
@@ -251,13 +251,13 @@ final class RankTree {
 
   /** The address of the current entry's block. */
   int address() {
-    return (int) RankNode.entry(parts.chunk(leaf), parts.offset(leaf), place);
+    return (int) RankNode.entry(overflow.chunk(leaf), overflow.offset(leaf), place);
   }
 
   /** Moves to the next entry; false when there is none. */
   boolean next() {
-    byte[] a = parts.chunk(leaf);
-    int at = parts.offset(leaf);
+    byte[] a = overflow.chunk(leaf);
+    int at = overflow.offset(leaf);
     if (++place < RankNode.count(a, at)) {
       return true;
     }
@@ -273,8 +273,8 @@ final class RankTree {
    * @return how many: {@code blocks.length} or 0
    */
   int next(int[] blocks) {
-    byte[] a = parts.chunk(leaf);
-    int at = parts.offset(leaf);
+    byte[] a = overflow.chunk(leaf);
+    int at = overflow.offset(leaf);
     int count = RankNode.count(a, at);
     int n = blocks.length;
     int from;
@@ -296,11 +296,11 @@ final class RankTree {
     if (--place >= 0) {
       return true;
     }
-    leaf = RankNode.previous(parts.chunk(leaf), parts.offset(leaf));
+    leaf = RankNode.previous(overflow.chunk(leaf), overflow.offset(leaf));
     if (leaf == 0) {
       return false;
     }
-    place = RankNode.count(parts.chunk(leaf), parts.offset(leaf)) - 1;
+    place = RankNode.count(overflow.chunk(leaf), overflow.offset(leaf)) - 1;
     return true;
   }
 
@@ -319,8 +319,8 @@ final class RankTree {
     boolean wanted = false;
     int i = places[height()];
     for (int node = path[height()]; node != 0; i = 0) {
-      byte[] a = parts.chunk(node);
-      int at = parts.offset(node);
+      byte[] a = overflow.chunk(node);
+      int at = overflow.offset(node);
       for (int count = RankNode.count(a, at); i < count; i++) {
         long entry = RankNode.entry(a, at, i);
         long upper = entry >>> 32;
@@ -337,8 +337,8 @@ final class RankTree {
   }
 
   private boolean visit(int address, double end, ScoreWalk to) {
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflow.chunk(address);
+    int at = overflow.offset(address);
     double there = ScoredMember.score(a, at);
     return there < end
         && to.visit(a, ScoredMember.member(a, at), ScoredMember.length(a, at), there);
@@ -352,12 +352,12 @@ final class RankTree {
    * @throws StoreFullException when there is no room; the tree is unchanged then
    */
   void insert(int address) {
-    byte[] block = parts.chunk(address);
-    double ofScore = ScoredMember.score(block, parts.offset(address));
+    byte[] block = overflow.chunk(address);
+    double ofScore = ScoredMember.score(block, overflow.offset(address));
     long entry = entry(ofScore, address);
     if (top() == 0) {
       int fresh = newNode(false, SMALLEST_CAPACITY);
-      put(parts.chunk(fresh), parts.offset(fresh), 0, entry);
+      put(overflow.chunk(fresh), overflow.offset(fresh), 0, entry);
       setTop(fresh, 0);
       return;
     }
@@ -366,15 +366,15 @@ final class RankTree {
     allocateSpares();
     int height = height();
     int node = path[height];
-    byte[] a = parts.chunk(node);
-    int at = parts.offset(node);
+    byte[] a = overflow.chunk(node);
+    int at = overflow.offset(node);
     int i = places[height];
     if (spareCount == 0) {
       put(a, at, i, entry);
       addSizes(height, 1);
     } else if (RankNode.capacity(a, at) < RankNode.LEAF_MAX) {
       node = grow(height);
-      put(parts.chunk(node), parts.offset(node), i, entry);
+      put(overflow.chunk(node), overflow.offset(node), i, entry);
       addSizes(height, 1);
     } else {
       splitLeaf(a, at, i, entry);
@@ -389,18 +389,18 @@ final class RankTree {
   /** Changes the sizes of all nodes above a level of the last path. */
   private void addSizes(int level, int n) {
     for (int i = 0; i < level; i++) {
-      RankNode.addSize(parts.chunk(path[i]), parts.offset(path[i]), places[i], n);
+      RankNode.addSize(overflow.chunk(path[i]), overflow.offset(path[i]), places[i], n);
     }
   }
 
   int newNode(boolean inner, int capacity) {
-    int address = parts.allocate(RankNode.bytes(inner, capacity));
-    RankNode.init(parts.chunk(address), parts.offset(address), inner, capacity);
+    int address = overflow.allocate(RankNode.bytes(inner, capacity));
+    RankNode.init(overflow.chunk(address), overflow.offset(address), inner, capacity);
     return address;
   }
 
   private void freeNode(int address) {
-    parts.free(address, RankNode.bytesAt(parts.chunk(address), parts.offset(address)));
+    overflow.free(address, RankNode.bytesAt(overflow.chunk(address), overflow.offset(address)));
   }
 
   /** Allocates the nodes needed for an insertion at the end of the last path. */
@@ -409,8 +409,8 @@ final class RankTree {
     try {
       int level = height();
       for (; level >= 0; level--) {
-        byte[] a = parts.chunk(path[level]);
-        int at = parts.offset(path[level]);
+        byte[] a = overflow.chunk(path[level]);
+        int at = overflow.offset(path[level]);
         int capacity = RankNode.capacity(a, at);
         if (RankNode.count(a, at) < capacity) {
           return;
@@ -446,10 +446,10 @@ final class RankTree {
     assert level == 0;
     int old = path[level];
     int fresh = takeSpare();
-    byte[] a = parts.chunk(old);
-    byte[] b = parts.chunk(fresh);
-    int at = parts.offset(old);
-    int bt = parts.offset(fresh);
+    byte[] a = overflow.chunk(old);
+    byte[] b = overflow.chunk(fresh);
+    int at = overflow.offset(old);
+    int bt = overflow.offset(fresh);
     int count = RankNode.count(a, at);
     RankNode.copy(a, at, 0, b, bt, 0, count);
     RankNode.setCount(b, bt, count);
@@ -465,8 +465,8 @@ final class RankTree {
     int next = RankNode.next(a, at);
     boolean appends = i == count && next == 0;
     int right = takeSpare();
-    byte[] b = parts.chunk(right);
-    int bt = parts.offset(right);
+    byte[] b = overflow.chunk(right);
+    int bt = overflow.offset(right);
     int kept = appends ? count : count / 2;
     move(a, at, kept, b, bt);
     int node = path[height()];
@@ -474,7 +474,7 @@ final class RankTree {
     RankNode.setNext(b, bt, next);
     RankNode.setNext(a, at, right);
     if (next != 0) {
-      RankNode.setPrevious(parts.chunk(next), parts.offset(next), right);
+      RankNode.setPrevious(overflow.chunk(next), overflow.offset(next), right);
     }
     if (i > kept || appends) {
       put(b, bt, i - kept, entry);
@@ -494,15 +494,15 @@ final class RankTree {
 
   /** Adds a node that has been split off next to its origin in the level above. */
   private void addChild(int level, int left, int right, boolean appends) {
-    byte[] l = parts.chunk(left);
-    byte[] r = parts.chunk(right);
-    int leftSize = RankNode.total(l, parts.offset(left));
-    int rightSize = RankNode.total(r, parts.offset(right));
-    long separator = RankNode.entry(r, parts.offset(right), 0);
+    byte[] l = overflow.chunk(left);
+    byte[] r = overflow.chunk(right);
+    int leftSize = RankNode.total(l, overflow.offset(left));
+    int rightSize = RankNode.total(r, overflow.offset(right));
+    long separator = RankNode.entry(r, overflow.offset(right), 0);
     if (level < 0) {
       int fresh = takeSpare();
-      byte[] a = parts.chunk(fresh);
-      int at = parts.offset(fresh);
+      byte[] a = overflow.chunk(fresh);
+      int at = overflow.offset(fresh);
       RankNode.setSlot(a, at, 0, 0, left, leftSize);
       RankNode.setSlot(a, at, 1, separator, right, rightSize);
       RankNode.setCount(a, at, 2);
@@ -511,20 +511,20 @@ final class RankTree {
     }
     int node = path[level];
     int i = places[level] + 1;
-    byte[] a = parts.chunk(node);
-    int at = parts.offset(node);
+    byte[] a = overflow.chunk(node);
+    int at = overflow.offset(node);
     RankNode.addSize(a, at, i - 1, leftSize - RankNode.size(a, at, i - 1));
     if (RankNode.count(a, at) < RankNode.capacity(a, at)) {
       putChild(a, at, i, separator, right, rightSize);
       addSizes(level, 1);
     } else if (RankNode.capacity(a, at) < RankNode.INNER_MAX) {
       node = grow(level);
-      putChild(parts.chunk(node), parts.offset(node), i, separator, right, rightSize);
+      putChild(overflow.chunk(node), overflow.offset(node), i, separator, right, rightSize);
       addSizes(level, 1);
     } else {
       int fresh = takeSpare();
-      byte[] b = parts.chunk(fresh);
-      int bt = parts.offset(fresh);
+      byte[] b = overflow.chunk(fresh);
+      int bt = overflow.offset(fresh);
       int count = RankNode.count(a, at);
       int kept = appends ? count - 1 : count / 2;
       move(a, at, kept, b, bt);
@@ -551,7 +551,8 @@ final class RankTree {
     int height = height();
     places[height]--;
     assert (int)
-            RankNode.entry(parts.chunk(path[height]), parts.offset(path[height]), places[height])
+            RankNode.entry(
+                overflow.chunk(path[height]), overflow.offset(path[height]), places[height])
         == address;
   }
 
@@ -565,8 +566,8 @@ final class RankTree {
     int height = height();
     int node = path[height];
     int i = places[height];
-    byte[] a = parts.chunk(node);
-    int at = parts.offset(node);
+    byte[] a = overflow.chunk(node);
+    int at = overflow.offset(node);
     setTarget(Target.MEMBER, false, toScore);
     boolean isLast = i == RankNode.count(a, at) - 1;
     if ((i == 0 ? RankNode.previous(a, at) != 0 : !isBefore(RankNode.entry(a, at, i - 1)))
@@ -586,7 +587,7 @@ final class RankTree {
     for (int level = height() - 1; level >= 0; level--) {
       if (places[level] > 0) {
         RankNode.setEntry(
-            parts.chunk(path[level]), parts.offset(path[level]), places[level], entry);
+            overflow.chunk(path[level]), overflow.offset(path[level]), places[level], entry);
         return;
       }
     }
@@ -603,8 +604,8 @@ final class RankTree {
     int height = height();
     int node = path[height];
     int i = places[height];
-    byte[] a = parts.chunk(node);
-    int at = parts.offset(node);
+    byte[] a = overflow.chunk(node);
+    int at = overflow.offset(node);
     addSizes(height, -1);
     RankNode.shift(a, at, i + 1, -1);
     int count = RankNode.count(a, at);
@@ -617,7 +618,7 @@ final class RankTree {
       renewSeparator(a, at, count);
     }
     if (count < LEAF_MIN) {
-      tidy(height);
+      rebalance(height);
     }
   }
 
@@ -628,26 +629,26 @@ final class RankTree {
     }
     int parent = path[height() - 1];
     if (places[height() - 1] == 0) { // a neighbor's entries will follow
-      setSeparator(RankNode.entry(parts.chunk(parent), parts.offset(parent), 1));
+      setSeparator(RankNode.entry(overflow.chunk(parent), overflow.offset(parent), 1));
     }
   }
 
   /** Merges a node that has become small with a neighbor, or balances the two. */
-  private void tidy(int level) {
+  private void rebalance(int level) {
     if (level == 0) {
       lower();
       return;
     }
     int parent = path[level - 1];
-    byte[] p = parts.chunk(parent);
-    int pt = parts.offset(parent);
+    byte[] p = overflow.chunk(parent);
+    int pt = overflow.offset(parent);
     int i = Math.max(places[level - 1] - 1, 0);
     int left = RankNode.child(p, pt, i);
     int right = RankNode.child(p, pt, i + 1);
-    byte[] a = parts.chunk(left);
-    byte[] b = parts.chunk(right);
-    int at = parts.offset(left);
-    int bt = parts.offset(right);
+    byte[] a = overflow.chunk(left);
+    byte[] b = overflow.chunk(right);
+    int at = overflow.offset(left);
+    int bt = overflow.offset(right);
     int inLeft = RankNode.count(a, at);
     int inRight = RankNode.count(b, bt);
     RankNode.setEntry(b, bt, 0, inRight == 0 ? 0 : separatorOf(p, pt, i + 1, b, bt));
@@ -661,14 +662,14 @@ final class RankTree {
       int next = RankNode.next(b, bt);
       RankNode.setNext(a, at, next);
       if (next != 0) {
-        RankNode.setPrevious(parts.chunk(next), parts.offset(next), left);
+        RankNode.setPrevious(overflow.chunk(next), overflow.offset(next), left);
       }
     }
     RankNode.addSize(p, pt, i, RankNode.size(p, pt, i + 1));
     RankNode.shift(p, pt, i + 2, -1);
     freeNode(right);
     if (RankNode.count(p, pt) < INNER_MIN) {
-      tidy(level - 1);
+      rebalance(level - 1);
     }
   }
 
@@ -701,8 +702,8 @@ final class RankTree {
   /** Removes a top node that has a single child. */
   private void lower() {
     int top = top();
-    byte[] a = parts.chunk(top);
-    int at = parts.offset(top);
+    byte[] a = overflow.chunk(top);
+    int at = overflow.offset(top);
     if (height() > 0 && RankNode.count(a, at) == 1) {
       setTop(RankNode.child(a, at, 0), height() - 1);
       freeNode(top);
@@ -723,25 +724,26 @@ final class RankTree {
     for (int level = 0; level <= height; level++) {
       int node = path[level];
       path[level] =
-          parts.relocate(node, RankNode.bytesAt(parts.chunk(node), parts.offset(node)), cursor);
+          overflow.relocate(
+              node, RankNode.bytesAt(overflow.chunk(node), overflow.offset(node)), cursor);
       if (level == 0) {
         setTop(path[0], height);
       } else {
         int parent = path[level - 1];
         RankNode.setChild(
-            parts.chunk(parent), parts.offset(parent), places[level - 1], path[level]);
+            overflow.chunk(parent), overflow.offset(parent), places[level - 1], path[level]);
       }
     }
     leaf = path[height];
-    byte[] a = parts.chunk(leaf);
-    int at = parts.offset(leaf);
+    byte[] a = overflow.chunk(leaf);
+    int at = overflow.offset(leaf);
     int previous = RankNode.previous(a, at);
     int next = RankNode.next(a, at);
     if (previous != 0) {
-      RankNode.setNext(parts.chunk(previous), parts.offset(previous), leaf);
+      RankNode.setNext(overflow.chunk(previous), overflow.offset(previous), leaf);
     }
     if (next != 0) {
-      RankNode.setPrevious(parts.chunk(next), parts.offset(next), leaf);
+      RankNode.setPrevious(overflow.chunk(next), overflow.offset(next), leaf);
     }
     int count = RankNode.count(a, at);
     for (int i = place; i < count; i++) {
@@ -764,8 +766,8 @@ final class RankTree {
   }
 
   void freeBelow(int address) {
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
+    byte[] a = overflow.chunk(address);
+    int at = overflow.offset(address);
     int count = RankNode.count(a, at);
     boolean inner = RankNode.isInner(a, at);
     for (int i = 0; i < count; i++) {
@@ -780,8 +782,8 @@ final class RankTree {
 
   /** Frees the block of a member. */
   void freeMember(int address) {
-    byte[] a = parts.chunk(address);
-    int at = parts.offset(address);
-    parts.free(address, ScoredMember.end(a, at) - at);
+    byte[] a = overflow.chunk(address);
+    int at = overflow.offset(address);
+    overflow.free(address, ScoredMember.end(a, at) - at);
   }
 }

@@ -18,7 +18,7 @@ final class RankTreeBuilder {
   private static final int INNER_FILL = 56;
 
   private final RankTree tree;
-  private final OverflowBlocks parts;
+  private final OverflowBlocks overflow;
   private final int levels;
 
   /** By level, starting with the leaves: the total number of nodes, and how many are complete. */
@@ -35,9 +35,9 @@ final class RankTreeBuilder {
   private final long[] totals = new long[RankTree.LEVELS_MAX];
   private int lastLeaf;
 
-  RankTreeBuilder(RankTree tree, OverflowBlocks parts, long members) {
+  RankTreeBuilder(RankTree tree, OverflowBlocks overflow, long members) {
     this.tree = tree;
-    this.parts = parts;
+    this.overflow = overflow;
     int level = 0;
     long below = members;
     do {
@@ -56,19 +56,19 @@ final class RankTreeBuilder {
    *     which also frees this member if {@link #isAdded}
    */
   void append(int address) {
-    byte[] a = parts.chunk(address);
-    long entry = RankTree.entry(ScoredMember.score(a, parts.offset(address)), address);
+    byte[] a = overflow.chunk(address);
+    long entry = RankTree.entry(ScoredMember.score(a, overflow.offset(address)), address);
     if (current[0] == 0) {
       open(0, entry);
       int leaf = current[0];
-      RankNode.setPrevious(parts.chunk(leaf), parts.offset(leaf), lastLeaf);
+      RankNode.setPrevious(overflow.chunk(leaf), overflow.offset(leaf), lastLeaf);
       if (lastLeaf != 0) {
-        RankNode.setNext(parts.chunk(lastLeaf), parts.offset(lastLeaf), leaf);
+        RankNode.setNext(overflow.chunk(lastLeaf), overflow.offset(lastLeaf), leaf);
       }
       lastLeaf = leaf;
     }
-    byte[] node = parts.chunk(current[0]);
-    int at = parts.offset(current[0]);
+    byte[] node = overflow.chunk(current[0]);
+    int at = overflow.offset(current[0]);
     int count = RankNode.count(node, at);
     RankNode.setEntry(node, at, count, entry);
     RankNode.setCount(node, at, count + 1);
@@ -114,8 +114,8 @@ final class RankTreeBuilder {
     if (current[above] == 0) {
       open(above, smallest[level]);
     }
-    byte[] a = parts.chunk(current[above]);
-    int at = parts.offset(current[above]);
+    byte[] a = overflow.chunk(current[above]);
+    int at = overflow.offset(current[above]);
     int count = RankNode.count(a, at);
     RankNode.setSlot(a, at, count, smallest[level], node, (int) totals[level]);
     RankNode.setCount(a, at, count + 1);

@@ -53,7 +53,7 @@ public final class SortedSetValue extends AggregateValue {
 
   public SortedSetValue(Owner owner, Partition partition, Entry entry) {
     super(ValueType.SORTED_SET, owner, partition, entry);
-    linked = new LinkedMembers(parts, partition.seed());
+    linked = new LinkedMembers(overflow, partition.seed());
   }
 
   @Override
@@ -63,15 +63,15 @@ public final class SortedSetValue extends AggregateValue {
 
   @Override
   public long size() {
-    return !e.exists() ? 0 : isLinked() ? linked.size() : count();
+    return !keyEntry.exists() ? 0 : isLinked() ? linked.size() : count();
   }
 
   private int count() {
-    return Bytes.getShort(record(), e.valueOffset);
+    return Bytes.getShort(record(), keyEntry.valueOffset);
   }
 
   private int end() {
-    return e.valueOffset + e.valueLength;
+    return keyEntry.valueOffset + keyEntry.valueLength;
   }
 
   // ---- the current member
@@ -82,7 +82,7 @@ public final class SortedSetValue extends AggregateValue {
   }
 
   private int at() {
-    return isLinked() ? linked.offset() : e.valueOffset + cell;
+    return isLinked() ? linked.offset() : keyEntry.valueOffset + cell;
   }
 
   /** The start of the current member in {@link #bytes}. */
@@ -100,7 +100,7 @@ public final class SortedSetValue extends AggregateValue {
 
   /** Looks up a member and makes it the current one. */
   public boolean find(byte[] a, int off, int len) {
-    if (!e.exists()) {
+    if (!keyEntry.exists()) {
       return false;
     }
     if (isLinked()) {
@@ -108,9 +108,9 @@ public final class SortedSetValue extends AggregateValue {
     }
     byte[] r = record();
     int rank = 0;
-    for (int at = e.valueOffset + HEAD, end = end(); at < end; rank++) {
+    for (int at = keyEntry.valueOffset + HEAD, end = end(); at < end; rank++) {
       if (ScoredMember.hasMember(r, at, a, off, len)) {
-        cell = at - e.valueOffset;
+        cell = at - keyEntry.valueOffset;
         place = rank;
         return true;
       }
@@ -131,7 +131,7 @@ public final class SortedSetValue extends AggregateValue {
 
   /** Whether both are the value of the same key. */
   public boolean isSameAs(SortedSetValue other) {
-    return partition == other.partition && e.address == other.e.address;
+    return partition == other.partition && keyEntry.address == other.keyEntry.address;
   }
 
   /**
@@ -173,16 +173,16 @@ public final class SortedSetValue extends AggregateValue {
     if (!isLinked()) {
       double packed = keepsSign ? score : score + 0.0; // converts -0 to 0
       long n = ScoredMember.bytes(packed, len);
-      int old = e.exists() ? e.valueLength : HEAD;
-      int count = e.exists() ? count() : 0;
+      int old = keyEntry.exists() ? keyEntry.valueLength : HEAD;
+      int count = keyEntry.exists() ? count() : 0;
       if (isSmall(count + 1, len) && old + n <= PACKED_BYTES_MAX) {
         resize(Encoding.PACKED, old + (int) n);
-        Bytes.putShort(record(), e.valueOffset, count + 1);
+        Bytes.putShort(record(), keyEntry.valueOffset, count + 1);
         putCell(old, (int) n, a, off, len, packed);
         grew(1);
         return;
       }
-      if (!e.exists()) {
+      if (!keyEntry.exists()) {
         link(1, new SingleMember(a, off, len, score));
         grew(1);
         linked.find(a, off, len);
@@ -203,8 +203,8 @@ public final class SortedSetValue extends AggregateValue {
   /** Writes a cell to its position among the others, which have the given total size. */
   private void putCell(int bytes, int n, byte[] a, int off, int len, double score) {
     byte[] r = record();
-    int at = e.valueOffset + HEAD;
-    int end = e.valueOffset + bytes;
+    int at = keyEntry.valueOffset + HEAD;
+    int end = keyEntry.valueOffset + bytes;
     int rank = 0;
     while (at < end && isBefore(r, at, score, a, off, len)) {
       at = ScoredMember.end(r, at);
@@ -212,7 +212,7 @@ public final class SortedSetValue extends AggregateValue {
     }
     System.arraycopy(r, at, r, at + n, end - at);
     ScoredMember.put(r, at, score, a, off, len);
-    cell = at - e.valueOffset;
+    cell = at - keyEntry.valueOffset;
     place = rank;
   }
 
@@ -228,17 +228,17 @@ public final class SortedSetValue extends AggregateValue {
       return;
     }
     byte[] r = record();
-    int at = e.valueOffset + cell;
+    int at = keyEntry.valueOffset + cell;
     int old = ScoredMember.end(r, at) - at;
     double packed = score + 0.0;
     int n = (int) ScoredMember.bytes(packed, len);
-    int length = e.valueLength;
+    int length = keyEntry.valueLength;
     if (n > old) {
       resize(Encoding.PACKED, length - old + n);
       r = record();
-      at = e.valueOffset + cell;
+      at = keyEntry.valueOffset + cell;
     }
-    System.arraycopy(r, at + old, r, at, e.valueOffset + length - at - old);
+    System.arraycopy(r, at + old, r, at, keyEntry.valueOffset + length - at - old);
     putCell(length - old, n, a, off, len, packed);
     if (n < old) {
       resize(Encoding.PACKED, length - old + n);
@@ -247,7 +247,7 @@ public final class SortedSetValue extends AggregateValue {
 
   /** Replaces the record's value, if there is one, by members in blocks. */
   private void link(long members, ScoredSource source) {
-    OverflowBlocks built = new OverflowBlocks(partition, e);
+    OverflowBlocks built = new OverflowBlocks(partition, keyEntry);
     built.build(partition, partition.arena(), rootBytes());
     LinkedMembers into = new LinkedMembers(built, partition.seed());
     into.build(members, source);
@@ -308,14 +308,14 @@ public final class SortedSetValue extends AggregateValue {
     if (isSmall(members, longest) && most <= PACKED_BYTES_MAX) {
       resize(Encoding.PACKED, HEAD + (int) most);
       byte[] r = record();
-      Bytes.putShort(r, e.valueOffset, (int) members);
-      int at = e.valueOffset + HEAD;
+      Bytes.putShort(r, keyEntry.valueOffset, (int) members);
+      int at = keyEntry.valueOffset + HEAD;
       while (source.next()) {
         at =
             ScoredMember.put(
                 r, at, source.score() + 0.0, source.bytes(), source.offset(), source.length());
       }
-      resize(Encoding.PACKED, at - e.valueOffset);
+      resize(Encoding.PACKED, at - keyEntry.valueOffset);
       grew(members);
       return;
     }
@@ -338,7 +338,7 @@ public final class SortedSetValue extends AggregateValue {
       grew(-1);
       settle();
     } else {
-      cut(cell, ScoredMember.end(record(), at()) - e.valueOffset, 1);
+      cut(cell, ScoredMember.end(record(), at()) - keyEntry.valueOffset, 1);
     }
     return true;
   }
@@ -355,20 +355,20 @@ public final class SortedSetValue extends AggregateValue {
       return;
     }
     seek(rank);
-    int to = e.valueOffset + cell;
+    int to = keyEntry.valueOffset + cell;
     byte[] r = record();
     for (long i = 0; i < count; i++) {
       to = ScoredMember.end(r, to);
     }
-    cut(cell, to - e.valueOffset, (int) count);
+    cut(cell, to - keyEntry.valueOffset, (int) count);
   }
 
   private void cut(int from, int to, int members) {
     byte[] r = record();
-    int value = e.valueOffset;
-    System.arraycopy(r, value + to, r, value + from, e.valueLength - to);
+    int value = keyEntry.valueOffset;
+    System.arraycopy(r, value + to, r, value + from, keyEntry.valueLength - to);
     Bytes.putShort(r, value, count() - members);
-    resize(Encoding.PACKED, e.valueLength - (to - from));
+    resize(Encoding.PACKED, keyEntry.valueLength - (to - from));
     grew(-members);
   }
 
@@ -376,7 +376,7 @@ public final class SortedSetValue extends AggregateValue {
 
   /** The number of members with a score below a bound, or also at it. */
   public long countBelow(double bound, boolean includesBound) {
-    if (!e.exists()) {
+    if (!keyEntry.exists()) {
       return 0;
     }
     if (bound == (includesBound ? Double.POSITIVE_INFINITY : Double.NEGATIVE_INFINITY)) {
@@ -387,7 +387,7 @@ public final class SortedSetValue extends AggregateValue {
     }
     byte[] r = record();
     int rank = 0;
-    for (int at = e.valueOffset + HEAD, end = end(); at < end; rank++) {
+    for (int at = keyEntry.valueOffset + HEAD, end = end(); at < end; rank++) {
       double score = ScoredMember.score(r, at);
       if (includesBound ? score > bound : score >= bound) {
         break;
@@ -402,7 +402,7 @@ public final class SortedSetValue extends AggregateValue {
    * all scores are the same.
    */
   public long countBelow(byte[] a, int off, int len, boolean includesBound) {
-    if (!e.exists()) {
+    if (!keyEntry.exists()) {
       return 0;
     }
     if (isLinked()) {
@@ -410,7 +410,7 @@ public final class SortedSetValue extends AggregateValue {
     }
     byte[] r = record();
     int rank = 0;
-    for (int at = e.valueOffset + HEAD, end = end(); at < end; rank++) {
+    for (int at = keyEntry.valueOffset + HEAD, end = end(); at < end; rank++) {
       int order = ScoredMember.compareMember(r, at, a, off, len);
       if (includesBound ? order > 0 : order >= 0) {
         break;
@@ -427,16 +427,16 @@ public final class SortedSetValue extends AggregateValue {
       return;
     }
     byte[] r = record();
-    int at = e.valueOffset + HEAD;
+    int at = keyEntry.valueOffset + HEAD;
     place = (int) rank;
     if (cells.length <= place) {
       cells = Arrays.copyOf(cells, Math.max(place + 1, cells.length * 2));
     }
     for (int i = 0; i < place; i++) {
-      cells[i] = at - e.valueOffset;
+      cells[i] = at - keyEntry.valueOffset;
       at = ScoredMember.end(r, at);
     }
-    cell = at - e.valueOffset;
+    cell = at - keyEntry.valueOffset;
   }
 
   /** Moves to the next higher member; false when there is none. Start with {@link #seek}. */
@@ -444,8 +444,8 @@ public final class SortedSetValue extends AggregateValue {
     if (isLinked()) {
       return linked.next();
     }
-    int next = ScoredMember.end(record(), e.valueOffset + cell);
-    cell = next - e.valueOffset;
+    int next = ScoredMember.end(record(), keyEntry.valueOffset + cell);
+    cell = next - keyEntry.valueOffset;
     place++;
     return next < end();
   }
@@ -479,7 +479,7 @@ public final class SortedSetValue extends AggregateValue {
    * visitor, lowest first.
    */
   public void walk(double from, double end, ScoreWalk to) {
-    if (!e.exists()) {
+    if (!keyEntry.exists()) {
       return;
     }
     if (isLinked()) {
@@ -488,7 +488,7 @@ public final class SortedSetValue extends AggregateValue {
     }
     byte[] r = record();
     double score;
-    for (int at = e.valueOffset + HEAD, last = end();
+    for (int at = keyEntry.valueOffset + HEAD, last = end();
         at < last && (score = ScoredMember.score(r, at)) < end;
         at = ScoredMember.end(r, at)) {
       if (score >= from

@@ -95,7 +95,7 @@ final class DoubleSum extends Accumulator {
   @Override
   public void release() {
     present.release();
-    memory.give(8L * sums.length);
+    memory.free(8L * sums.length);
     sums = new double[0];
   }
 }

@@ -31,7 +31,7 @@ final class GroupCounters {
   }
 
   void release() {
-    memory.give(8L * values.length);
+    memory.free(8L * values.length);
     values = new long[0];
   }
 }

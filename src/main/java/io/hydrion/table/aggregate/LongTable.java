@@ -113,7 +113,7 @@ public final class LongTable {
     for (int i = 0; i < size; i++) {
       old[i] = direct[(int) (low + i - base)] - 1;
     }
-    memory.give(4L * direct.length);
+    memory.free(4L * direct.length);
     direct = new int[0];
     isArranged = true;
     return old;
@@ -246,7 +246,7 @@ public final class LongTable {
         wider[(int) (base + i - first)] = direct[i];
       }
     }
-    memory.give(4L * direct.length);
+    memory.free(4L * direct.length);
     direct = wider;
     base = first;
   }
@@ -261,7 +261,7 @@ public final class LongTable {
         put(base + i, numbers[i]);
       }
     }
-    memory.give(4L * numbers.length);
+    memory.free(4L * numbers.length);
   }
 
   private void allocate(int count) {
@@ -312,11 +312,11 @@ public final class LongTable {
         }
       }
     }
-    memory.give(8L * old.length);
+    memory.free(8L * old.length);
   }
 
   void release() {
-    memory.give(8L * slots.length + 4L * direct.length + 8L * present.length);
+    memory.free(8L * slots.length + 4L * direct.length + 8L * present.length);
     present = new long[0];
     slots = new long[0];
     direct = new int[0];

@@ -80,7 +80,7 @@ final class StringMinMax extends Accumulator {
 
   @Override
   public void release() {
-    memory.give(taken);
+    memory.free(taken);
     taken = 0;
   }
 }

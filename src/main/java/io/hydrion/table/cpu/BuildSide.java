@@ -67,7 +67,7 @@ final class BuildSide {
     }
     keys.seal();
     if (keys.size() == size) {
-      memory.give(4L * size);
+      memory.free(4L * size);
       taken = 0;
       last = new int[0];
       before = last;
@@ -100,7 +100,7 @@ final class BuildSide {
     if (order != null) {
       rows.arrange(order, width, memory);
       System.arraycopy(rows.vectors(), 0, columns, 0, width);
-      memory.give(4L * order.length);
+      memory.free(4L * order.length);
     }
   }
 
@@ -109,7 +109,7 @@ final class BuildSide {
   }
 
   void release() {
-    memory.give(taken);
+    memory.free(taken);
     keys.release();
     rows.release();
   }

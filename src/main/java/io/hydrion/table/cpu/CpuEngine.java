@@ -184,7 +184,8 @@ public final class CpuEngine {
         join.rightKeys().stream().map(key -> Expressions.not(Expressions.isNull(key))).toList();
     Plan rows = new Project(new Filter(right, Expressions.and(known)), columns, names);
     DataChunk all = materialize(rows);
-    if (demand.equals(MorselScheduler.Demand.UNORDERED) && PartitionedJoin.pays(join, all)) {
+    if (demand.equals(MorselScheduler.Demand.UNORDERED)
+        && PartitionedJoin.isWorthwhile(join, all)) {
       PartitionedJoin partitioned = new PartitionedJoin(join, rows, all, query, to);
       run(join.left(), partitioned, demand);
       partitioned.finish();
@@ -293,7 +294,7 @@ public final class CpuEngine {
             (int) Math.min(offset, rows.size()),
             (int) Math.min(wanted, rows.size()));
     MorselScheduler.run(query, source, to, demand);
-    query.memory().give(4L * sorted.order.length);
+    query.memory().free(4L * sorted.order.length);
     rows.release();
   }
 
@@ -311,7 +312,7 @@ public final class CpuEngine {
     }
     DataChunk rows = sorted.rows;
     rows.arrange(sorted.order, columns.size() + by.size(), query.memory());
-    query.memory().give(4L * sorted.order.length);
+    query.memory().free(4L * sorted.order.length);
     Vector[] all = new WindowFunctions(window, rows, query).compute();
     MorselScheduler.run(query, new ChunkSource(all, rows.size()), to, demand);
     rows.release();

@@ -128,7 +128,7 @@ final class Groups implements Stage {
     for (int i = 0; i < accumulators.length; i++) {
       accumulators[i].merge(other.accumulators[i], groups, size());
     }
-    memory.give(4L * size);
+    memory.free(4L * size);
   }
 
   /** The rows of the aggregation; the groups must not be used any more. */

@@ -48,7 +48,7 @@ final class PartitionedJoin implements Stage.Factory {
   }
 
   /** Whether the right rows are many, and have one numeric key that is too sparse for an array. */
-  static boolean pays(Join join, DataChunk rows) {
+  static boolean isWorthwhile(Join join, DataChunk rows) {
     if (rows.size() < ROWS_MIN || join.rightKeys().size() != 1) {
       return false;
     }

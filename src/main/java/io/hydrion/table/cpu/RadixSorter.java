@@ -47,7 +47,7 @@ final class RadixSorter {
     for (int i = by.size() - 1; i >= 0; i--) {
       sorter.sort(values[i], by.get(i));
     }
-    query.memory().give(20L * size);
+    query.memory().free(20L * size);
     return sorter.rows;
   }
 
@@ -153,7 +153,7 @@ final class RadixSorter {
     for (int i = 0; i < size; i++) {
       ranks[i] = ranks[i] < 0 ? 0 : rank[(int) ranks[i]];
     }
-    memory.give(8L * pool.size() + 8L * size);
+    memory.free(8L * pool.size() + 8L * size);
     distinct.release();
     return ranks;
   }

@@ -65,7 +65,7 @@ final class SortBuffer implements Stage {
     int[] order = order(columns, rows.size(), by, worker.query);
     DataChunk kept = new DataChunk(fields, memory);
     new OrderedSource(columns, order, 0, (int) wanted).runAll(worker, kept::append);
-    memory.give(4L * order.length);
+    memory.free(4L * order.length);
     rows.release();
     rows = kept;
   }

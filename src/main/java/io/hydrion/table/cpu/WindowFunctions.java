@@ -88,7 +88,7 @@ final class WindowFunctions {
           };
       argument += call.arguments().size();
     }
-    query.memory().give(8L * size);
+    query.memory().free(8L * size);
     return all;
   }
 

@@ -184,7 +184,7 @@ public final class ColumnBuilder {
 
   /** Removes all rows and reuses the arrays, so earlier views become invalid. */
   public void clear() {
-    memory.give(nulls == null ? 0 : nulls.length);
+    memory.free(nulls == null ? 0 : nulls.length);
     nulls = null;
     size = 0;
   }
@@ -200,7 +200,7 @@ public final class ColumnBuilder {
 
   /** Releases the accounted memory; the column must not be used any more. */
   public void release() {
-    memory.give(memoryBytes());
+    memory.free(memoryBytes());
   }
 
   private void markNull(int row) {

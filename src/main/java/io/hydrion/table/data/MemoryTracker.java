@@ -56,16 +56,16 @@ public final class MemoryTracker {
     }
   }
 
-  public void give(long bytes) {
+  public void free(long bytes) {
     used.addAndGet(-bytes);
     if (shared != null) {
-      shared.give(bytes);
+      shared.free(bytes);
     }
   }
 
   /** Releases all accounted memory, once none of it is needed. */
   public void releaseAll() {
-    give(used.get());
+    free(used.get());
   }
 
   public long used() {

@@ -107,6 +107,6 @@ public final class Scratch {
     doubles.used = mark.doubles;
     ints.used = mark.ints;
     flags.used = mark.flags;
-    texts.give(texts.used() - mark.texts);
+    texts.free(texts.used() - mark.texts);
   }
 }

@@ -92,6 +92,6 @@ public final class StringTable {
   /** Releases the accounted memory; the table must not be used any more. */
   public void release() {
     strings.release();
-    memory.give(4L * slots.length + 4L * hashes.length);
+    memory.free(4L * slots.length + 4L * hashes.length);
   }
 }

@@ -28,7 +28,7 @@ public final class ByteWriter {
     buffer.clear();
   }
 
-  private ByteBuffer room(int bytes) throws IOException {
+  private ByteBuffer ensureCapacity(int bytes) throws IOException {
     if (buffer.remaining() < bytes) {
       flush();
     }
@@ -36,11 +36,11 @@ public final class ByteWriter {
   }
 
   public void write(int value) throws IOException {
-    room(4).putInt(value);
+    ensureCapacity(4).putInt(value);
   }
 
   public void write(long value) throws IOException {
-    room(8).putLong(value);
+    ensureCapacity(8).putLong(value);
   }
 
   /** Writes bytes without a length prefix, as for all arrays. */
@@ -86,7 +86,7 @@ public final class ByteWriter {
 
   private void write(int length, int elementBytes, Copy copy) throws IOException {
     for (int from = 0; from < length; ) {
-      int count = Math.min(length - from, room(elementBytes).remaining() / elementBytes);
+      int count = Math.min(length - from, ensureCapacity(elementBytes).remaining() / elementBytes);
       copy.run(from, count);
       buffer.position(buffer.position() + count * elementBytes);
       from += count;

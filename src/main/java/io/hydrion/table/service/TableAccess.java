@@ -53,7 +53,7 @@ public final class TableAccess {
     } else if (entry.isString()) { // a primary of an earlier version may have sent it
       value =
           TableValue.TYPE.loader().upgrade(entry.bytes(), entry.valueOffset(), entry.valueLength());
-      if (value != null && request.does(CommandFlags.WRITE)) {
+      if (value != null && request.hasFlag(CommandFlags.WRITE)) {
         request.db().partition(entry).storeObject(entry, value, entry.expireAt(), entry.access());
       }
     }

@@ -216,28 +216,32 @@ public final class TableCommands {
         .keys(KeySpec.unknown("OW UPDATE"))
         .note("INTO: it stands behind the keys")
         .keysBy(KeyFinders::into)
-        .flagsBy(q -> (KeyFinders.hasInto(q) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE);
+        .flagsBy(
+            arguments ->
+                (KeyFinders.hasInto(arguments) ? WRITE | DENYOOM : READONLY) | MOVABLEKEYS | ALONE);
   }
 
   private CommandDefinition cursor() {
-    CommandDefinition c =
+    CommandDefinition container =
         row("TABLE.CURSOR", -2, "table", SINCE, 0, "")
             .complexity("by subcommand")
             .summary("Reads results of queries bit by bit.")
             .container();
     CommandDefinition unused =
-        c.sub("DEL", 4, SINCE, READONLY | ALONE, "key cursor")
+        container
+            .sub("DEL", 4, SINCE, READONLY | ALONE, "key cursor")
             .keys(2, 2, 1, "RO ACCESS")
             .complexity("O(1)")
             .summary("Closes a cursor.")
             .run(refusing(this::deleteCursor));
     unused =
-        c.sub("READ", -4, SINCE, READONLY | ALONE, "key cursor [COUNT rows]")
+        container
+            .sub("READ", -4, SINCE, READONLY | ALONE, "key cursor [COUNT rows]")
             .keys(2, 2, 1, "RO ACCESS")
             .complexity("O(N), N = rows returned")
             .summary("Returns the next rows of a query's result.")
             .run(refusing(this::readCursor));
-    return c;
+    return container;
   }
 
   // ---- queries

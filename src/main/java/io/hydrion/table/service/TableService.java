@@ -34,7 +34,6 @@ public final class TableService implements AutoCloseable {
   private @Nullable GpuEngine gpu;
 
   public TableService(Clock clock, MemoryBudget budget) {
-
     memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;
     this.budget = budget;

@@ -109,13 +109,13 @@ final class ClassWriter {
           "call",
           callType(objects(count)),
           ACC_PUBLIC,
-          code -> passOn(new Assembler(code, constants), count));
+          code -> forwardArguments(new Assembler(code, constants), count));
     }
     type.withMethodBody(
         "call",
         callType(List.of(ARRAY)),
         ACC_PUBLIC,
-        code -> passArrayOn(new Assembler(code, constants)));
+        code -> forwardArray(new Assembler(code, constants)));
     NumericVariables numeric = new NumericVariables(function);
     type.withMethodBody(
         RUN,
@@ -134,7 +134,7 @@ final class ClassWriter {
   }
 
   /** Passes single arguments on: missing ones are nil, those too many are dropped. */
-  private void passOn(Assembler form, int count) {
+  private void forwardArguments(Assembler form, int count) {
     form.code.aload(1);
     if (isArray) {
       form.array(count, i -> form.code.aload(2 + i));
@@ -150,7 +150,7 @@ final class ClassWriter {
     form.code.invokestatic(Assembler.THIS, RUN, runType).areturn();
   }
 
-  private void passArrayOn(Assembler form) {
+  private void forwardArray(Assembler form) {
     form.code.aload(1);
     if (isArray) {
       form.code.aload(2);

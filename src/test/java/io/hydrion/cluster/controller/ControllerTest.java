@@ -46,7 +46,7 @@ class ControllerTest {
                 .filter(following::contains)
                 .collect(Collectors.toSet());
         NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
-        controller.hear(
+        controller.onHeartbeat(
             new Heartbeat(id, info, topology.epoch(), true, 100, inSync, false, false),
             topology,
             now,
@@ -167,7 +167,7 @@ class ControllerTest {
     Heartbeat empty =
         new Heartbeat(
             primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
-    assertThat(controller.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
+    assertThat(controller.onHeartbeat(empty, topology, now, now)).isEqualTo(Controller.STOP);
 
     infos.clear();
     run(2);
@@ -215,16 +215,18 @@ class ControllerTest {
         new Heartbeat(
             primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
 
-    assertThat(next.hear(empty, topology, now, now)).as("before the replica reports").isZero();
+    assertThat(next.onHeartbeat(empty, topology, now, now))
+        .as("before the replica reports")
+        .isZero();
     assertThat(next.decide(topology, now)).isEmpty();
-    next.hear(
+    next.onHeartbeat(
         new Heartbeat(
             replica.id(), replica.info(), topology.epoch(), true, 100, Set.of(), false, false),
         topology,
         now,
         now);
 
-    assertThat(next.hear(empty, topology, now, now)).isEqualTo(Controller.STOP);
+    assertThat(next.onHeartbeat(empty, topology, now, now)).isEqualTo(Controller.STOP);
     assertThat(next.decide(topology, now))
         .containsExactly(new TopologyChange.Promote(replica.id(), false));
   }

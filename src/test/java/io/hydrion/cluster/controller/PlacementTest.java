@@ -98,7 +98,7 @@ class PlacementTest {
         if (next != null) {
           assertThat(next.slots().cardinality()).isBetween(1, 1000);
           apply(new TopologyChange.Receive(next.slots(), next.to()));
-          apply(new TopologyChange.HandOver(next.slots(), node.id(), next.to(), false));
+          apply(new TopologyChange.CommitMigration(next.slots(), node.id(), next.to(), false));
           moved += next.slots().cardinality();
           isEven = false;
         }

@@ -363,8 +363,8 @@ final class SimulatedCluster {
 
     void report() {
       if (leading != 0) {
-        Heartbeat report = newReport();
-        lease.renew(clock(), controller.hear(report, known, confirmed, clock()));
+        Heartbeat heartbeat = newReport();
+        lease.renew(clock(), controller.onHeartbeat(heartbeat, known, confirmed, clock()));
         return;
       }
       if (asked >= 0 && clock() - asked < LEASE / 2) {
@@ -377,7 +377,7 @@ final class SimulatedCluster {
       Server leader = leaders.get(random.nextInt(leaders.size())); // perhaps one that was
       long began = clock();
       asked = began;
-      Heartbeat report = newReport();
+      Heartbeat heartbeat = newReport();
       send(
           leader,
           () -> {
@@ -385,7 +385,8 @@ final class SimulatedCluster {
               return;
             }
             Topology known = leader.known;
-            long nanos = leader.controller.hear(report, known, leader.confirmed, leader.clock());
+            long nanos =
+                leader.controller.onHeartbeat(heartbeat, known, leader.confirmed, leader.clock());
             leader.send(this, () -> answered(began, known, nanos));
           });
     }

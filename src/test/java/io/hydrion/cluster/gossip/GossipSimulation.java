@@ -68,9 +68,9 @@ public final class GossipSimulation {
         "%040x".formatted(number), info, new UUID(0, 0).toString(), false, false);
   }
 
-  private Gossip start(MemberMetadata card) {
-    Gossip node = new Gossip((to, message) -> send(card.address(), to, message), card);
-    nodes.put(card.address(), node);
+  private Gossip start(MemberMetadata metadata) {
+    Gossip node = new Gossip((to, message) -> send(metadata.address(), to, message), metadata);
+    nodes.put(metadata.address(), node);
     Thread simulating = Thread.currentThread();
     Schedulers.Snapshot before =
         Schedulers.setFactoryWithSnapshot(
@@ -111,18 +111,18 @@ public final class GossipSimulation {
   /** Adds a node, which has to learn of all others too. */
   Cost join() {
     int size = nodes.size();
-    MemberMetadata card = card(size);
-    Gossip joining = start(card);
+    MemberMetadata metadata = card(size);
+    Gossip joining = start(metadata);
     joining.greet(seed.id(), seed.address());
     return measure(
-        node -> node == joining ? node.others().size() == size : node.find(card.id()) != null);
+        node -> node == joining ? node.others().size() == size : node.find(metadata.id()) != null);
   }
 
   /** Silences the newest node. */
   Cost crash() {
-    MemberMetadata card = card(nodes.size() - 1);
-    nodes.remove(card.address());
-    return measure(node -> node.find(card.id()) == null);
+    MemberMetadata metadata = card(nodes.size() - 1);
+    nodes.remove(metadata.address());
+    return measure(node -> node.find(metadata.id()) == null);
   }
 
   private Cost measure(Predicate<Gossip> knows) {

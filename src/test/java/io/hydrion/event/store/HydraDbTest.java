@@ -420,9 +420,9 @@ class HydraDbTest {
     test.append("a", "2");
     assertThat(syncs[0]).isZero();
     test.clock.advanceMillis(1);
-    test.store.turn();
+    test.store.runOnce();
     assertThat(syncs[0]).isEqualTo(1);
-    test.store.turn();
+    test.store.runOnce();
     test.done(test.store.append("a", TestStore.event("3", "x".repeat(1000)), -1));
     assertThat(syncs[0]).isGreaterThan(1);
   }
@@ -435,10 +435,10 @@ class HydraDbTest {
     test.disk.beforeSync(() -> syncs[0]++);
     test.append("a", "1");
     test.clock.advanceMillis(999);
-    test.store.turn();
+    test.store.runOnce();
     assertThat(syncs[0]).isZero();
     test.clock.advanceMillis(1);
-    test.store.turn();
+    test.store.runOnce();
     assertThat(syncs[0]).isEqualTo(1);
   }
 

@@ -123,7 +123,7 @@ final class RandomWork {
     switch (random.nextInt(12)) {
       case 0 -> {
         test.clock.advanceMillis(random.nextInt(50));
-        test.store.turn();
+        test.store.runOnce();
       }
       case 1 -> scavenge();
       case 2, 3 -> read();
@@ -195,7 +195,7 @@ final class RandomWork {
       futures.add(submit(steps.getLast()));
     }
     try {
-      test.store.turn();
+      test.store.runOnce();
     } finally {
       for (int i = 0; i < steps.size(); i++) {
         compare(steps.get(i), futures.get(i));

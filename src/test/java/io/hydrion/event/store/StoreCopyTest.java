@@ -33,12 +33,12 @@ class StoreCopyTest {
   }
 
   private void listen() {
-    original.store.setListener(
-        (end, a, off, len) -> told.add(new Piece(end, Bytes.copy(a, off, len))));
+    new StoreReplication(original.store)
+        .setListener((end, a, off, len) -> told.add(new Piece(end, Bytes.copy(a, off, len))));
   }
 
   private static void follow(TestStore to, byte[] records, boolean mayLeaveOut) throws IOException {
-    to.store.follow(records, 0, records.length, mayLeaveOut);
+    new StoreReplication(to.store).applyRecords(records, 0, records.length, mayLeaveOut);
   }
 
   /** Follows all that has been told, and forgets it. */
@@ -52,9 +52,9 @@ class StoreCopyTest {
 
   private static void copyAll(TestStore from, TestStore to) throws IOException {
     long next = 0;
-    for (EventStore.Records page = from.store.records(0);
+    for (StoreReplication.Records page = new StoreReplication(from.store).records(0);
         page.bytes().length > 0;
-        page = from.store.records(next)) {
+        page = new StoreReplication(from.store).records(next)) {
       follow(to, page.bytes(), true);
       next = page.next();
     }
@@ -130,7 +130,7 @@ class StoreCopyTest {
     for (int i = 0; i < snapshots; i++) {
       var unused = first.store.saveSnapshot("s1", 0, Bytes.EMPTY);
       if (i % 10_000 == 0) {
-        first.store.turn();
+        first.store.runOnce();
       }
     }
     first.append("s1", "after");
@@ -213,7 +213,7 @@ class StoreCopyTest {
   void copy_refusesNewEvents_whileItIsOne() {
     AppendException no = new AppendException(Reason.READ_ONLY, "a copy", -1);
     boolean[] isCopy = {true};
-    copy.store.refuse(() -> isCopy[0] ? no : null);
+    new StoreReplication(copy.store).refuse(() -> isCopy[0] ? no : null);
     assertThat(copy.refusal(copy.store.append("a", TestStore.event("1", ""), -1)))
         .isEqualTo(Reason.READ_ONLY);
     assertThat(copy.refusal(copy.store.delete("a", -1))).isEqualTo(Reason.READ_ONLY);

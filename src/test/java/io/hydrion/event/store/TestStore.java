@@ -78,7 +78,7 @@ final class TestStore {
 
   /** Lets the store do what was asked for, and returns what came of it. */
   <T> T done(CompletableFuture<T> future) {
-    while (store.turn()) {
+    while (store.runOnce()) {
       // there may be more
     }
     try {

@@ -80,7 +80,7 @@ class AofRedisTest {
     }
 
     @Override
-    public void note(String text) {
+    public void logMessage(String text) {
       notes.add(text);
     }
   }
@@ -131,7 +131,7 @@ class AofRedisTest {
       if (i % 40 == 0) {
         LogRewrite rewrite = log.cut();
         log.write();
-        log.turn(true);
+        log.runOnce(true);
         rewrite.abandon();
       }
     }

@@ -90,10 +90,10 @@ class AppendLogTest {
     boolean isNow = log.whenAcknowledged(position, waiter("a"));
     assertThat(isNow).isEqualTo(policy != FsyncPolicy.ALWAYS);
     assertThat(log.writtenPosition()).isEqualTo(isNow ? position : 0);
-    log.turn(false);
+    log.runOnce(false);
     assertThat(told).isEqualTo(isNow ? List.of() : List.of("a reached"));
     assertThat(log.syncedPosition()).isEqualTo(isNow ? 0 : position);
-    log.turn(true);
+    log.runOnce(true);
     assertThat(log.syncedPosition() >= position).isEqualTo(policy != FsyncPolicy.NO);
   }
 
@@ -103,7 +103,7 @@ class AppendLogTest {
     assertThat(log.whenAcknowledged(append(log), waiter("a"))).isTrue();
     log.policy(FsyncPolicy.ALWAYS);
     assertThat(log.whenAcknowledged(append(log), waiter("b"))).isFalse();
-    log.turn(false);
+    log.runOnce(false);
     assertThat(told).containsExactly("b reached");
   }
 
@@ -111,11 +111,11 @@ class AppendLogTest {
   void idleLog_isNotSyncedForEver() throws IOException {
     AppendLog log = open(true, FsyncPolicy.EVERYSEC);
     append(log);
-    log.turn(true);
-    log.turn(true);
+    log.runOnce(true);
+    log.runOnce(true);
     long calls = disk.calls();
-    log.turn(true);
-    log.turn(true);
+    log.runOnce(true);
+    log.runOnce(true);
     assertThat(disk.calls()).isEqualTo(calls);
   }
 
@@ -156,11 +156,11 @@ class AppendLogTest {
     assertThat(log.failure()).isNotNull();
     assertThat(log.failure().heals()).isTrue();
     assertThat(log.failure().text()).isEqualTo("No space left on device");
-    log.turn(true);
+    log.runOnce(true);
     assertThat(told).containsExactly("a WRITE");
     append(log);
     clock.nanos += 1_000_000_000;
-    log.turn(true);
+    log.runOnce(true);
     assertThat(log.failure()).isNull();
     assertThat(log.whenWritten(append(log), waiter("b"))).isTrue();
     log.close();
@@ -179,7 +179,7 @@ class AppendLogTest {
     assertThat(log.failure().heals()).isFalse();
     disk.failAll(null);
     clock.nanos += 1_000_000_000;
-    log.turn(true);
+    log.runOnce(true);
     assertThat(log.failure()).isNotNull();
     LogRewrite rewrite = log.cut();
     assertThat(log.whenWritten(append(log), waiter("a"))).isFalse();
@@ -197,26 +197,26 @@ class AppendLogTest {
     AppendLog log = open(isWal, FsyncPolicy.ALWAYS);
     assertThat(log.whenAcknowledged(append(log), waiter("a"))).isFalse();
     disk.failAfter(SimulatedDisk.Call.SYNC, 1, "Input/output error");
-    log.turn(false);
+    log.runOnce(false);
     assertThat(disk.lastFailed()).startsWith("SYNC");
     assertThat(told).containsExactly("a SYNC");
     long calls = disk.calls();
     assertThat(log.whenAcknowledged(append(log), waiter("b"))).isFalse();
     assertThat(log.sync()).isFalse();
     clock.nanos += 5_000_000_000L;
-    log.turn(true);
+    log.runOnce(true);
     assertThat(told).containsExactly("a SYNC", "b SYNC");
     assertThat(disk.calls()).isEqualTo(calls);
     LogRewrite rewrite = log.cut();
     assertThat(log.isRestarting()).isTrue();
     log.whenAcknowledged(append(log), waiter("c"));
-    log.turn(true);
+    log.runOnce(true);
     assertThat(told).last().isEqualTo("c SYNC");
     snapshot(rewrite, 2);
     rewrite.install(true);
     assertThat(log.isRestarting()).isFalse();
     log.whenAcknowledged(append(log), waiter("d"));
-    log.turn(false);
+    log.runOnce(false);
     assertThat(told).last().isEqualTo("d reached");
     disk.tearsSectors(false);
     assertThat(found(isWal).count()).isEqualTo(4);
@@ -243,7 +243,7 @@ class AppendLogTest {
             acknowledged = records;
           }
           boolean hadFailed = log.failure() != null;
-          log.turn(true);
+          log.runOnce(true);
           if (hadFailed && !failing.lastFailed().isEmpty()) {
             assertThat(log.whenSynced(log.appendedPosition(), waiter("x"))).isFalse();
           }
@@ -299,7 +299,7 @@ class AppendLogTest {
     AppendLog log = open(false, FsyncPolicy.NO);
     log.close();
     assertThat(log.whenWritten(append(log), waiter("a"))).isFalse();
-    log.turn(false);
+    log.runOnce(false);
     assertThat(told).hasSize(1);
     assertThatThrownBy(() -> log.cut().install(true)).isInstanceOf(IOException.class);
   }
@@ -410,12 +410,12 @@ class AppendLogTest {
     long position = append(log);
     assertThat(log.write()).as("not in place").isFalse();
     assertThat(log.whenWritten(position, waiter("a"))).isFalse();
-    log.turn(false);
+    log.runOnce(false);
     assertThat(told).as("by the log's thread").containsExactly("a reached");
     long later = append(log);
     log.whenWritten(later, waiter("b"));
     clock.nanos += 2_500_000_000L;
-    Thread turning = Thread.ofPlatform().start(() -> log.turn(false));
+    Thread turning = Thread.ofPlatform().start(() -> log.runOnce(false));
     await().until(() -> log.delayedSyncs() == 1);
     assertThat(told).hasSize(1);
     mayGo.countDown();

@@ -75,7 +75,7 @@ class LogDamageTest {
         if (i % 7 == 0) {
           log.sync();
         }
-        log.turn(false);
+        log.runOnce(false);
       }
       if (isKilled) {
         log.sync();

@@ -112,7 +112,7 @@ public final class LogModel {
     }
 
     @Override
-    public void note(String text) {
+    public void logMessage(String text) {
       notes.add(text);
     }
 
@@ -166,14 +166,14 @@ public final class LogModel {
       case 0, 1, 2, 3, 4, 5, 6, 7 -> append();
       case 8, 9, 10 -> log.write();
       case 11, 12, 13 -> log.sync();
-      case 14, 15 -> log.turn(random.nextBoolean());
+      case 14, 15 -> log.runOnce(random.nextBoolean());
       case 16 -> {
         log.policy(policy());
         whenSynced();
       }
       case 17 -> {
         clock.nanos += 200_000_000;
-        log.turn(true);
+        log.runOnce(true);
       }
       case 18 -> beginRewrite();
       default -> endRewrite();

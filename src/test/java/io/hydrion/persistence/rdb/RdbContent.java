@@ -84,7 +84,7 @@ final class RdbContent implements RdbFileSink, ValueSink {
   }
 
   @Override
-  public void note(RdbString name, RdbString value) {
+  public void auxField(RdbString name, RdbString value) {
     notes.put(text(name), text(value));
   }
 
@@ -94,7 +94,7 @@ final class RdbContent implements RdbFileSink, ValueSink {
   }
 
   @Override
-  public void moduleNote(String module) {
+  public void moduleAux(String module) {
     modules.add(module);
   }
 

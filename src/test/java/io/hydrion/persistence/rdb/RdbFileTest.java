@@ -408,7 +408,7 @@ class RdbFileTest {
     MemoryFile file = new MemoryFile();
     RdbFileWriter writer = new RdbFileWriter(file, true);
     writer.head(RdbWriter.VERSION);
-    writer.notes(
+    writer.writeAuxFields(
         "7.0.15", 1_700_000_000, 1_000_000, new RdbFileWriter.Replication(0, "ab", 70_000), true);
     writer.function(Bytes.of("#!lua name=x"));
     writer.sizes(0, 1, 0);

@@ -1,6 +1,7 @@
 package io.hydrion.persistence.rdb;
 
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -21,7 +22,7 @@ final class RdbStore implements RdbFileSink {
   final Keyspace keyspace = new Keyspace(1, DATABASES, 42, ValueTypes.BUILT_IN);
   final List<byte[]> functions = new ArrayList<>();
   private final Shard shard = keyspace.shard(0);
-  private ValueDraft draft = new ValueDraft(Config.defaults(), keyspace);
+  private ValueDraft draft = new ValueDraft(new Settings(Config.defaults()), keyspace);
   private byte[] key = {};
   private int database;
   private long expireAt;
@@ -47,7 +48,7 @@ final class RdbStore implements RdbFileSink {
     idleSeconds = idle;
     frequency = freq;
     draft.close();
-    draft = new ValueDraft(Config.defaults(), keyspace);
+    draft = new ValueDraft(new Settings(Config.defaults()), keyspace);
     return new ValueBuilder(draft, draft.partition(), draft.entry());
   }
 
@@ -99,7 +100,8 @@ final class RdbStore implements RdbFileSink {
       }
       int version = RdbWriter.versionFor(fieldsExpire, isNewer);
       writer.head(version);
-      writer.notes("7.0.15", 1_700_000_000, 1_000_000, RdbFileWriter.Replication.NONE, false);
+      writer.writeAuxFields(
+          "7.0.15", 1_700_000_000, 1_000_000, RdbFileWriter.Replication.NONE, false);
       for (byte[] code : functions) {
         writer.function(code);
       }

@@ -76,7 +76,7 @@ class SnapshotQueueTest {
         }
         at += length;
       }
-      queue.giveBack(chunk);
+      queue.recycle(chunk);
     }
     ending.join();
     assertThat(next).containsOnly(PIECES);
@@ -93,7 +93,7 @@ class SnapshotQueueTest {
     Thread ending = endingAfter(List.of(putter));
     for (SnapshotQueue.Chunk chunk; (chunk = queue.take()) != null; ) {
       got.write(chunk.bytes, 0, chunk.length());
-      queue.giveBack(chunk);
+      queue.recycle(chunk);
     }
     ending.join();
     assertThat(got.size()).isGreaterThan(Math.toIntExact(full));
@@ -106,7 +106,7 @@ class SnapshotQueueTest {
     SnapshotQueue.Chunk chunk = queue.take();
     queue.close();
     putter.join();
-    queue.giveBack(chunk);
+    queue.recycle(chunk);
     assertThat(queue.size()).isZero();
     assertThat(queue.take()).isNull();
   }
@@ -117,7 +117,7 @@ class SnapshotQueueTest {
     queue.put(a, a.length);
     SnapshotQueue.Chunk chunk = queue.take();
     assertThat(chunk).isNotNull();
-    queue.giveBack(chunk);
+    queue.recycle(chunk);
     queue.release();
     queue.put(a, a.length);
     assertThat(chunk.length()).isZero();
@@ -132,7 +132,7 @@ class SnapshotQueueTest {
     queue.end();
     SnapshotQueue.Chunk chunk = queue.take();
     assertThat(Bytes.string(Arrays.copyOf(chunk.bytes, chunk.length()))).isEqualTo("key");
-    queue.giveBack(chunk);
+    queue.recycle(chunk);
     assertThat(queue.take()).isNull();
   }
 }

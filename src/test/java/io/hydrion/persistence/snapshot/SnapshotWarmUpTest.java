@@ -3,6 +3,7 @@ package io.hydrion.persistence.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
 import io.hydrion.store.Entry;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -24,7 +25,7 @@ class SnapshotWarmUpTest {
             return -1;
           }
         },
-        Config.builder().build());
+        new Settings(Config.defaults()));
     assertThat(shown).hasValue(6 * WarmUpKeys.count());
   }
 }

@@ -3,7 +3,7 @@ package io.hydrion.store.list;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.config.Config;
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ModelTest;
@@ -68,9 +68,9 @@ class ListModelTest extends ModelTest {
     }
   }
 
-  private static ConfigView withFill(int fill) {
+  private static Settings withFill(int fill) {
     List<String> arguments = List.of("--list-max-listpack-size", Integer.toString(fill));
-    return Config.load(arguments, Map.of(), InputStream.nullInputStream());
+    return new Settings(Config.load(arguments, Map.of(), InputStream.nullInputStream()));
   }
 
   private String element(int kind) {

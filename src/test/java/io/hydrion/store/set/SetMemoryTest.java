@@ -3,7 +3,7 @@ package io.hydrion.store.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.config.Config;
-import io.hydrion.config.ConfigView;
+import io.hydrion.config.Settings;
 import io.hydrion.store.AggregateValue;
 import io.hydrion.store.CountedSizes;
 import io.hydrion.store.Encoding;
@@ -28,7 +28,7 @@ class SetMemoryTest {
   private static final int[] SIZES = {1, 5, 300, 3_000, LARGE};
 
   private final Keyspace keyspace = new Keyspace(4, 2, 42, ValueTypes.BUILT_IN);
-  private final ConfigView limits = Config.defaults();
+  private final Settings limits = new Settings(Config.defaults());
   private final Random random = new Random(7);
 
   @BeforeEach
@@ -65,7 +65,7 @@ class SetMemoryTest {
     }
 
     @Override
-    public ConfigView limits() {
+    public Settings limits() {
       return limits;
     }
   }

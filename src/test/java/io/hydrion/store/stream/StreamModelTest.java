@@ -132,7 +132,7 @@ class StreamModelTest extends ModelTest {
     StreamValue stream = stream();
     if (entry.exists()) {
       assertThat(stream.delete(id.ms, id.seq)).isEqualTo(model.remove(id) != null);
-      stream.tidy();
+      stream.rehome();
     }
   }
 
@@ -158,7 +158,7 @@ class StreamModelTest extends ModelTest {
     for (long i = 0; i < trimmed; i++) {
       model.pollFirstEntry();
     }
-    stream.tidy();
+    stream.rehome();
   }
 
   private void changeGroups() {
@@ -181,7 +181,7 @@ class StreamModelTest extends ModelTest {
     } else {
       changeGroup(group, groups.get(name), pending.get(name));
     }
-    stream.tidy();
+    stream.rehome();
   }
 
   private void changeGroup(

@@ -247,9 +247,9 @@ class SortedSetModelTest extends ModelTest {
                 throw new StoreFullException("test");
               }
             });
-    OverflowBlocks parts = new OverflowBlocks(partition, entry);
-    parts.build(partition, arena, LinkedMembers.ROOT_BYTES);
-    LinkedMembers members = new LinkedMembers(parts, 42);
+    OverflowBlocks overflow = new OverflowBlocks(partition, entry);
+    overflow.build(partition, arena, LinkedMembers.ROOT_BYTES);
+    LinkedMembers members = new LinkedMembers(overflow, 42);
     int refused = 0;
     for (int i = 0; i < 200_000; i++) {
       String member = "m" + random.nextInt(6000);

@@ -37,7 +37,7 @@ public final class RdbInput {
   private static final int LZF = 3;
 
   private final Disk.@Nullable Input file;
-  private final boolean sums;
+  private final boolean verifiesChecksum;
   private final int window;
   private byte[] a;
   private int end;
@@ -72,7 +72,7 @@ public final class RdbInput {
     at = from;
     end = to;
     file = null;
-    sums = false;
+    verifiesChecksum = false;
     window = 0;
   }
 
@@ -85,7 +85,7 @@ public final class RdbInput {
 
   public RdbInput(Disk.Input file, boolean sums, int window) {
     this.file = file;
-    this.sums = sums;
+    this.verifiesChecksum = sums;
     this.window = window;
     a = new byte[window];
     unfetched = file.size();
@@ -110,7 +110,7 @@ public final class RdbInput {
 
   /** The checksum of everything read. */
   public long sum() {
-    if (sums) {
+    if (verifiesChecksum) {
       sum = Crc64.update(sum, a, summed, at - summed);
       summed = at;
     }

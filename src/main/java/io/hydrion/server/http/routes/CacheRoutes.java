@@ -182,7 +182,6 @@ public final class CacheRoutes implements Routes {
   /** Runs a transaction, and passes its replies on if none is an error. */
   private static void runAtomically(
       Exchange exchange, OutputBuffer commands, Consumer<List<? extends @Nullable Object>> then) {
-
     exchange.run(
         commands.command("EXEC"),
         bytes -> {

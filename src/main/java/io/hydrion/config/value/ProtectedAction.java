@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /** Who may use a protected feature. */
 public enum ProtectedAction {

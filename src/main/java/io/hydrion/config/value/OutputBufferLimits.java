@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /** How much output may be pending for a client that does not read, by client class. */
 public record OutputBufferLimits(Limit normal, Limit replica, Limit pubsub) {

@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /**
  * A condition for a background save.

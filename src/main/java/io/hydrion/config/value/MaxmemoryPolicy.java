@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /** Which keys are evicted when memory is full. */
 public enum MaxmemoryPolicy {

@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /**
  * The classes of keyspace notifications: bits with the values that Redis and its modules use, and

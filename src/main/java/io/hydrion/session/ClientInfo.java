@@ -1,8 +1,7 @@
-package io.hydrion.execution;
+package io.hydrion.session;
 
 import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.session.Session;
-import io.hydrion.session.Sessions;
+import io.hydrion.execution.Request;
 import org.jspecify.annotations.Nullable;
 
 /** A client as CLIENT LIST and CLIENT INFO show it: one line of {@code field=value} pairs. */

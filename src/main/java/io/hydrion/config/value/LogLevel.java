@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /** The minimum level of log messages. */
 public enum LogLevel {

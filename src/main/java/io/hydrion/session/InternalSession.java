@@ -1,7 +1,4 @@
-package io.hydrion.execution;
-
-import io.hydrion.session.NoOutput;
-import io.hydrion.session.Session;
+package io.hydrion.session;
 
 /** The session that represents the server itself. */
 public final class InternalSession {

@@ -1,4 +1,4 @@
-package io.hydrion.config;
+package io.hydrion.config.value;
 
 /** The socket transport; {@code AUTO} means epoll if available, otherwise NIO. */
 public enum Transport {

@@ -1,0 +1,176 @@
+package io.hydrion.cli;
+
+import static io.hydrion.config.Directives.LOGLEVEL;
+import static io.hydrion.config.Directives.PIDFILE;
+import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGINT;
+import static io.hydrion.config.Directives.SHUTDOWN_ON_SIGTERM;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.config.Config;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.Settings;
+import io.hydrion.config.ShutdownOption;
+import io.hydrion.engine.Server;
+import io.hydrion.engine.ServerLog;
+import io.hydrion.memory.HeapTrimmer;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Version;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Runs a server until it is told to stop. */
+@Command(
+    name = "server",
+    customSynopsis = "hydrion server [/path/to/hydrion.conf] [options] [-]",
+    description = {
+      "Runs a server.",
+      "Every directive of the configuration file is an option, --directive value, and an"
+          + " environment variable, HYDRION_DIRECTIVE. A file whose name ends in .yaml, .yml or"
+          + " .json holds the same keys in that format. With - more configuration is read from"
+          + " standard input."
+    },
+    footer = {
+      "Examples:",
+      "  hydrion server conf/hydrion.conf",
+      "  hydrion server --port 7777 --maxmemory 1gb --maxmemory-policy allkeys-lru",
+      "  echo 'maxmemory 128mb' | hydrion server -",
+      "  hydrion server --dev     (a small server for a developer's machine)"
+    })
+final class Serve extends Tool {
+  private final PrintStream err;
+  private final InputStream in;
+
+  @Parameters(hidden = true)
+  private List<String> args = List.of();
+
+  Serve(PrintStream out, PrintStream err, InputStream in) {
+    super(out);
+    this.err = err;
+    this.in = in;
+  }
+
+  @Override
+  int run() {
+    Config config;
+    try {
+      config = Config.load(args, System.getenv(), in);
+    } catch (ConfigException e) {
+      err.println(e.report("Hydrion " + Version.text()));
+      return 1;
+    }
+    Settings settings = new Settings(config);
+    ServerLog.start(settings);
+    Logger log = LogManager.getLogger(Serve.class);
+    long pid = ProcessHandle.current().pid();
+    log.info("Hydrion {} is starting, Java {}, pid {}", Version.text(), Runtime.version(), pid);
+    config.warnings().forEach(log::warn);
+    try (Server server = Server.listen(settings)) {
+      Path pidFile = writePid(settings, pid);
+      handleSignals(server, log);
+      HeapTrimmer.start();
+      settings.addListener(() -> ServerLog.setLevel(settings.get(LOGLEVEL)), LOGLEVEL);
+      try {
+        if (server.load()) {
+          log.info("Ready to accept connections");
+          server.startGateway();
+          server.awaitStopRequest();
+        }
+      } finally {
+        server.close();
+        if (pidFile != null) {
+          log.info("Removing the pid file.");
+          Files.deleteIfExists(pidFile);
+        }
+      }
+      log.warn("Hydrion is now ready to exit, bye bye...");
+      return 0;
+    } catch (ConfigException e) {
+      err.println(e.report("Hydrion " + Version.text()));
+      return 1;
+    } catch (RdbFormatException e) {
+      log.error("Fatal error loading the database file, exiting: {}", e.getMessage());
+      log.error("Terminating server after rdb file reading failure.");
+      return 1;
+    } catch (StoreFullException e) {
+      log.error(
+          "The saved data does not fit into a heap of {} bytes, exiting. Its files are unchanged."
+              + " Start with more memory; a lower maxmemory applies after loading.",
+          Runtime.getRuntime().maxMemory());
+      return 1;
+    } catch (UncheckedIOException e) {
+      log.warn("{}", OsErrors.textWithFile(requireNonNull(e.getCause())));
+      return 1;
+    } catch (IOException e) {
+      log.warn("{}", OsErrors.textWithFile(e));
+      return 1;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return 1;
+    } finally {
+      LogManager.shutdown();
+    }
+  }
+
+  /**
+   * SIGTERM and SIGINT stop the server like SHUTDOWN, with status 0; a SIGINT during the shutdown
+   * stops it at once, with status 1. SIGHUP, sent when a terminal is closed, is ignored.
+   */
+  @SuppressWarnings("sunapi") // the only way to exit with status 0 on a signal
+  private static void handleSignals(Server server, Logger log) {
+    AtomicBoolean stopping = new AtomicBoolean();
+    Settings settings = server.settings();
+    sun.misc.Signal.handle(
+        new sun.misc.Signal("TERM"),
+        signal -> stop(server, settings.get(SHUTDOWN_ON_SIGTERM), "SIGTERM", stopping, log));
+    sun.misc.Signal.handle(
+        new sun.misc.Signal("INT"),
+        signal -> {
+          if (stopping.get()) {
+            log.warn("You insist... exiting now.");
+            LogManager.shutdown();
+            server.halt();
+          }
+          stop(server, settings.get(SHUTDOWN_ON_SIGINT), "SIGINT", stopping, log);
+        });
+    sun.misc.Signal.handle(new sun.misc.Signal("HUP"), sun.misc.SignalHandler.SIG_IGN);
+  }
+
+  private static void stop(
+      Server server,
+      Set<ShutdownOption> options,
+      String signal,
+      AtomicBoolean stopping,
+      Logger log) {
+    stopping.set(true);
+    if (server.isLoading()) {
+      log.warn("Received shutdown signal during loading, scheduling shutdown.");
+    } else {
+      log.warn("Received {} scheduling shutdown...", signal);
+    }
+    stopping.set(server.requestStop(options));
+  }
+
+  private static @Nullable Path writePid(Settings settings, long pid) throws IOException {
+    String file = settings.getOrNull(PIDFILE);
+    if (file == null) {
+      return null;
+    }
+    Path path = settings.resolve(file);
+    Files.writeString(path, pid + "\n");
+    return path;
+  }
+}

@@ -1,0 +1,5 @@
+/** The types of the values of directives. Immutable. */
+@NullMarked
+package io.hydrion.config.value;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,154 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.AppendException;
+import io.hydrion.event.AppendResult;
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.event.segment.OpenFiles;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** What a server needs to replicate an {@link EventStore} and to shard its streams. Thread-safe. */
+public final class StoreReplication {
+  private final EventStore store;
+
+  public StoreReplication(EventStore store) {
+    this.store = store;
+  }
+
+  /** Receives every appended record. */
+  @FunctionalInterface
+  public interface RecordListener {
+    /**
+     * Takes records, which are valid only during the call; must be quick.
+     *
+     * @param end the position after them
+     */
+    void appended(long end, byte[] a, int off, int len);
+  }
+
+  /**
+   * Records of several events, deletions and snapshots.
+   *
+   * @param bytes what {@link #applyRecords} takes
+   * @param next the position after them
+   */
+  @SuppressWarnings("ArrayRecordComponent") // not compared
+  public record Records(byte[] bytes, long next) {}
+
+  /**
+   * Sets the listener for appended records. It is called in order, before the writers are notified.
+   */
+  public void setListener(RecordListener listener) {
+    store.appender.setListener(listener);
+  }
+
+  /**
+   * Sets what else a write waits for, such as copies of the store. The function gets the result of
+   * each write, and returns the one for its caller.
+   */
+  public void confirm(UnaryOperator<CompletableFuture<AppendResult>> confirmation) {
+    store.appender.confirm(confirmation);
+  }
+
+  /**
+   * Sets a check that is called for each event. It returns the reason to reject appends, or null to
+   * allow them. Records from another store are exempt.
+   */
+  public void refuse(Supplier<@Nullable AppendException> why) {
+    store.appender.refuse(why);
+  }
+
+  /**
+   * Reads a batch of records starting at a position; none at the end. Blocks like {@link
+   * EventStore#read}.
+   */
+  public Records records(long from) throws IOException {
+    return store.reader.records(from);
+  }
+
+  /**
+   * Appends records from the store that this one replicates, preserving their positions, versions
+   * and times. Records that are already present are skipped. On return they are written but not
+   * synced: the other store still has whatever a power failure loses here.
+   *
+   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged
+   * @throws AppendException if they do not continue this store's log, or can't be written
+   * @throws IOException if the bytes are not valid records
+   */
+  public void applyRecords(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
+    store.appender.applyRecords(requests(a, off, len), mayLeaveOut);
+  }
+
+  private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
+    List<AppendRequest> requests = new ArrayList<>();
+    EventRecord record = new EventRecord();
+    int end = off + len;
+    for (int at = off; at < end; at += record.size()) {
+      record.read(a, at, end);
+      requests.add(AppendRequest.of(record, record.stream(store.index.seed())));
+    }
+    return requests;
+  }
+
+  // ---- stores that divide the streams among them
+
+  /** Starts forwarding reads and appends to the stores that own their streams. */
+  public void join(StorePeers peers) {
+    StreamRouter joined = new StreamRouter(peers, store.appender, store.reader);
+    store.appender.setRouter(joined);
+    store.router = joined;
+  }
+
+  /** Handles a request from one of the {@link StorePeers}; blocks. */
+  public byte[] answer(byte[] question) throws IOException {
+    return Objects.requireNonNull(store.router, "the store has no peers").answer(question);
+  }
+
+  /** Lets subscribers look for events that other stores have appended to their streams. */
+  public void poll() {
+    store.subscriptions.wakeStreams();
+  }
+
+  /** Like {@link EventStore#end}, but first waits for the appends that are being written. */
+  public long awaitEnd() {
+    return store.appender.awaitEnd();
+  }
+
+  /** As {@link #records}, but keeps only those of some streams, and no outdated snapshots. */
+  public Records export(long from, Predicate<byte[]> streams) throws IOException {
+    Records all = records(from);
+    ByteArrayOutputStream kept = new ByteArrayOutputStream();
+    EventRecord record = new EventRecord();
+    for (int at = 0; at < all.bytes.length; at += record.size()) {
+      record.read(all.bytes, at, all.bytes.length);
+      if (streams.test(record.streamBytes())
+          && (!record.kind().isOfSnapshots()
+              || OpenFiles.read(() -> store.reader.lastSnapshot(record.stream(store.index.seed())))
+                  == record.position())) {
+        kept.write(all.bytes, at, record.size());
+      }
+    }
+    return new Records(kept.toByteArray(), all.next);
+  }
+
+  /**
+   * Appends and syncs what another store has {@link #export exported}. Events keep their versions,
+   * ids and times, and get new positions. Those that are here already are skipped.
+   *
+   * @throws AppendException when a stream has other events here, or they can't be written
+   */
+  public void adopt(byte[] records) throws IOException {
+    List<AppendRequest> requests = requests(records, 0, records.length);
+    requests.forEach(request -> request.isMoved = true);
+    store.appender.applyRecords(requests, false);
+    store.writer.sync();
+  }
+}
