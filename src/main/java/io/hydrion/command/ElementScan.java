@@ -1,7 +1,7 @@
 package io.hydrion.command;
 
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.ValueType;
@@ -42,15 +42,13 @@ public final class ElementScan {
           default -> ScanOptions.Of.MEMBERS;
         };
     ScanOptions options = new ScanOptions(request, what, 2);
-    if (!options.checkCursor(out)) {
-      return;
-    }
+    options.checkCursor();
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       reply(out, 0, new BulkList());
-    } else if (entry.type() != type) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (options.read(out)) {
+    } else {
+      Database.require(entry, type);
+      options.read();
       new ElementScan(options).run(out, value.walk(entry));
     }
   }

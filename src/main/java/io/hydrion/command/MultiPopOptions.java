@@ -1,8 +1,8 @@
 package io.hydrion.command;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 
 /**
  * The arguments of commands that pop elements from the first non-empty of several keys: {@code
@@ -17,9 +17,6 @@ public final class MultiPopOptions {
   private static final int COUNT_BITS = 31;
   private static final long COUNT_MAX = (1L << COUNT_BITS) - 1;
 
-  /** Invalid options; the error has been replied. */
-  public static final long REFUSED = -1;
-
   private MultiPopOptions() {}
 
   /**
@@ -28,32 +25,26 @@ public final class MultiPopOptions {
    * @param first one of the two words, in lower case
    * @param second the other one
    */
-  public static long of(
-      Request request, RespWriter out, int numkeysAt, String first, String second) {
+  public static long of(Request request, int numkeysAt, String first, String second) {
     if (!request.isLong(numkeysAt) || request.longAt(numkeysAt) < 1) {
-      out.error("ERR numkeys should be greater than 0");
-      return REFUSED;
+      throw new CommandError("ERR numkeys should be greater than 0");
     }
     long keys = request.longAt(numkeysAt);
     if (keys >= request.argc() - numkeysAt - 1) {
-      out.error(Errors.SYNTAX);
-      return REFUSED;
+      throw new CommandError(Errors.SYNTAX);
     }
     int endAt = numkeysAt + (int) keys + 1;
     boolean isFirst = request.is(endAt, first);
     if (!isFirst && !request.is(endAt, second)) {
-      out.error(Errors.SYNTAX);
-      return REFUSED;
+      throw new CommandError(Errors.SYNTAX);
     }
     long count = 0;
     for (int i = endAt + 1; i < request.argc(); i += 2) {
       if (count != 0 || !request.is(i, "count") || i + 1 == request.argc()) {
-        out.error(Errors.SYNTAX);
-        return REFUSED;
+        throw new CommandError(Errors.SYNTAX);
       }
       if (!request.isLong(i + 1) || request.longAt(i + 1) < 1) {
-        out.error("ERR count should be greater than 0");
-        return REFUSED;
+        throw new CommandError("ERR count should be greater than 0");
       }
       count = Math.min(request.longAt(i + 1), COUNT_MAX);
     }

@@ -1,8 +1,8 @@
 package io.hydrion.command;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
 /** The cursor and options of SCAN, SSCAN, HSCAN and ZSCAN, and the limits of a call. */
@@ -40,17 +40,15 @@ public final class ScanOptions {
     this.cursorAt = cursorAt;
   }
 
-  /** Whether the cursor is valid; if not, the error has been replied. */
-  public boolean checkCursor(RespWriter out) {
+  /** Whether the cursor is valid. */
+  public void checkCursor() {
     if (!isCursor()) {
-      out.error("ERR invalid cursor");
-      return false;
+      throw new CommandError("ERR invalid cursor");
     }
-    return true;
   }
 
-  /** Parses the options; false when they are invalid: the error has been replied then. */
-  public boolean read(RespWriter out) {
+  /** Parses the options. */
+  public void read() {
     String error = null;
     for (int i = cursorAt + 1; i < request.argc() && error == null; i++) {
       boolean hasValue = i + 1 < request.argc();
@@ -71,9 +69,8 @@ public final class ScanOptions {
       }
     }
     if (error != null) {
-      out.error(error);
+      throw new CommandError(error);
     }
-    return error == null;
   }
 
   private @Nullable String readCount(int i) {

@@ -7,6 +7,8 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.KeyspaceEvents;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.session.BlockedClients;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.store.AggregateValue;
@@ -341,20 +343,20 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /**
-   * The set at a key that has just been looked up, empty when there is none; null when the key has
-   * a value of another type. Valid until the next call.
+   * The set at a key that has just been looked up, empty when there is none. Valid until the next
+   * call.
+   *
+   * @throws CommandError WRONGTYPE
    */
-  public @Nullable SetValue set(Entry entry) {
-    if (isOther(entry, ValueType.SET)) {
-      return null;
-    }
+  public SetValue set(Entry entry) {
+    require(entry, ValueType.SET);
     set = set == null ? new SetValue(this, partition(entry), entry) : set;
     set.open(partition(entry), entry);
     return set;
   }
 
   /** A second set, usable at the same time as {@link #set}. */
-  public @Nullable SetValue otherSet(Entry entry) {
+  public SetValue otherSet(Entry entry) {
     SetValue first = set;
     set = otherSet;
     otherSet = set(entry);
@@ -363,20 +365,16 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** As {@link #set}, but it stays valid after further calls. */
-  public @Nullable SetValue newSet(Entry entry) {
-    if (isOther(entry, ValueType.SET)) {
-      return null;
-    }
+  public SetValue newSet(Entry entry) {
+    require(entry, ValueType.SET);
     SetValue own = new SetValue(this, partition(entry), entry);
     own.open(partition(entry), entry);
     return own;
   }
 
   /** As {@link #set}, for a hash. */
-  public @Nullable HashValue hash(Entry entry) {
-    if (isOther(entry, ValueType.HASH)) {
-      return null;
-    }
+  public HashValue hash(Entry entry) {
+    require(entry, ValueType.HASH);
     if (!expiredNames.isEmpty() || !changedNames.isEmpty()) {
       expiredNames.clear();
       changedNames.clear();
@@ -396,67 +394,62 @@ public final class Database implements AggregateValue.Owner {
   }
 
   /** As {@link #set}, for a stream. */
-  public @Nullable StreamValue stream(Entry entry) {
-    if (isOther(entry, ValueType.STREAM)) {
-      return null;
-    }
+  public StreamValue stream(Entry entry) {
+    require(entry, ValueType.STREAM);
     stream = stream == null ? new StreamValue(this, partition(entry), entry) : stream;
     stream.open(partition(entry), entry);
     return stream;
   }
 
   /** As {@link #set}, for an array. */
-  public @Nullable ArrayValue array(Entry entry) {
-    if (isOther(entry, ValueType.ARRAY)) {
-      return null;
-    }
+  public ArrayValue array(Entry entry) {
+    require(entry, ValueType.ARRAY);
     array = array == null ? new ArrayValue(this, partition(entry), entry) : array;
     array.open(partition(entry), entry);
     return array;
   }
 
   /** As {@link #set}, for a sorted set. */
-  public @Nullable SortedSetValue sortedSet(Entry entry) {
-    if (isOther(entry, ValueType.SORTED_SET)) {
-      return null;
-    }
+  public SortedSetValue sortedSet(Entry entry) {
+    require(entry, ValueType.SORTED_SET);
     sortedSet = sortedSet == null ? new SortedSetValue(this, partition(entry), entry) : sortedSet;
     sortedSet.open(partition(entry), entry);
     return sortedSet;
   }
 
   /** As {@link #sortedSet}, but it stays valid after further calls. */
-  public @Nullable SortedSetValue newSortedSet(Entry entry) {
-    if (isOther(entry, ValueType.SORTED_SET)) {
-      return null;
-    }
+  public SortedSetValue newSortedSet(Entry entry) {
+    require(entry, ValueType.SORTED_SET);
     SortedSetValue own = new SortedSetValue(this, partition(entry), entry);
     own.open(partition(entry), entry);
     return own;
   }
 
   /** As {@link #set}, for a list. */
-  public @Nullable ListValue list(Entry entry) {
-    if (isOther(entry, ValueType.LIST)) {
-      return null;
-    }
+  public ListValue list(Entry entry) {
+    require(entry, ValueType.LIST);
     list = list == null ? new ListValue(this, partition(entry), entry) : list;
     list.open(partition(entry), entry);
     return list;
   }
 
   /** A second list, usable at the same time as {@link #list}. */
-  public @Nullable ListValue otherList(Entry entry) {
-    if (isOther(entry, ValueType.LIST)) {
-      return null;
-    }
+  public ListValue otherList(Entry entry) {
+    require(entry, ValueType.LIST);
     otherList = otherList == null ? new ListValue(this, partition(entry), entry) : otherList;
     otherList.open(partition(entry), entry);
     return otherList;
   }
 
-  private static boolean isOther(Entry entry, ValueType type) {
-    return entry.exists() && entry.type() != type;
+  /**
+   * Checks the type of a key that has just been looked up, if it exists.
+   *
+   * @throws CommandError WRONGTYPE
+   */
+  public static void require(Entry entry, ValueType type) {
+    if (entry.exists() && entry.type() != type) {
+      throw new CommandError(Errors.WRONG_TYPE);
+    }
   }
 
   /**
@@ -602,7 +595,7 @@ public final class Database implements AggregateValue.Owner {
     if (!peek(entry)) {
       return 1;
     }
-    HashValue fields = Objects.requireNonNull(hash(entry));
+    HashValue fields = hash(entry);
     int met = fields.sweep(most);
     expiredFields(entry, fields);
     return Math.max(1, met);

@@ -7,6 +7,8 @@ import io.hydrion.commandspec.KeyFinder;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.SlabAllocator;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.InternalSession;
@@ -599,6 +601,23 @@ public final class Request implements Arguments {
   @Override
   public long longAt(int i) {
     return Bytes.parseLong(bytes, offset(i), length(i));
+  }
+
+  /**
+   * An argument as a signed 64-bit integer.
+   *
+   * @throws CommandError when it is none
+   */
+  public long integer(int i) {
+    return integer(i, Errors.NOT_INTEGER);
+  }
+
+  /** As above, with another error. */
+  public long integer(int i, String error) {
+    if (!isLong(i)) {
+      throw new CommandError(error);
+    }
+    return longAt(i);
   }
 
   /** The key at an argument, not yet looked up. Valid until the next call. */

@@ -245,15 +245,14 @@ public final class Functions {
       out.error("ERR Function not found");
       return;
     }
-    int keys = Scripts.keys(request, "ERR Bad number of keys provided", out);
-    if (keys >= 0 && scripts.mayRun(request, function.flags(), isReadOnly, out)) {
-      ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
-      scripts.running().begin(run);
-      try {
-        host.call(run, function.callback(), keys, out);
-      } finally {
-        scripts.running().end(run);
-      }
+    int keys = Scripts.keys(request, "ERR Bad number of keys provided");
+    scripts.checkRunnable(request, function.flags(), isReadOnly);
+    ScriptRun run = scripts.newRun(function.name(), true, request, function.flags(), isReadOnly);
+    scripts.running().begin(run);
+    try {
+      host.call(run, function.callback(), keys, out);
+    } finally {
+      scripts.running().end(run);
     }
   }
 

@@ -13,6 +13,7 @@ import io.hydrion.lua.LuaMemory;
 import io.hydrion.lua.stdlib.Rand48;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.metrics.Monitors;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
@@ -132,25 +133,22 @@ public final class Scripts {
     try {
       script = find(request, isSha);
     } catch (InvalidScriptException e) {
-      out.error("ERR " + e.getMessage());
-      return;
+      throw new CommandError("ERR " + e.getMessage());
     }
     if (script == null) {
-      out.error(NO_SCRIPT);
-      return;
+      throw new CommandError(NO_SCRIPT);
     }
-    int keys = keys(request, Errors.NOT_INTEGER, out);
-    if (keys >= 0 && mayRun(request, script.flags, isReadOnly, out)) {
-      ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
-      if (script.traits.isBrief()) {
-        eval(run, script, keys, out); // too brief to need tracking
-      } else {
-        running.begin(run);
-        try {
-          eval(run, script, keys, out);
-        } finally {
-          running.end(run);
-        }
+    int keys = keys(request, Errors.NOT_INTEGER);
+    checkRunnable(request, script.flags, isReadOnly);
+    ScriptRun run = newRun(script.sha, false, request, script.flags, isReadOnly);
+    if (script.traits.isBrief()) {
+      eval(run, script, keys, out); // too brief to need tracking
+    } else {
+      running.begin(run);
+      try {
+        eval(run, script, keys, out);
+      } finally {
+        running.end(run);
       }
     }
   }
@@ -186,39 +184,30 @@ public final class Scripts {
    * @param notNumber the error if the count is not a number
    * @return -1 if the count is invalid, after writing an error reply
    */
-  static int keys(Request request, String notNumber, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error(notNumber);
-      return -1;
-    }
-    long keys = request.longAt(2);
+  static int keys(Request request, String notNumber) {
+    long keys = request.integer(2, notNumber);
     if (keys > request.argc() - 3) {
-      out.error("ERR Number of keys can't be greater than number of args");
-      return -1;
+      throw new CommandError("ERR Number of keys can't be greater than number of args");
     } else if (keys < 0) {
-      out.error("ERR Number of keys can't be negative");
-      return -1;
+      throw new CommandError("ERR Number of keys can't be negative");
     }
     return (int) keys;
   }
 
-  /** Whether a script with these flags may run; writes an error reply if not. */
-  boolean mayRun(
-      Request request, @Nullable Set<ScriptFlag> flags, boolean isReadOnly, RespWriter out) {
+  /** Checks that a script with these flags may run; writes an error reply if not. */
+  void checkRunnable(Request request, @Nullable Set<ScriptFlag> flags, boolean isReadOnly) {
     if (flags != null
         && flags.contains(ScriptFlag.NO_CLUSTER)
         && context.settings().get(CLUSTER_ENABLED)) {
-      out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
-      return false;
+      throw new CommandError("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     }
     if (flags == null
         && !request.isReplaying()
         && (context.flags().restrictions() & ServerFlags.STALE) != 0) {
-      out.error(Errors.STALE);
-      return false;
+      throw new CommandError(Errors.STALE);
     }
     if (flags == null || flags.contains(ScriptFlag.NO_WRITES) || request.isReplaying()) {
-      return true;
+      return;
     }
     String error = context.flags().writeError();
     if (error == null && isReadOnly) {
@@ -227,9 +216,8 @@ public final class Scripts {
       error = Errors.OUT_OF_MEMORY;
     }
     if (error != null) {
-      out.error(error);
+      throw new CommandError(error);
     }
-    return error == null;
   }
 
   ScriptRun newRun(

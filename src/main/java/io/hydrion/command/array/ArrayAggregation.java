@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -72,21 +73,15 @@ public final class ArrayAggregation {
   }
 
   private void run(RespWriter out) {
-    if (!ArrayIndex.check(request, out, 2) || !ArrayIndex.check(request, out, 3)) {
-      return;
-    }
+    ArrayIndex.check(request, 2);
+    ArrayIndex.check(request, 3);
     String error = parse();
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ArrayRange range =
         new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     for (boolean more = range.first(); more; more = range.next()) {

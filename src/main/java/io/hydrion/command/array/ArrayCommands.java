@@ -6,6 +6,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -114,23 +115,14 @@ public final class ArrayCommands {
   private static void count(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(array.size());
-    }
+    out.integer(request.db().array(entry).size());
   }
 
   private static void span(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.unsigned(array.span());
-    }
+    out.unsigned(array.span());
   }
 
   /** Writes the element at an index, or nil. */
@@ -146,45 +138,32 @@ public final class ArrayCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (ArrayIndex.check(request, out, 2)) {
-      reply(out, array, ArrayIndex.get(request, 2));
-    }
+    ArrayIndex.check(request, 2);
+    reply(out, array, ArrayIndex.get(request, 2));
   }
 
   private static void getMany(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (ArrayIndex.checkAll(request, out, 2, 1)) {
-      out.array(request.argc() - 2);
-      for (int i = 2; i < request.argc(); i++) {
-        reply(out, array, ArrayIndex.get(request, i));
-      }
+    ArrayIndex.checkAll(request, 2, 1);
+    out.array(request.argc() - 2);
+    for (int i = 2; i < request.argc(); i++) {
+      reply(out, array, ArrayIndex.get(request, i));
     }
   }
 
   private static void getRange(Request request, RespWriter out) {
-    if (!ArrayIndex.checkAll(request, out, 2, 1)) {
-      return;
-    }
+    ArrayIndex.checkAll(request, 2, 1);
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long start = ArrayIndex.get(request, 2);
     long end = ArrayIndex.get(request, 3);
     boolean forward = Long.compareUnsigned(start, end) <= 0;
     long distance = forward ? end - start : start - end;
     if (Long.compareUnsigned(distance, INDEXES_MAX) >= 0) {
-      out.error("ERR range exceeds maximum of " + INDEXES_MAX + " items");
-      return;
+      throw new CommandError("ERR range exceeds maximum of " + INDEXES_MAX + " items");
     }
     out.array(distance + 1);
     long index = start;
@@ -195,32 +174,24 @@ public final class ArrayCommands {
   }
 
   private static void scan(Request request, RespWriter out) {
-    if (!ArrayIndex.check(request, out, 2) || !ArrayIndex.check(request, out, 3)) {
-      return;
-    }
+    ArrayIndex.check(request, 2);
+    ArrayIndex.check(request, 3);
     long most = Long.MAX_VALUE;
     if (request.argc() == 6) {
       if (!request.is(4, "limit")) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
       String error = limitError(request, 5);
       if (error != null) {
-        out.error(error);
-        return;
+        throw new CommandError(error);
       }
       most = request.longAt(5);
     } else if (request.argc() != 4) {
-      out.error(Errors.wrongArity("arscan"));
-      return;
+      throw new CommandError(Errors.wrongArity("arscan"));
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ArrayRange range =
         new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     long n = range.count(most);
@@ -244,22 +215,15 @@ public final class ArrayCommands {
   // ---- changes
 
   private static void set(Request request, RespWriter out) {
-    if (!ArrayIndex.check(request, out, 2)) {
-      return;
-    }
+    ArrayIndex.check(request, 2);
     long index = ArrayIndex.get(request, 2);
     int n = request.argc() - 3;
     if (Long.compareUnsigned(index, -1 - n) > 0) {
-      out.error("ERR array index overflow");
-      return;
+      throw new CommandError("ERR array index overflow");
     }
     Entry entry = request.key(1);
     request.db().write(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     MemoryCheck.forArguments(request);
     long added = 0;
     int done = 0;
@@ -287,19 +251,12 @@ public final class ArrayCommands {
 
   private static void setMany(Request request, RespWriter out) {
     if (request.argc() % 2 != 0) {
-      out.error(Errors.wrongArity("armset"));
-      return;
+      throw new CommandError(Errors.wrongArity("armset"));
     }
-    if (!ArrayIndex.checkAll(request, out, 2, 2)) {
-      return;
-    }
+    ArrayIndex.checkAll(request, 2, 2);
     Entry entry = request.key(1);
     request.db().write(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     MemoryCheck.forArguments(request);
     long added = 0;
     int done = 0;
@@ -327,16 +284,10 @@ public final class ArrayCommands {
   }
 
   private static void removeAll(Request request, RespWriter out, String event, boolean areRanges) {
-    if (!ArrayIndex.checkAll(request, out, 2, 1)) {
-      return;
-    }
+    ArrayIndex.checkAll(request, 2, 1);
     Entry entry = request.key(1);
     request.db().write(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long removed = 0;
     for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {
       long from = ArrayIndex.get(request, i);
@@ -356,20 +307,15 @@ public final class ArrayCommands {
   private static void info(Request request, RespWriter out) {
     boolean isFull = request.argc() == 3 && request.is(2, "full");
     if (request.argc() > 2 && !isFull) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().read(entry);
     ArrayValue array = request.db().array(entry);
     if (!isThere) {
-      out.error(Errors.NO_SUCH_KEY);
-      return;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+
     long blocks = array.blockCount();
     out.map(isFull ? 12 : 7);
     replyStat(out, "count", array.size());

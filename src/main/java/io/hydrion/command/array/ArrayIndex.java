@@ -1,7 +1,7 @@
 package io.hydrion.command.array;
 
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 
 /** Indexes of arrays as arguments: unsigned numbers, of which the highest is no index. */
@@ -10,23 +10,19 @@ final class ArrayIndex {
 
   private ArrayIndex() {}
 
-  /** Whether an argument is an index; if not, the error has been written. */
-  static boolean check(Request request, RespWriter out, int i) {
+  /** Checks that an argument is an index; if not, the error has been written. */
+  static void check(Request request, int i) {
     if (isUnsigned(request, i) && get(request, i) != -1) {
-      return true;
+      return;
     }
-    out.error(INVALID);
-    return false;
+    throw new CommandError(INVALID);
   }
 
   /** As above, for every n-th of the arguments from one to the last. */
-  static boolean checkAll(Request request, RespWriter out, int first, int step) {
+  static void checkAll(Request request, int first, int step) {
     for (int i = first; i < request.argc(); i += step) {
-      if (!check(request, out, i)) {
-        return false;
-      }
+      check(request, i);
     }
-    return true;
   }
 
   /** Whether an argument is an unsigned number; as in Redis, a zero byte ends it. */

@@ -7,6 +7,7 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -56,9 +57,7 @@ public final class ArrayInsertion {
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (array.nextIndex() == -1) {
+    if (array.nextIndex() == -1) {
       out.nil();
     } else {
       out.unsigned(array.nextIndex());
@@ -67,16 +66,11 @@ public final class ArrayInsertion {
 
   private static void seek(Request request, RespWriter out) {
     if (!ArrayIndex.isUnsigned(request, 2)) {
-      out.error(ArrayIndex.INVALID);
-      return;
+      throw new CommandError(ArrayIndex.INVALID);
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     if (isThere) {
       array.setNextIndex(ArrayIndex.get(request, 2));
       request.db().changedElements(entry, array, "arseek");
@@ -88,15 +82,10 @@ public final class ArrayInsertion {
     Entry entry = request.key(1);
     request.db().write(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long first = array.nextIndex();
     int n = request.argc() - 2;
     if (Long.compareUnsigned(first, -1 - n) > 0) {
-      out.error(OVERFLOW);
-      return;
+      throw new CommandError(OVERFLOW);
     }
     MemoryCheck.forArguments(request);
     int done = 0;
@@ -114,22 +103,13 @@ public final class ArrayInsertion {
   // ---- ARRING
 
   private static void ring(Request request, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error("ERR invalid size");
-      return;
-    }
-    long size = request.longAt(2);
+    long size = request.integer(2, "ERR invalid size");
     if (size <= 0) {
-      out.error("ERR size must be positive");
-      return;
+      throw new CommandError("ERR size must be positive");
     }
     Entry entry = request.key(1);
     request.db().write(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     MemoryCheck.forArguments(request);
     int done = resize(request.db(), entry, array, size) ? 1 : 0;
     long index = 0;
@@ -196,26 +176,18 @@ public final class ArrayInsertion {
   // ---- ARLASTITEMS
 
   private static void last(Request request, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error("ERR invalid COUNT");
-      return;
-    }
-    if (request.longAt(2) <= 0) {
+    if (request.integer(2, "ERR invalid COUNT") <= 0) {
       out.array(0);
       return;
     }
     boolean newestFirst = request.argc() == 4 && request.is(3, "rev");
     if (request.argc() > 3 && !newestFirst) {
-      out.error(request.argc() == 4 ? Errors.SYNTAX : Errors.wrongArity("arlastitems"));
-      return;
+      throw new CommandError(
+          request.argc() == 4 ? Errors.SYNTAX : Errors.wrongArity("arlastitems"));
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     replyLast(array, Math.min(request.longAt(2), array.size()), newestFirst, out);
   }
 

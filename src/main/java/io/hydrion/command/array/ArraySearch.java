@@ -7,6 +7,7 @@ import io.hydrion.algorithm.regex.Regex;
 import io.hydrion.algorithm.regex.RegexException;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -64,21 +65,15 @@ public final class ArraySearch {
   }
 
   private void run(RespWriter out) {
-    if (!checkBound(out, 2) || !checkBound(out, 3)) {
-      return;
-    }
+    checkBound(2);
+    checkBound(3);
     String error = parse();
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     ArrayValue array = request.db().array(entry);
-    if (array == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     LongArrayList found = find(array);
     out.array(found.size());
     for (int i = 0; i < found.size(); i++) {
@@ -111,8 +106,10 @@ public final class ArraySearch {
     return request.length(i) == 1 && request.bytes()[request.offset(i)] == sign;
   }
 
-  private boolean checkBound(RespWriter out, int i) {
-    return isSign(i, '-') || isSign(i, '+') || ArrayIndex.check(request, out, i);
+  private void checkBound(int i) {
+    if (!isSign(i, '-') && !isSign(i, '+')) {
+      ArrayIndex.check(request, i);
+    }
   }
 
   private long bound(int i, long last) {

@@ -16,6 +16,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
@@ -254,9 +255,7 @@ public final class ClusterCommands {
         .complexity("O(N), N = slots")
         .summary("Gives free slots to this node.")
         .run(
-            onNode(
-                (cluster, request, out) ->
-                    assign(cluster, request, slots(request, out), true, out)));
+            onNode((cluster, request, out) -> assign(cluster, request, slots(request), true, out)));
     container
         .sub(
             "ADDSLOTSRANGE",
@@ -268,8 +267,7 @@ public final class ClusterCommands {
         .summary("Gives ranges of free slots to this node.")
         .run(
             onNode(
-                (cluster, request, out) ->
-                    assign(cluster, request, ranges(request, out), true, out)));
+                (cluster, request, out) -> assign(cluster, request, ranges(request), true, out)));
     container
         .sub("BUMPEPOCH", 2, "3.0.0", CHANGES_CLUSTER, "")
         .tips("nondeterministic_output")
@@ -288,8 +286,7 @@ public final class ClusterCommands {
         .summary("Takes slots away from their nodes.")
         .run(
             onNode(
-                (cluster, request, out) ->
-                    assign(cluster, request, slots(request, out), false, out)));
+                (cluster, request, out) -> assign(cluster, request, slots(request), false, out)));
     container
         .sub(
             "DELSLOTSRANGE",
@@ -301,8 +298,7 @@ public final class ClusterCommands {
         .summary("Takes ranges of slots away from their nodes.")
         .run(
             onNode(
-                (cluster, request, out) ->
-                    assign(cluster, request, ranges(request, out), false, out)));
+                (cluster, request, out) -> assign(cluster, request, ranges(request), false, out)));
     container
         .sub("FAILOVER", -2, "3.0.0", CHANGES_CLUSTER, "options=[FORCE | TAKEOVER]")
         .complexity("O(1)")
@@ -385,10 +381,8 @@ public final class ClusterCommands {
   // ---- what this node has
 
   private void countFailureReports(Cluster cluster, Request request, RespWriter out) {
-    Node node = knownNode(cluster, request, 2, out);
-    if (node != null) {
-      out.integer(node.hasFailed() ? 1 : 0);
-    }
+    Node node = knownNode(cluster, request, 2);
+    out.integer(node.hasFailed() ? 1 : 0);
   }
 
   private static void countKeysInSlot(Cluster cluster, Request request, RespWriter out) {
@@ -411,11 +405,9 @@ public final class ClusterCommands {
 
   private static void getKeysInSlot(Cluster cluster, Request request, RespWriter out) {
     if (!request.isLong(2) || !request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     } else if (!isSlot(request.longAt(2)) || request.longAt(3) < 0) {
-      out.error("ERR Invalid slot or number of keys");
-      return;
+      throw new CommandError("ERR Invalid slot or number of keys");
     }
     int slot = (int) request.longAt(2);
     long most = request.longAt(3);
@@ -445,72 +437,62 @@ public final class ClusterCommands {
 
   // ---- arguments
 
-  private static @Nullable Node knownNode(Cluster cluster, Request request, int i, RespWriter out) {
+  private static Node knownNode(Cluster cluster, Request request, int i) {
     Node node = cluster.view().topology().node(request.text(i));
     if (node == null) {
-      out.error("ERR Unknown node " + request.textOfC(i));
+      throw new CommandError("ERR Unknown node " + request.textOfC(i));
     }
     return node;
   }
 
-  /** The slots that a command names one by one; null: an error has been replied. */
-  private static @Nullable BitSet slots(Request request, RespWriter out) {
+  /** The slots that a command names one by one. */
+  private static BitSet slots(Request request) {
     BitSet slots = new BitSet(Slots.COUNT);
     for (int i = 2; i < request.argc(); i++) {
       if (!request.isLong(i) || !isSlot(request.longAt(i))) {
-        out.error(BAD_SLOT);
-        return null;
+        throw new CommandError(BAD_SLOT);
       }
     }
     for (int i = 2; i < request.argc(); i++) {
-      if (!add(slots, (int) request.longAt(i), out)) {
-        return null;
-      }
+      add(slots, (int) request.longAt(i));
     }
     return slots;
   }
 
-  private static boolean add(BitSet slots, int slot, RespWriter out) {
+  private static void add(BitSet slots, int slot) {
     if (slots.get(slot)) {
-      out.error("ERR Slot " + slot + " specified multiple times");
-      return false;
+      throw new CommandError("ERR Slot " + slot + " specified multiple times");
     }
     slots.set(slot);
-    return true;
   }
 
-  /** The slots of the ranges that a command names; null: an error has been replied. */
-  private static @Nullable BitSet ranges(Request request, RespWriter out) {
-    return ranges(request, 2, request.argc(), out);
+  /** The slots of the ranges that a command names. */
+  private static BitSet ranges(Request request) {
+    return ranges(request, 2, request.argc());
   }
 
-  private static @Nullable BitSet ranges(Request request, int from, int to, RespWriter out) {
+  private static BitSet ranges(Request request, int from, int to) {
     if ((to - from) % 2 == 1) {
-      out.error(Errors.wrongArity(request.command().fullName()));
-      return null;
+      throw new CommandError(Errors.wrongArity(request.command().fullName()));
     }
     for (int i = from; i < to; i += 2) {
       if (!request.isLong(i)
           || !isSlot(request.longAt(i))
           || !request.isLong(i + 1)
           || !isSlot(request.longAt(i + 1))) {
-        out.error(BAD_SLOT);
-        return null;
+        throw new CommandError(BAD_SLOT);
       } else if (request.longAt(i) > request.longAt(i + 1)) {
-        out.error(
+        throw new CommandError(
             "ERR start slot number "
                 + request.longAt(i)
                 + " is greater than end slot number "
                 + request.longAt(i + 1));
-        return null;
       }
     }
     BitSet slots = new BitSet(Slots.COUNT);
     for (int i = from; i < to; i += 2) {
       for (int slot = (int) request.longAt(i); slot <= request.longAt(i + 1); slot++) {
-        if (!add(slots, slot, out)) {
-          return null;
-        }
+        add(slots, slot);
       }
     }
     return slots;
@@ -526,17 +508,14 @@ public final class ClusterCommands {
   private void migrateSlots(Cluster cluster, Request request, RespWriter out) {
     int last = request.argc() - 2;
     if (!request.is(2, "slotsrange") || !request.is(last, "node")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
-    BitSet slots = ranges(request, 3, last, out);
-    if (slots != null) {
-      String error = moves().request(slots, request.text(last + 1));
-      if (error == null) {
-        out.ok();
-      } else {
-        out.error(error);
-      }
+    BitSet slots = ranges(request, 3, last);
+    String error = moves().request(slots, request.text(last + 1));
+    if (error == null) {
+      out.ok();
+    } else {
+      out.error(error);
     }
   }
 
@@ -562,8 +541,8 @@ public final class ClusterCommands {
     Topology topology = cluster.view().topology();
     for (int slot = slots.nextSetBit(0); slot >= 0; slot = slots.nextSetBit(slot + 1)) {
       if (adds == (topology.owner(slot) != null)) {
-        out.error("ERR Slot " + slot + (adds ? " is already busy" : " is already unassigned"));
-        return;
+        throw new CommandError(
+            "ERR Slot " + slot + (adds ? " is already busy" : " is already unassigned"));
       }
     }
     change(
@@ -572,8 +551,7 @@ public final class ClusterCommands {
 
   private static void flushSlots(Cluster cluster, Request request, RespWriter out) {
     if (request.keyspace().size(0) > 0) {
-      out.error("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
-      return;
+      throw new CommandError("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.");
     }
     BitSet own = cluster.view().topology().slots(cluster.id());
     change(cluster, request, out, new TopologyChange.Assign(own, null, false));
@@ -600,19 +578,16 @@ public final class ClusterCommands {
 
   private static void meet(Cluster cluster, Request request, RespWriter out) {
     if (!request.isLong(3)) {
-      out.error("ERR Invalid base port specified: " + request.textOfC(3));
-      return;
+      throw new CommandError("ERR Invalid base port specified: " + request.textOfC(3));
     } else if (request.argc() > 4 && !request.isLong(4)) {
-      out.error("ERR Invalid bus port specified: " + request.textOfC(4));
-      return;
+      throw new CommandError("ERR Invalid bus port specified: " + request.textOfC(4));
     }
     long port = request.longAt(3);
     long busPort = request.argc() > 4 ? request.longAt(4) : port + BUS_PORT_DISTANCE;
     String host = request.text(2);
     if (port < 1 || port > PORT_MAX || busPort < 1 || busPort > PORT_MAX || !isAddress(host)) {
-      out.error(
+      throw new CommandError(
           "ERR Invalid node address specified: " + request.textOfC(2) + ":" + request.textOfC(3));
-      return;
     }
     Offload.replyOk(request, out, () -> cluster.meet(host, (int) port, (int) busPort));
   }
@@ -623,11 +598,9 @@ public final class ClusterCommands {
   }
 
   private static void replicate(Cluster cluster, Request request, RespWriter out) {
-    Node node = knownNode(cluster, request, 2, out);
+    Node node = knownNode(cluster, request, 2);
     Node self = cluster.view().self();
-    if (node == null) {
-      return;
-    } else if (self != null && self.id().equals(node.id())) {
+    if (self != null && self.id().equals(node.id())) {
       out.error("ERR Can't replicate myself");
     } else if (!node.isPrimary()) {
       out.error("ERR I can only replicate a master, not a replica.");
@@ -684,8 +657,7 @@ public final class ClusterCommands {
   private static void endReset(
       Request request, @Nullable String error, boolean wasPrimary, RespWriter out) {
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     } else if (!wasPrimary) { // its keys were its primary's
       request.db().flush(false);
       Effects unused = request.effect(1).word("FLUSHDB");
@@ -709,8 +681,7 @@ public final class ClusterCommands {
 
   private void setSlot(Cluster cluster, Request request, RespWriter out) {
     if (!request.isLong(2) || !isSlot(request.longAt(2))) {
-      out.error(BAD_SLOT);
-      return;
+      throw new CommandError(BAD_SLOT);
     }
     int slot = (int) request.longAt(2);
     if (request.is(3, "stable") && request.argc() == 4) {
@@ -754,10 +725,7 @@ public final class ClusterCommands {
 
   /** Ends the move of a slot; all nodes may be told, and only the first one changes anything. */
   private static void give(Cluster cluster, Request request, int slot, RespWriter out) {
-    Node to = knownNode(cluster, request, 4, out);
-    if (to == null) {
-      return;
-    }
+    Node to = knownNode(cluster, request, 4);
     Node owner = cluster.view().topology().owner(slot);
     Shard shard = request.keyspace().shardOfSlot(slot);
     request.beginStep(shard.index());

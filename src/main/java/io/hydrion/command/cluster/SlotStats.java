@@ -4,6 +4,7 @@ import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Partition;
@@ -39,8 +40,7 @@ final class SlotStats {
 
   private static void range(Cluster cluster, Request request, RespWriter out) {
     if (!isBetween(request, 3, 0, Slots.COUNT - 1) || !isBetween(request, 4, 0, Slots.COUNT - 1)) {
-      out.error(ClusterCommands.BAD_SLOT);
-      return;
+      throw new CommandError(ClusterCommands.BAD_SLOT);
     }
     long first = request.longAt(3);
     long last = request.longAt(4);
@@ -57,8 +57,7 @@ final class SlotStats {
 
   private static void ordered(Cluster cluster, Request request, RespWriter out) {
     if (!request.is(3, "key-count")) {
-      out.error("ERR Unrecognized sort metric for ORDERBY.");
-      return;
+      throw new CommandError("ERR Unrecognized sort metric for ORDERBY.");
     }
     long limit = LIMIT;
     int limits = 0;
@@ -67,8 +66,8 @@ final class SlotStats {
     for (int i = 4; i < request.argc(); i++) {
       if (request.is(i, "limit") && i + 1 < request.argc()) {
         if (!isBetween(request, ++i, 1, Slots.COUNT)) {
-          out.error("ERR Limit has to lie in between 1 and 16384 (maximum number of slots).");
-          return;
+          throw new CommandError(
+              "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).");
         }
         limit = request.longAt(i);
         limits++;
@@ -76,12 +75,10 @@ final class SlotStats {
         ascends = request.is(i, "asc");
         orders++;
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
       if (limits > 1 || orders > 1) {
-        out.error("ERR Multiple filters of the same type are disallowed.");
-        return;
+        throw new CommandError("ERR Multiple filters of the same type are disallowed.");
       }
     }
     Comparator<Count> order = Comparator.comparingLong(Count::keys);

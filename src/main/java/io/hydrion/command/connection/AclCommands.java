@@ -17,6 +17,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.Heap;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import java.io.IOException;
@@ -202,21 +203,18 @@ public final class AclCommands {
   private void dryRun(Request request, RespWriter out) {
     User user = users().find(request.text(2));
     if (user == null) {
-      out.error("ERR User '" + request.textOfC(2) + "' not found");
-      return;
+      throw new CommandError("ERR User '" + request.textOfC(2) + "' not found");
     }
     CommandSpec command = serverContext.commands().find(request.text(3));
     if (command != null && !command.subcommands().isEmpty() && request.argc() > 4) {
       command = command.subcommands().get(request.text(4).toLowerCase(Locale.ROOT));
     }
     if (command == null) {
-      out.error("ERR Command '" + request.textOfC(3) + "' not found");
-      return;
+      throw new CommandError("ERR Command '" + request.textOfC(3) + "' not found");
     }
     Request inner = request.tail(command, 3);
     if (!command.accepts(inner.argc())) {
-      out.error(Errors.wrongArity(command.fullName()));
-      return;
+      throw new CommandError(Errors.wrongArity(command.fullName()));
     }
     Denial denial = user.check(command, inner);
     if (denial == null) {
@@ -234,18 +232,13 @@ public final class AclCommands {
       return;
     }
     if (request.argc() == 3) {
-      if (!request.isLong(2)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
-      }
-      bits = request.longAt(2);
+      bits = request.integer(2);
     }
     if (bits <= 0 || bits > PASSWORD_BITS_MAX) {
-      out.error(
+      throw new CommandError(
           "ERR ACL GENPASS argument must be the number of bits for the output password, a positive"
               + " number up to "
               + PASSWORD_BITS_MAX);
-      return;
     }
     out.bulk(users().randomPassword((int) (bits + 3) / 4));
   }
@@ -294,11 +287,7 @@ public final class AclCommands {
         log.clear();
         out.ok();
         return;
-      } else if (!request.isLong(2)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
-      }
-      count = Math.max(0, request.longAt(2));
+      } else count = Math.max(0, request.integer(2));
     }
     List<AclLog.Entry> entries = log.newest(count);
     out.array(entries.size());
@@ -334,8 +323,7 @@ public final class AclCommands {
   private void set(Request request, RespWriter out) {
     redactNames(request);
     if (!Heap.hasRoomFor(HEADROOM + 4L * request.byteCount())) {
-      out.error(Errors.OUT_OF_MEMORY);
-      return;
+      throw new CommandError(Errors.OUT_OF_MEMORY);
     }
     List<String> rules = IntStream.range(3, request.argc()).mapToObj(request::text).toList();
     String name = request.text(2);
@@ -388,8 +376,7 @@ public final class AclCommands {
 
   private void save(Request request, RespWriter out) {
     if (request.settings().get(ACLFILE).isEmpty()) {
-      out.error(NO_FILE);
-      return;
+      throw new CommandError(NO_FILE);
     }
     try {
       users().save();

@@ -13,6 +13,7 @@ import io.hydrion.execution.Pause;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.dispatch.ClientLifecycle;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientInfo;
@@ -222,11 +223,9 @@ public final class ClientCommands {
     } else if (request.is(2, "async")) {
       request.session().cluster().setAcks(ClusterState.Acks.ASYNC);
     } else if (!request.is(2, "in-sync")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     } else if (!request.settings().get(CLUSTER_ENABLED)) {
-      out.error(Errors.CLUSTER_DISABLED);
-      return;
+      throw new CommandError(Errors.CLUSTER_DISABLED);
     } else {
       context.flags().holdForClients();
       request.session().cluster().setAcks(ClusterState.Acks.IN_SYNC);
@@ -328,7 +327,8 @@ public final class ClientCommands {
   private static void importSource(Request request, RespWriter out) {
     if (!request.settings().get(IMPORT_MODE) && !request.is(2, "off")) {
       out.error("ERR Server is not in import mode");
-    } else if (isSwitch(request, out)) {
+    } else {
+      requireOnOrOff(request);
       request.session().setImportSource(request.is(2, "on"));
       out.ok();
     }
@@ -341,26 +341,23 @@ public final class ClientCommands {
   }
 
   private static void noEvict(Request request, RespWriter out) {
-    if (isSwitch(request, out)) {
-      request.session().setNoEvict(request.is(2, "on"));
-      out.ok();
-    }
+    requireOnOrOff(request);
+    request.session().setNoEvict(request.is(2, "on"));
+    out.ok();
   }
 
-  /** Whether the argument is "on" or "off"; otherwise the error has been replied. */
-  private static boolean isSwitch(Request request, RespWriter out) {
+  /** Checks that the argument is "on" or "off". */
+  private static void requireOnOrOff(Request request) {
     boolean is = request.is(2, "on") || request.is(2, "off");
     if (!is) {
-      out.error(Errors.SYNTAX);
+      throw new CommandError(Errors.SYNTAX);
     }
-    return is;
   }
 
   private static void noTouch(Request request, RespWriter out) {
-    if (isSwitch(request, out)) {
-      request.session().setNoTouch(request.is(2, "on"));
-      out.ok();
-    }
+    requireOnOrOff(request);
+    request.session().setNoTouch(request.is(2, "on"));
+    out.ok();
   }
 
   private static void reply(Request request, RespWriter out) {
@@ -439,8 +436,7 @@ public final class ClientCommands {
     } else {
       String error = filter.parse(2);
       if (error != null) {
-        out.error(error);
-        return;
+        throw new CommandError(error);
       }
     }
     int killed = 0;
@@ -507,8 +503,7 @@ public final class ClientCommands {
 
   private void pause(Request request, RespWriter out) {
     if (request.argc() > 4) {
-      out.error(wrongUse(request));
-      return;
+      throw new CommandError(wrongUse(request));
     }
     boolean writes = request.argc() == 4 && request.is(3, "write");
     if (request.argc() == 4 && !writes && !request.is(3, "all")) {
@@ -533,8 +528,7 @@ public final class ClientCommands {
 
   private void unblock(Request request, RespWriter out) {
     if (request.argc() > 4) {
-      out.error(wrongUse(request));
-      return;
+      throw new CommandError(wrongUse(request));
     }
     boolean withError = request.argc() == 4 && request.is(3, "error");
     if (request.argc() == 4 && !withError && !request.is(3, "timeout")) {

@@ -13,6 +13,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
@@ -161,14 +162,9 @@ public final class ConnectionCommands {
   private void hello(Request request, RespWriter out) {
     long protocol = 0;
     if (request.argc() > 1) {
-      if (!request.isLong(1)) {
-        out.error("ERR Protocol version is not an integer or out of range");
-        return;
-      }
-      protocol = request.longAt(1);
+      protocol = request.integer(1, "ERR Protocol version is not an integer or out of range");
       if (protocol < 2 || protocol > 3) {
-        out.error("NOPROTO unsupported protocol version");
-        return;
+        throw new CommandError("NOPROTO unsupported protocol version");
       }
     }
     int login = 0;
@@ -183,25 +179,21 @@ public final class ConnectionCommands {
       } else if (request.is(i, "setname") && more >= 1) {
         name = ++i;
         if (!ClientCommands.isPlain(request, name)) {
-          out.error(ClientCommands.BAD_NAME);
-          return;
+          throw new CommandError(ClientCommands.BAD_NAME);
         }
       } else {
-        out.error("ERR Syntax error in HELLO option '" + request.textOfC(i) + "'");
-        return;
+        throw new CommandError("ERR Syntax error in HELLO option '" + request.textOfC(i) + "'");
       }
     }
     if (login > 0 && !authenticate(request, request.text(login + 1), login + 2)) {
-      out.error(WRONG_PASSWORD);
-      return;
+      throw new CommandError(WRONG_PASSWORD);
     }
     Session session = request.session();
     if (!session.isAuthenticated() && users(request).needLogin()) {
-      out.error(
+      throw new CommandError(
           "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO"
               + " <proto> AUTH <user> <pass> option can be used to authenticate the client and"
               + " select the RESP protocol version at the same time");
-      return;
     }
     if (name > 0) {
       session.labels().setName(request.text(name));
@@ -279,14 +271,11 @@ public final class ConnectionCommands {
 
   private static void select(Request request, RespWriter out) {
     if (request.settings().get(CLUSTER_ENABLED) && request.isLong(1) && request.longAt(1) != 0) {
-      out.error("ERR SELECT is not allowed in cluster mode");
-      return;
+      throw new CommandError("ERR SELECT is not allowed in cluster mode");
     }
-    int index = GenericCommands.databaseAt(request, 1, out);
-    if (index >= 0) {
-      request.session().selectDatabase(index);
-      request.db().select(index);
-      out.ok();
-    }
+    int index = GenericCommands.databaseAt(request, 1);
+    request.session().selectDatabase(index);
+    request.db().select(index);
+    out.ok();
   }
 }

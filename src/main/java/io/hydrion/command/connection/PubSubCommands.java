@@ -8,6 +8,7 @@ import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.PubSub;
@@ -174,8 +175,7 @@ public final class PubSubCommands {
 
   private void publish(Request request, PubSub.Kind kind, RespWriter out) {
     if (request.byteCount() > LARGE && !Heap.hasRoomFor(COPIES * request.byteCount())) {
-      out.error(Errors.OUT_OF_MEMORY);
-      return;
+      throw new CommandError(Errors.OUT_OF_MEMORY);
     }
     Cluster cluster = currentCluster.get();
     if (cluster == null || kind == PubSub.Kind.SHARD_CHANNEL) {
@@ -198,8 +198,7 @@ public final class PubSubCommands {
 
   private void ssubscribe(Request request, RespWriter out) {
     if (request.session().isInTransaction()) {
-      out.error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
-      return;
+      throw new CommandError("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
     }
     subscribe(request, PubSub.Kind.SHARD_CHANNEL, out);
   }
@@ -237,11 +236,10 @@ public final class PubSubCommands {
 
   private void channels(Request request, PubSub.Kind kind, RespWriter out) {
     if (request.argc() > 3) {
-      out.error(
+      throw new CommandError(
           "ERR unknown subcommand or wrong number of arguments for '"
               + request.text(1)
               + "'. Try PUBSUB HELP.");
-      return;
     }
     List<byte[]> found = pubSub.channels(kind, request.argc() == 3 ? request.copy(2) : null);
     out.array(found.size());

@@ -6,6 +6,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.Transactions;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
 
@@ -75,8 +76,7 @@ public final class TransactionCommands {
 
   private void discard(Request request, RespWriter out) {
     if (!request.session().isInTransaction()) {
-      out.error("ERR DISCARD without MULTI");
-      return;
+      throw new CommandError("ERR DISCARD without MULTI");
     }
     transactions.discard(request.session());
     out.ok();
@@ -88,8 +88,7 @@ public final class TransactionCommands {
 
   private void multi(Request request, RespWriter out) {
     if (request.session().isInTransaction()) {
-      out.error("ERR MULTI calls can not be nested");
-      return;
+      throw new CommandError("ERR MULTI calls can not be nested");
     }
     transactions.begin(request.session());
     out.ok();
@@ -102,8 +101,7 @@ public final class TransactionCommands {
 
   private void watch(Request request, RespWriter out) {
     if (request.session().isInTransaction()) {
-      out.error("ERR WATCH inside MULTI is not allowed");
-      return;
+      throw new CommandError("ERR WATCH inside MULTI is not allowed");
     }
     transactions.watch(request, 1);
     out.ok();

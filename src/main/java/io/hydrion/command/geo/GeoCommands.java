@@ -9,6 +9,7 @@ import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -176,25 +177,18 @@ public final class GeoCommands {
     }
     int n = request.argc() - first;
     if (n == 0 || n % 3 != 0 || (onlyNew && onlyThere)) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     double[] scores = new double[n / 3];
     for (int i = 0; i < scores.length; i++) {
       double longitude = GeoSearch.number(request, first + 3 * i);
       double latitude = Double.isNaN(longitude) ? 0 : GeoSearch.number(request, first + 3 * i + 1);
-      if (!GeoSearch.isValidPosition(out, longitude, latitude)) {
-        return;
-      }
+      GeoSearch.checkPosition(longitude, latitude);
       scores[i] = GeoHash.encode(longitude, latitude);
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     int added = 0;
     int moved = 0;
     for (int i = 0; i < scores.length; i++) {
@@ -235,13 +229,9 @@ public final class GeoCommands {
   private static void geodist(Request request, RespWriter out) {
     double unit = 1;
     if (request.argc() == 5) {
-      unit = GeoSearch.unit(request, out, 4);
-      if (unit < 0) {
-        return;
-      }
+      unit = GeoSearch.unit(request, 4);
     } else if (request.argc() > 5) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -249,10 +239,6 @@ public final class GeoCommands {
       return;
     }
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     if (!find(request, set, 2)) {
       out.nil();
       return;
@@ -274,10 +260,6 @@ public final class GeoCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (find(request, set, i)) {
@@ -292,10 +274,6 @@ public final class GeoCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (find(request, set, i)) {

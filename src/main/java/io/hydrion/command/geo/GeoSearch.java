@@ -4,6 +4,7 @@ import io.hydrion.algorithm.geo.GeoHash;
 import io.hydrion.algorithm.geo.GeoPolygon;
 import io.hydrion.algorithm.geo.GeoShape;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -80,33 +81,33 @@ final class GeoSearch {
     Entry entry = request.key(form == Form.SEARCH_STORE ? 2 : 1);
     if (request.db().read(entry)) {
       search.places = request.db().sortedSet(entry);
-      if (search.places == null) {
-        out.error(Errors.WRONG_TYPE);
-        return;
-      }
     }
-    int options = search.parseHead();
-    if (options > 0 && search.parseOptions(options) && search.isComplete()) {
-      search.answer();
-    }
+    search.parseOptions(search.parseHead());
+    search.validate();
+    search.answer();
   }
 
-  // ---- arguments; methods that return false, 0 or -1 have replied an error
+  // ---- arguments
 
   private boolean isSearch() {
     return form == Form.SEARCH || form == Form.SEARCH_STORE;
   }
 
-  private boolean refuse(String error) {
-    out.error(error);
-    return false;
-  }
-
   /** Parses the arguments at fixed positions; returns where the options begin. */
   private int parseHead() {
     return switch (form) {
-      case POINT, POINT_ONLY_READ -> center(2) && circle(4) ? 6 : 0;
-      case MEMBER, MEMBER_ONLY_READ -> places == null || (member(2) && circle(3)) ? 5 : 0;
+      case POINT, POINT_ONLY_READ -> {
+        center(2);
+        circle(4);
+        yield 6;
+      }
+      case MEMBER, MEMBER_ONLY_READ -> {
+        if (places != null) {
+          member(2);
+          circle(3);
+        }
+        yield 5;
+      }
       case SEARCH -> 2;
       case SEARCH_STORE -> {
         storeAt = 1;
@@ -115,15 +116,10 @@ final class GeoSearch {
     };
   }
 
-  private boolean parseOptions(int from) {
+  private void parseOptions(int from) {
     for (int i = from; i < request.argc(); i++) {
-      int taken = parseFlag(i) ? 0 : parseOption(i, request.argc() - i - 1);
-      if (taken < 0) {
-        return false;
-      }
-      i += taken;
+      i += parseFlag(i) ? 0 : parseOption(i, request.argc() - i - 1);
     }
-    return true;
   }
 
   private boolean parseFlag(int i) {
@@ -147,10 +143,14 @@ final class GeoSearch {
     return true;
   }
 
-  /** Parses an option with its arguments; returns how many there are, or -1. */
+  /** Parses an option with its arguments; returns how many there are. */
   private int parseOption(int i, int rest) {
     if (request.is(i, "count") && rest >= 1) {
-      return parseCount(i + 1) ? 1 : -1;
+      count = request.integer(i + 1);
+      if (count <= 0) {
+        throw new CommandError("ERR COUNT must be > 0");
+      }
+      return 1;
     }
     boolean distances = request.is(i, "storedist");
     if ((distances || request.is(i, "store")) && rest >= 1 && acceptsStoreOption()) {
@@ -162,19 +162,25 @@ final class GeoSearch {
       if (request.is(i, "frommember") && rest >= 1 && (!hasCenter || fromMember)) {
         hasCenter = true;
         fromMember = true;
-        return places == null || member(i + 1) ? 1 : -1;
+        if (places != null) {
+          member(i + 1);
+        }
+        return 1;
       }
       if (request.is(i, "fromlonlat") && rest >= 2 && !fromMember) {
         hasCenter = true;
-        return center(i + 1) ? 2 : -1;
+        center(i + 1);
+        return 2;
       }
       if (request.is(i, "byradius") && rest >= 2 && !byBox) {
         byCircle = true;
-        return circle(i + 1) ? 2 : -1;
+        circle(i + 1);
+        return 2;
       }
       if (request.is(i, "bybox") && rest >= 3 && !byCircle) {
         byBox = true;
-        return box(i + 1) ? 3 : -1;
+        box(i + 1);
+        return 3;
       }
       if (request.is(i, "bypolygon") && rest >= 2 && !hasCenter && !byCircle && !byBox) {
         hasCenter = true;
@@ -182,89 +188,70 @@ final class GeoSearch {
         return polygon(i + 1, rest);
       }
     }
-    out.error(Errors.SYNTAX);
-    return -1;
+    throw new CommandError(Errors.SYNTAX);
   }
 
   private boolean acceptsStoreOption() {
     return form == Form.POINT || form == Form.MEMBER;
   }
 
-  private boolean parseCount(int i) {
-    if (!request.isLong(i)) {
-      return refuse(Errors.NOT_INTEGER);
-    }
-    count = request.longAt(i);
-    return count > 0 || refuse("ERR COUNT must be > 0");
-  }
-
-  private boolean center(int i) {
+  private void center(int i) {
     double longitude = number(request, i);
     double latitude = Double.isNaN(longitude) ? longitude : number(request, i + 1);
-    if (!isValidPosition(out, longitude, latitude)) {
-      return false;
-    }
+    checkPosition(longitude, latitude);
     shape.center(longitude, latitude);
-    return true;
   }
 
-  private boolean member(int i) {
+  private void member(int i) {
     if (places == null || !places.find(request.bytes(), request.offset(i), request.length(i))) {
-      return refuse(NOT_DECODED);
+      throw new CommandError(NOT_DECODED);
     }
     long place = GeoHash.ofScore(places.score());
     shape.center(GeoHash.longitude(place), GeoHash.latitude(place));
-    return true;
   }
 
-  private boolean circle(int i) {
+  private void circle(int i) {
     double radius = number(request, i);
     if (Double.isNaN(radius)) {
-      return refuse("ERR need numeric radius");
+      throw new CommandError("ERR need numeric radius");
     }
     if (radius < 0) {
-      return refuse("ERR radius cannot be negative");
+      throw new CommandError("ERR radius cannot be negative");
     }
-    unit = unit(request, out, i + 1);
+    unit = unit(request, i + 1);
     shape.circle(radius, unit);
-    return unit > 0;
   }
 
-  private boolean box(int i) {
+  private void box(int i) {
     double width = number(request, i);
     if (Double.isNaN(width)) {
-      return refuse("ERR need numeric width");
+      throw new CommandError("ERR need numeric width");
     }
     double height = number(request, i + 1);
     if (Double.isNaN(height)) {
-      return refuse("ERR need numeric height");
+      throw new CommandError("ERR need numeric height");
     }
     if (height < 0 || width < 0) {
-      return refuse("ERR height or width cannot be negative");
+      throw new CommandError("ERR height or width cannot be negative");
     }
-    unit = unit(request, out, i + 2);
+    unit = unit(request, i + 2);
     shape.box(width, height, unit);
-    return unit > 0;
   }
 
-  /** Parses the vertices of a polygon; returns how many arguments it has, or -1. */
+  /** Parses the vertices of a polygon; returns how many arguments it has. */
   private int polygon(int i, int rest) {
     long count = request.isLong(i) ? request.longAt(i) : Long.MAX_VALUE;
     if (count != (int) count) {
-      out.error("ERR invalid number of vertices");
-      return -1;
+      throw new CommandError("ERR invalid number of vertices");
     }
     if (count < VERTICES_MIN || count > (rest - 1) / 2) {
-      out.error("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
-      return -1;
+      throw new CommandError("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
     }
     double[] vertices = new double[2 * (int) count];
     for (int v = 0; v < vertices.length; v += 2) {
       vertices[v] = number(request, i + 1 + v);
       vertices[v + 1] = number(request, i + 2 + v);
-      if (!isValidPosition(out, vertices[v], vertices[v + 1])) {
-        return -1;
-      }
+      checkPosition(vertices[v], vertices[v + 1]);
     }
     shape.polygon(new GeoPolygon(vertices));
     return 1 + vertices.length;
@@ -275,17 +262,15 @@ final class GeoSearch {
     return DoubleText.parse(request.bytes(), request.offset(i), request.length(i));
   }
 
-  /** Whether two numbers are valid coordinates; if not, the error has been replied. */
-  static boolean isValidPosition(RespWriter out, double longitude, double latitude) {
+  /** Checks that two numbers are valid coordinates. */
+  static void checkPosition(double longitude, double latitude) {
     if (Double.isNaN(longitude) || Double.isNaN(latitude)) {
-      out.error(Errors.NOT_FLOAT);
-      return false;
+      throw new CommandError(Errors.NOT_FLOAT);
     }
     if (!GeoHash.isValidPosition(longitude, latitude)) {
-      out.error("ERR invalid longitude,latitude pair " + six(longitude) + "," + six(latitude));
-      return false;
+      throw new CommandError(
+          "ERR invalid longitude,latitude pair " + six(longitude) + "," + six(latitude));
     }
-    return true;
   }
 
   /** A number with six decimals. */
@@ -297,11 +282,8 @@ final class GeoSearch {
     return Math.copySign(1, x) < 0 ? "-" + digits : digits;
   }
 
-  /**
-   * The length in meters of the unit at an argument; -1 when it is invalid: the error has been
-   * replied then.
-   */
-  static double unit(Request request, RespWriter out, int i) {
+  /** The length in meters of the unit at an argument. */
+  static double unit(Request request, int i) {
     if (request.is(i, "m")) {
       return 1;
     }
@@ -314,28 +296,26 @@ final class GeoSearch {
     if (request.is(i, "mi")) {
       return 1609.34;
     }
-    out.error("ERR unsupported unit provided. please use M, KM, FT, MI");
-    return -1;
+    throw new CommandError("ERR unsupported unit provided. please use M, KM, FT, MI");
   }
 
-  private boolean isComplete() {
+  private void validate() {
     if (storeAt > 0 && (withDistance || withHash || withPlace)) {
       String what = form == Form.SEARCH_STORE ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";
-      return refuse(
+      throw new CommandError(
           "ERR " + what + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
     }
     if (isSearch() && !hasCenter) {
-      return refuse(
+      throw new CommandError(
           "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + request.text(0));
     }
     if (isSearch() && !(byCircle || byBox || byPolygon)) {
-      return refuse(
+      throw new CommandError(
           "ERR exactly one of BYRADIUS and BYBOX can be specified for " + request.text(0));
     }
     if (any && count == 0) {
-      return refuse("ERR the ANY argument requires COUNT argument");
+      throw new CommandError("ERR the ANY argument requires COUNT argument");
     }
-    return true;
   }
 
   // ---- searching

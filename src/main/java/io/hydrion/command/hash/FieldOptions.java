@@ -2,16 +2,14 @@ package io.hydrion.command.hash;
 
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Partition;
 import io.hydrion.store.hash.HashValue;
 import org.jspecify.annotations.Nullable;
 
 /** Arguments of the commands for the expiry of hash fields. */
 final class FieldOptions {
-  /** An invalid argument; the error has been replied. */
-  static final int WRONG = -1;
 
   /** The latest possible expiry of a field. */
   private static final long LAST = (1L << 46) - 1;
@@ -62,22 +60,16 @@ final class FieldOptions {
 
   private FieldOptions() {}
 
-  /** The time at an argument, in ms since the epoch, or WRONG. */
-  static long time(Request request, RespWriter out, int i, Unit unit) {
-    if (!request.isLong(i)) {
-      out.error(Errors.NOT_INTEGER);
-      return WRONG;
-    }
-    long time = request.longAt(i);
+  /** The time at an argument, in ms since the epoch. */
+  static long time(Request request, int i, Unit unit) {
+    long time = request.integer(i);
     if (time < 0) {
-      out.error("ERR invalid expire time, must be >= 0");
-      return WRONG;
+      throw new CommandError("ERR invalid expire time, must be >= 0");
     }
     int millis = unit.isSeconds() ? 1000 : 1;
     long base = unit.isFromNow() ? request.now() : 0;
     if (time > LAST / millis || time * millis > LAST - base) {
-      out.error(Errors.invalidExpire(request.command().fullName()));
-      return WRONG;
+      throw new CommandError(Errors.invalidExpire(request.command().fullName()));
     }
     return time * millis + base;
   }
@@ -96,22 +88,20 @@ final class FieldOptions {
   }
 
   /**
-   * The position of the first of the fields that end the command, after the word and their number,
-   * or WRONG.
+   * The position of the first of the fields that end the command, after the word and their number.
    */
-  static int fields(Request request, RespWriter out, int i, String notPositive) {
+  static int fields(Request request, int i, String notPositive) {
     if (i + 1 >= request.argc()) {
-      out.error(Errors.wrongArity(request.command().name()));
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     } else if (!request.is(i, "fields")) {
-      out.error("ERR Mandatory argument FIELDS is missing or not at the right position");
+      throw new CommandError(
+          "ERR Mandatory argument FIELDS is missing or not at the right position");
     } else if (!request.isLong(i + 1) || request.longAt(i + 1) < 1) {
-      out.error(notPositive);
+      throw new CommandError(notPositive);
     } else if (request.longAt(i + 1) != request.argc() - i - 2) {
-      out.error("ERR The `numfields` parameter must match the number of arguments");
-    } else {
-      return i + 2;
+      throw new CommandError("ERR The `numfields` parameter must match the number of arguments");
     }
-    return WRONG;
+    return i + 2;
   }
 
   static @Nullable Unit unit(Request request, int i) {
@@ -140,28 +130,28 @@ final class FieldOptions {
 
     int first;
 
-    /** Parses the options and the number of fields; false when an error has been replied. */
-    boolean read(Request request, RespWriter out) {
+    /** Parses the options and the number of fields. */
+    void read(Request request) {
       boolean hasTime = false;
       for (int i = 2; i < request.argc(); i++) {
         Unit unit = unit(request, i);
         if (request.is(i, "fields")) {
-          return readFields(request, out, i);
+          readFields(request, i);
+          return;
         }
         if (unit != null || request.is(i, "keepttl")) {
           if (hasTime) {
-            out.error("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
-            return false;
+            throw new CommandError(
+                "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
           }
           hasTime = true;
           keeps = unit == null;
-          if (unit != null && !readTime(request, out, ++i, unit)) {
-            return false;
+          if (unit != null) {
+            readTime(request, ++i, unit);
           }
         } else if (request.is(i, "fxx") || request.is(i, "fnx")) {
           if (onlyNew || onlyOld) {
-            out.error("ERR Only one of FXX or FNX arguments can be specified");
-            return false;
+            throw new CommandError("ERR Only one of FXX or FNX arguments can be specified");
           }
           onlyNew = request.is(i, "fnx");
           onlyOld = !onlyNew;
@@ -170,40 +160,32 @@ final class FieldOptions {
           onlyNewKey |= request.is(i, "nx");
           onlyOldKey |= request.is(i, "xx");
           if (onlyNewKey && onlyOldKey) {
-            out.error(Errors.SYNTAX);
-            return false;
+            throw new CommandError(Errors.SYNTAX);
           }
         } else {
-          out.error("ERR unknown argument: " + request.textOfC(i));
-          return false;
+          throw new CommandError("ERR unknown argument: " + request.textOfC(i));
         }
       }
-      out.error(Errors.wrongArity(request.command().name()));
-      return false;
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     }
 
-    private boolean readTime(Request request, RespWriter out, int i, Unit unit) {
+    private void readTime(Request request, int i, Unit unit) {
       if (i == request.argc()) {
-        out.error("ERR missing expire time");
-        return false;
+        throw new CommandError("ERR missing expire time");
       }
       timeAt = i;
-      at = time(request, out, i, unit);
-      return at != WRONG;
+      at = time(request, i, unit);
     }
 
-    private boolean readFields(Request request, RespWriter out, int i) {
+    private void readFields(Request request, int i) {
       int rest = request.argc() - i - 2;
       if (rest >= 2 && !(request.isLong(i + 1) && isCount(request.longAt(i + 1)))) {
-        out.error("ERR invalid number of fields");
-        return false;
+        throw new CommandError("ERR invalid number of fields");
       }
       if (rest < 2 || rest % 2 != 0 || request.longAt(i + 1) != rest / 2) {
-        out.error(Errors.wrongArity(request.command().name()));
-        return false;
+        throw new CommandError(Errors.wrongArity(request.command().name()));
       }
       first = i + 2;
-      return true;
     }
 
     /** Logs the command with a time since the epoch, and without what Redis does not know. */

@@ -2,12 +2,12 @@ package io.hydrion.command.hash;
 
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.ElementScan;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -157,10 +157,6 @@ public final class HashCommands {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     int deleted = 0;
     for (int i = 2; i < request.argc() && !hash.isEmpty(); i++) {
       if (hash.remove(request.bytes(), request.offset(i), request.length(i))) {
@@ -179,10 +175,6 @@ public final class HashCommands {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.integer(findLive(request, hash, 2) ? 1 : 0);
     request.db().expiredFields(entry, hash);
   }
@@ -199,10 +191,6 @@ public final class HashCommands {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     boolean found = replyValue(request, out, hash, 2);
     if (!found) {
       request.db().expiredFields(entry, hash);
@@ -230,10 +218,6 @@ public final class HashCommands {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long now = hash.now();
     head(out, hash.liveSize(), fields && values);
     hash.forEach(
@@ -257,22 +241,16 @@ public final class HashCommands {
 
   private static void increment(Request request, RespWriter out) {
     if (!request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.key(1);
     request.db().write(entry);
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long value = 0;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
       if (!Bytes.isLong(hash.bytes(), hash.valueOffset(), hash.valueLength())) {
-        out.error("ERR hash value is not an integer");
-        return;
+        throw new CommandError("ERR hash value is not an integer");
       }
       value = Bytes.parseLong(hash.bytes(), hash.valueOffset(), hash.valueLength());
       expireAt = hash.expireAt();
@@ -280,8 +258,7 @@ public final class HashCommands {
     long increment = request.longAt(3);
     long sum = value + increment;
     if (((value ^ sum) & (increment ^ sum)) < 0) {
-      out.error(Errors.OVERFLOW);
-      return;
+      throw new CommandError(Errors.OVERFLOW);
     }
     hash.putLong(request.bytes(), request.offset(2), request.length(2), sum, expireAt);
     request.db().changesField(2);
@@ -292,20 +269,14 @@ public final class HashCommands {
   private static void incrementByFloat(Request request, RespWriter out) {
     LongDouble increment = LongDouble.parse(request.bytes(), request.offset(3), request.length(3));
     if (increment == null) {
-      out.error(Errors.NOT_FLOAT);
-      return;
+      throw new CommandError(Errors.NOT_FLOAT);
     }
     if (!increment.finite()) {
-      out.error("ERR value is NaN or Infinity");
-      return;
+      throw new CommandError("ERR value is NaN or Infinity");
     }
     Entry entry = request.key(1);
     request.db().write(entry);
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     LongDouble value = LongDouble.ZERO;
     long expireAt = Partition.NEVER;
     if (findLive(request, hash, 2)) {
@@ -313,13 +284,11 @@ public final class HashCommands {
       expireAt = hash.expireAt();
     }
     if (value == null) {
-      out.error("ERR hash value is not a float");
-      return;
+      throw new CommandError("ERR hash value is not a float");
     }
     LongDouble sum = value.plus(increment);
     if (!sum.finite()) {
-      out.error("ERR increment would produce NaN or Infinity");
-      return;
+      throw new CommandError("ERR increment would produce NaN or Infinity");
     }
     byte[] text = Bytes.of(sum.toFixed());
     hash.put(request.bytes(), request.offset(2), request.length(2), text, 0, text.length, expireAt);
@@ -345,22 +314,14 @@ public final class HashCommands {
       out.integer(0);
       return;
     }
-    HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(hash.size());
-    }
+    out.integer(request.db().hash(entry).size());
   }
 
   private static void getSeveral(Request request, RespWriter out) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
     HashValue hash = found ? request.db().hash(entry) : null;
-    if (found && hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (hash == null) {
@@ -375,7 +336,7 @@ public final class HashCommands {
   }
 
   private static void setSeveral(Request request, RespWriter out) {
-    if (setAll(request, out) >= 0) {
+    if (setAll(request) >= 0) {
       out.ok();
     }
   }
@@ -385,7 +346,7 @@ public final class HashCommands {
   }
 
   private static ElementScan.Walk walk(Request request, Entry entry) {
-    HashValue hash = requireNonNull(request.db().hash(entry));
+    HashValue hash = request.db().hash(entry);
     long now = hash.now();
     return (cursor, scan) ->
         hash.scan(
@@ -401,25 +362,18 @@ public final class HashCommands {
   }
 
   private static void set(Request request, RespWriter out) {
-    int added = setAll(request, out);
-    if (added >= 0) {
-      out.integer(added);
-    }
+    int added = setAll(request);
+    out.integer(added);
   }
 
-  /** Sets all fields and returns how many are new; -1 when an error has been replied instead. */
-  private static int setAll(Request request, RespWriter out) {
+  /** Sets all fields and returns how many are new. */
+  private static int setAll(Request request) {
     if (request.argc() % 2 != 0) {
-      out.error(Errors.wrongArity(request.command().name()));
-      return -1;
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     }
     Entry entry = request.key(1);
     request.db().write(entry);
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return -1;
-    }
     int added = 0;
     int written = 0;
     try {
@@ -450,10 +404,6 @@ public final class HashCommands {
     Entry entry = request.key(1);
     request.db().write(entry);
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     if (findLive(request, hash, 2)) {
       out.integer(0);
       return;
@@ -471,10 +421,6 @@ public final class HashCommands {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.integer(findLive(request, hash, 2) ? hash.valueLength() : 0);
     request.db().expiredFields(entry, hash);
   }

@@ -4,9 +4,9 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -201,21 +201,12 @@ public final class HashExpiryCommands {
   private static void expire(Request request, RespWriter out, FieldOptions.Unit unit) {
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (isOther(entry, found, out)) {
-      return;
-    }
-    long at = FieldOptions.time(request, out, 2, unit);
-    if (at == FieldOptions.WRONG) {
-      return;
-    }
+    Database.require(entry, ValueType.HASH);
+    long at = FieldOptions.time(request, 2, unit);
     FieldOptions.Condition condition = FieldOptions.condition(request, 3);
     int from = condition == FieldOptions.Condition.NONE ? 3 : 4;
     int first =
-        FieldOptions.fields(
-            request, out, from, "ERR Parameter `numFields` should be greater than 0");
-    if (first == FieldOptions.WRONG) {
-      return;
-    }
+        FieldOptions.fields(request, from, "ERR Parameter `numFields` should be greater than 0");
     HashValue hash = open(request, out, entry, found, first);
     if (hash == null) {
       return;
@@ -278,15 +269,6 @@ public final class HashExpiryCommands {
     request.effect(3).word("HDEL").argument(request, 1).argument(request, field);
   }
 
-  /** Whether an existing key is not a hash; the error has been replied then. */
-  private static boolean isOther(Entry entry, boolean found, RespWriter out) {
-    if (found && entry.type() != ValueType.HASH) {
-      out.error(Errors.WRONG_TYPE);
-      return true;
-    }
-    return false;
-  }
-
   /** Starts the reply for all fields; null when there is no hash and the reply is complete. */
   private static @Nullable HashValue open(
       Request request, RespWriter out, Entry entry, boolean found, int first) {
@@ -341,13 +323,8 @@ public final class HashExpiryCommands {
   private static void replyTimes(Request request, RespWriter out, long base, int unit) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
-    if (isOther(entry, found, out)) {
-      return;
-    }
-    int first = FieldOptions.fields(request, out, 2, NOT_POSITIVE);
-    if (first == FieldOptions.WRONG) {
-      return;
-    }
+    Database.require(entry, ValueType.HASH);
+    int first = FieldOptions.fields(request, 2, NOT_POSITIVE);
     HashValue hash = open(request, out, entry, found, first);
     for (int i = first; hash != null && i < request.argc(); i++) {
       if (!isLive(request, hash, i)) {
@@ -368,13 +345,8 @@ public final class HashExpiryCommands {
   private static void persist(Request request, RespWriter out) {
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (isOther(entry, found, out)) {
-      return;
-    }
-    int first = FieldOptions.fields(request, out, 2, NOT_POSITIVE);
-    if (first == FieldOptions.WRONG) {
-      return;
-    }
+    Database.require(entry, ValueType.HASH);
+    int first = FieldOptions.fields(request, 2, NOT_POSITIVE);
     HashValue hash = open(request, out, entry, found, first);
     if (hash == null) {
       return;
@@ -400,13 +372,8 @@ public final class HashExpiryCommands {
   private static void getAndDelete(Request request, RespWriter out) {
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (isOther(entry, found, out)) {
-      return;
-    }
-    int first = FieldOptions.fields(request, out, 2, NOT_POSITIVE);
-    if (first == FieldOptions.WRONG) {
-      return;
-    }
+    Database.require(entry, ValueType.HASH);
+    int first = FieldOptions.fields(request, 2, NOT_POSITIVE);
     HashValue hash = openValues(request, out, entry, found, first);
     if (hash == null) {
       return;
@@ -445,20 +412,12 @@ public final class HashExpiryCommands {
   private static void getAndExpire(Request request, RespWriter out) {
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (isOther(entry, found, out)) {
-      return;
-    }
+    Database.require(entry, ValueType.HASH);
     FieldOptions.Unit unit = FieldOptions.unit(request, 2);
     boolean persists = request.is(2, "persist");
-    long at = unit == null ? Partition.NEVER : FieldOptions.time(request, out, 3, unit);
-    if (at == FieldOptions.WRONG) {
-      return;
-    }
-    int first =
-        FieldOptions.fields(request, out, unit != null ? 4 : persists ? 3 : 2, NOT_POSITIVE);
-    if (first == FieldOptions.WRONG) {
-      return;
-    }
+    long at = unit == null ? Partition.NEVER : FieldOptions.time(request, 3, unit);
+
+    int first = FieldOptions.fields(request, unit != null ? 4 : persists ? 3 : 2, NOT_POSITIVE);
     HashValue hash = openValues(request, out, entry, found, first);
     if (hash == null) {
       return;
@@ -491,23 +450,17 @@ public final class HashExpiryCommands {
 
   private static void setAndExpire(Request request, RespWriter out) {
     FieldOptions.OfSet options = new FieldOptions.OfSet();
-    if (!options.read(request, out)) {
-      return;
-    }
+    options.read(request);
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (isOther(entry, found, out)) {
-      return;
-    }
+    Database.require(entry, ValueType.HASH);
     if (found ? options.onlyNewKey : options.onlyOldKey || options.onlyOld) {
       out.integer(0);
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null || !options.allow(request, hash)) {
-      if (hash != null) {
-        request.db().expiredFields(entry, hash);
-      }
+    if (!options.allow(request, hash)) {
+      request.db().expiredFields(entry, hash);
       out.integer(0);
       return;
     }

@@ -4,6 +4,7 @@ import io.hydrion.command.BulkList;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.command.RandomSelection;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -38,10 +39,6 @@ final class HashRandom {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     if (hash.randomLive(request.random())) {
       out.bulk(hash.bytes(), hash.fieldOffset(), hash.fieldLength());
     } else {
@@ -51,23 +48,16 @@ final class HashRandom {
   }
 
   private static void several(Request request, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long count = request.longAt(2);
+    long count = request.integer(2);
     if (count == Long.MIN_VALUE) {
-      out.error(Errors.NOT_ABSOLUTE);
-      return;
+      throw new CommandError(Errors.NOT_ABSOLUTE);
     }
     boolean values = request.argc() == 4 && request.is(3, "withvalues");
     if (request.argc() > 3 && !values) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if (values && Math.abs(count) > Long.MAX_VALUE / 2) {
-      out.error("ERR value is out of range");
-      return;
+      throw new CommandError("ERR value is out of range");
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -75,10 +65,6 @@ final class HashRandom {
       return;
     }
     HashValue hash = request.db().hash(entry);
-    if (hash == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     if (count < 0) {
       repeated(request, out, hash, -count, values);
     } else {
@@ -94,8 +80,7 @@ final class HashRandom {
   private static void repeated(
       Request request, RespWriter out, HashValue hash, long count, boolean values) {
     if (RandomSelection.isTooMany(request, count)) {
-      out.error(BulkList.TOO_LARGE);
-      return;
+      throw new CommandError(BulkList.TOO_LARGE);
     }
     RandomGenerator random = request.random();
     if (!hash.randomLive(random)) {

@@ -9,9 +9,9 @@ import io.hydrion.execution.Request;
 import io.hydrion.metrics.CommandLog;
 import io.hydrion.metrics.CommandLog.Kind;
 import io.hydrion.metrics.Telemetry;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** COMMANDLOG, and SLOWLOG for the one of its logs that Redis has too. */
 public final class CommandLogCommands {
@@ -98,31 +98,27 @@ public final class CommandLogCommands {
   }
 
   /** The log that an argument names; null if none, after an error. */
-  private @Nullable CommandLog log(Request request, int i, RespWriter out) {
+  private CommandLog log(Request request, int i) {
     for (Kind kind : Kind.values()) {
       if (request.is(i, kind.label())) {
         return log(kind);
       }
     }
-    out.error("ERR type should be one of the following: slow, large-request, large-reply");
-    return null;
+    throw new CommandError(
+        "ERR type should be one of the following: slow, large-request, large-reply");
   }
 
   private void get(Request request, RespWriter out) {
-    if (isCount(request, out)) {
-      CommandLog log = log(request, 3, out);
-      if (log != null) {
-        reply(log.newest(request.longAt(2)), out);
-      }
-    }
+    requireCount(request);
+    CommandLog log = log(request, 3);
+    reply(log.newest(request.longAt(2)), out);
   }
 
-  private static boolean isCount(Request request, RespWriter out) {
+  private static void requireCount(Request request) {
     if (request.isLong(2) && request.longAt(2) >= -1) {
-      return true;
+      return;
     }
-    out.error("ERR count should be greater than or equal to -1");
-    return false;
+    throw new CommandError("ERR count should be greater than or equal to -1");
   }
 
   private static void reply(List<CommandLog.Item> items, RespWriter out) {
@@ -156,17 +152,13 @@ public final class CommandLogCommands {
   }
 
   private void length(Request request, RespWriter out) {
-    CommandLog log = log(request, 2, out);
-    if (log != null) {
-      out.integer(log.size());
-    }
+    CommandLog log = log(request, 2);
+    out.integer(log.size());
   }
 
   private void reset(Request request, RespWriter out) {
-    CommandLog log = log(request, 2, out);
-    if (log != null) {
-      clear(log, out);
-    }
+    CommandLog log = log(request, 2);
+    clear(log, out);
   }
 
   private static void clear(CommandLog log, RespWriter out) {
@@ -180,8 +172,11 @@ public final class CommandLogCommands {
           "ERR unknown subcommand or wrong number of arguments for '"
               + request.text(1)
               + "'. Try SLOWLOG HELP.");
-    } else if (request.argc() == 2 || isCount(request, out)) {
-      reply(log(Kind.SLOW).newest(request.argc() == 2 ? SLOWLOG_DEFAULT : request.longAt(2)), out);
+    } else if (request.argc() == 2) {
+      reply(log(Kind.SLOW).newest(SLOWLOG_DEFAULT), out);
+    } else {
+      requireCount(request);
+      reply(log(Kind.SLOW).newest(request.longAt(2)), out);
     }
   }
 

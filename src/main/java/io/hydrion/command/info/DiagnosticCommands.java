@@ -10,6 +10,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.metrics.LatencyHistogram;
 import io.hydrion.metrics.LatencyMonitor;
 import io.hydrion.metrics.StatsSnapshot;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -144,8 +145,7 @@ public final class DiagnosticCommands {
     LatencyMonitor.Series series =
         sources.context().telemetry().latency().all().get(request.text(2));
     if (series == null) {
-      out.error("ERR No samples available for event '" + request.text(2) + "'");
-      return;
+      throw new CommandError("ERR No samples available for event '" + request.text(2) + "'");
     }
     long now = request.clock().millis() / 1000;
     out.verbatim("txt", Bytes.utf8(LatencyReport.graph(request.text(2), series, now)));
@@ -276,16 +276,11 @@ public final class DiagnosticCommands {
   private void memoryUsage(Request request, RespWriter out) {
     for (int i = 3; i < request.argc(); i++) {
       if (!request.is(i, "samples") || i + 1 >= request.argc()) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
       i++;
-      if (!request.isLong(i)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
-      } else if (request.longAt(i) < 0) {
-        out.error(Errors.SYNTAX);
-        return;
+      if (request.integer(i) < 0) {
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     Entry entry = request.key(2);

@@ -9,6 +9,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.metrics.HeavyHitters;
 import io.hydrion.metrics.HotKeys;
 import io.hydrion.metrics.Telemetry;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Slots;
@@ -72,17 +73,13 @@ public final class HotKeysCommands {
   private void start(Request request, RespWriter out) {
     HotKeys.Report running = hotKeys().report();
     if (running != null && running.isActive()) {
-      out.error("ERR hotkey tracking session already in progress");
-      return;
+      throw new CommandError("ERR hotkey tracking session already in progress");
     }
     if (request.argc() < 4 || !request.is(2, "metrics")) {
-      out.error("ERR METRICS parameter is required");
-      return;
+      throw new CommandError("ERR METRICS parameter is required");
     }
     String error = "METRICS count must be > 0 and <= " + METRICS_MAX;
-    if (!isWithin(request, out, 3, METRICS_MAX, error)) {
-      return;
-    }
+    requireWithin(request, 3, METRICS_MAX, error);
     int rest = 4 + (int) request.longAt(3);
     int cpu = 0;
     int net = 0;
@@ -108,27 +105,19 @@ public final class HotKeysCommands {
     for (int i = from; i < request.argc(); i += 2) {
       boolean hasValue = i + 1 < request.argc();
       if (hasValue && request.is(i, "count")) {
-        if (!isWithin(request, out, i + 1, COUNT_MAX, "COUNT must be between 1 and " + COUNT_MAX)) {
-          return;
-        }
+        requireWithin(request, i + 1, COUNT_MAX, "COUNT must be between 1 and " + COUNT_MAX);
         count = (int) request.longAt(i + 1);
       } else if (hasValue && request.is(i, "duration")) {
         String error = "DURATION must be between 1 and " + SECONDS_MAX;
-        if (!isWithin(request, out, i + 1, SECONDS_MAX, error)) {
-          return;
-        }
+        requireWithin(request, i + 1, SECONDS_MAX, error);
         seconds = request.longAt(i + 1);
       } else if (hasValue && request.is(i, "sample")) {
-        if (!isWithin(request, out, i + 1, Integer.MAX_VALUE, "SAMPLE ratio must be positive")) {
-          return;
-        }
+        requireWithin(request, i + 1, Integer.MAX_VALUE, "SAMPLE ratio must be positive");
         ratio = (int) request.longAt(i + 1);
       } else if (hasValue && request.is(i, "slots")) {
-        out.error("ERR SLOTS parameter cannot be used in non-cluster mode");
-        return;
+        throw new CommandError("ERR SLOTS parameter cannot be used in non-cluster mode");
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     if (hotKeys().start(new HotKeys.Options(cpu, net, count, seconds * 1000, ratio))) {
@@ -143,12 +132,11 @@ public final class HotKeysCommands {
   }
 
   /** Checks an argument that must be a number from 1 on, and replies with an error if it is not. */
-  private static boolean isWithin(Request request, RespWriter out, int i, long most, String error) {
+  private static void requireWithin(Request request, int i, long most, String error) {
     boolean within = request.isLong(i) && request.longAt(i) >= 1 && request.longAt(i) <= most;
     if (!within) {
-      out.error("ERR " + error);
+      throw new CommandError("ERR " + error);
     }
-    return within;
   }
 
   private void stop(Request request, RespWriter out) {

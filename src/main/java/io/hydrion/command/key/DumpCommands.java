@@ -17,6 +17,7 @@ import io.hydrion.persistence.rdb.ValueBuilder;
 import io.hydrion.persistence.rdb.encoding.Crc64;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -148,30 +149,22 @@ public final class DumpCommands {
   private static void restore(Request request, RespWriter out) {
     Options options = new Options(request);
     if (!options.error.isEmpty()) {
-      out.error(options.error);
-      return;
+      throw new CommandError(options.error);
     }
     Entry entry = request.key(1);
     if (request.db().write(entry) && !options.replaces) {
-      out.error("BUSYKEY Target key name already exists.");
-      return;
+      throw new CommandError("BUSYKEY Target key name already exists.");
     }
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long ttl = request.longAt(2);
+    long ttl = request.integer(2);
     if (ttl < 0) {
-      out.error("ERR Invalid TTL value, must be >= 0");
-      return;
+      throw new CommandError("ERR Invalid TTL value, must be >= 0");
     }
     if (!isWhole(
         request.bytes(),
         request.offset(3),
         request.length(3),
         request.worker().context().flags().skipsChecksums())) {
-      out.error("ERR DUMP payload version or checksum are wrong");
-      return;
+      throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     ValueDraft draft = request.db().draft();
     try {
@@ -185,8 +178,7 @@ public final class DumpCommands {
           .readValue();
     } catch (RdbFormatException corrupt) {
       LOG.warn("RESTORE of a bad payload: {}", corrupt.getMessage());
-      out.error("ERR Bad data format");
-      return;
+      throw new CommandError("ERR Bad data format");
     }
     store(request, entry, draft, options, ttl);
     out.ok();

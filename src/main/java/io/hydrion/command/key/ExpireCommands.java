@@ -7,6 +7,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -132,20 +133,12 @@ public final class ExpireCommands {
    * @param base the time to which the argument is added, in ms since the epoch
    */
   private static void expire(Request request, RespWriter out, int unit, long base) {
-    int options = options(request, out);
-    if (options < 0) {
-      return;
-    }
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long value = request.longAt(2);
+    int options = options(request);
+    long value = request.integer(2);
     if (value > Long.MAX_VALUE / unit
         || value < Long.MIN_VALUE / unit
         || value * unit > Long.MAX_VALUE - base) {
-      out.error(Errors.invalidExpire(request.command().fullName()));
-      return;
+      throw new CommandError(Errors.invalidExpire(request.command().fullName()));
     }
     long at = Math.min(LAST, value * unit + base);
     Entry entry = request.key(1);
@@ -166,8 +159,8 @@ public final class ExpireCommands {
     out.integer(1);
   }
 
-  /** The options as bits; -1 when they exclude each other: the error has been replied then. */
-  private static int options(Request request, RespWriter out) {
+  /** The options as bits. */
+  private static int options(Request request) {
     int options = 0;
     for (int i = 3; i < request.argc(); i++) {
       if (request.is(i, "nx")) {
@@ -179,17 +172,14 @@ public final class ExpireCommands {
       } else if (request.is(i, "lt")) {
         options |= LT;
       } else {
-        out.error("ERR Unsupported option " + request.textOfC(i));
-        return -1;
+        throw new CommandError("ERR Unsupported option " + request.textOfC(i));
       }
     }
     if ((options & NX) != 0 && options != NX) {
-      out.error("ERR NX and XX, GT or LT options at the same time are not compatible");
-      return -1;
+      throw new CommandError("ERR NX and XX, GT or LT options at the same time are not compatible");
     }
     if ((options & (GT | LT)) == (GT | LT)) {
-      out.error("ERR GT and LT options at the same time are not compatible");
-      return -1;
+      throw new CommandError("ERR GT and LT options at the same time are not compatible");
     }
     return options;
   }

@@ -9,6 +9,7 @@ import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -98,18 +99,13 @@ public final class GenericCommands {
       if (request.is(i, "replace")) {
         replace = true;
       } else if (request.is(i, "db") && i + 1 < request.argc()) {
-        to = databaseAt(request, ++i, out);
-        if (to < 0) {
-          return;
-        }
+        to = databaseAt(request, ++i);
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     if (from == to && isSameKey(request, 1, 2)) {
-      out.error(Errors.SAME_OBJECT);
-      return;
+      throw new CommandError(Errors.SAME_OBJECT);
     }
     Entry source = request.key(1);
     if (!db.read(source)) {
@@ -132,22 +128,14 @@ public final class GenericCommands {
     out.integer(isFree ? 1 : 0);
   }
 
-  /**
-   * The database that an argument names; -1 when it is invalid: the error has been replied then.
-   */
-  public static int databaseAt(Request request, int i, RespWriter out) {
-    if (!request.isLong(i)) {
-      out.error(Errors.NOT_INTEGER);
-      return -1;
-    }
-    long index = request.longAt(i);
+  /** The database that an argument names. */
+  public static int databaseAt(Request request, int i) {
+    long index = request.integer(i);
     if (index != (int) index) {
-      out.error(Errors.NOT_INT);
-      return -1;
+      throw new CommandError(Errors.NOT_INT);
     }
     if (index < 0 || index >= request.keyspace().databases()) {
-      out.error(Errors.DB_INDEX);
-      return -1;
+      throw new CommandError(Errors.DB_INDEX);
     }
     return (int) index;
   }
@@ -194,18 +182,13 @@ public final class GenericCommands {
   /** A key has the same slot, and so the same shard, in every database: one lock is enough. */
   private static void move(Request request, RespWriter out) {
     if (request.settings().get(CLUSTER_ENABLED)) {
-      out.error("ERR MOVE is not allowed in cluster mode");
-      return;
+      throw new CommandError("ERR MOVE is not allowed in cluster mode");
     }
-    int to = databaseAt(request, 2, out);
-    if (to < 0) {
-      return;
-    }
+    int to = databaseAt(request, 2);
     Database db = request.db();
     int from = db.index();
     if (from == to) {
-      out.error(Errors.SAME_OBJECT);
-      return;
+      throw new CommandError(Errors.SAME_OBJECT);
     }
     Entry source = request.key(1);
     if (!db.write(source)) {
@@ -228,8 +211,7 @@ public final class GenericCommands {
 
   private static void rename(Request request, RespWriter out) {
     if (!request.db().write(request.key(1))) {
-      out.error(Errors.NO_SUCH_KEY);
-      return;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
     if (!isSameKey(request, 1, 2)) {
       Entry renamed = request.otherKey(2);
@@ -241,8 +223,7 @@ public final class GenericCommands {
 
   private static void renameIfFree(Request request, RespWriter out) {
     if (!request.db().write(request.key(1))) {
-      out.error(Errors.NO_SUCH_KEY);
-      return;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
     Entry renamed = request.otherKey(2);
     boolean isFree = !isSameKey(request, 1, 2) && !request.db().write(renamed);

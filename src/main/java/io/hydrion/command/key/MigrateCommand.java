@@ -7,6 +7,7 @@ import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Sessions;
@@ -91,22 +92,19 @@ public final class MigrateCommand {
         request.redact(password);
       } else if (request.is(i, "keys")) {
         if (request.length(3) != 0) {
-          out.error(
+          throw new CommandError(
               "ERR When using MIGRATE KEYS option, the key argument must be set to the empty"
                   + " string");
-          return;
         }
         firstKey = i + 1;
         endKey = request.argc();
         break;
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     if (!request.isLong(5) || !request.isLong(4)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     int[] keys = present(request, firstKey, endKey);
     if (keys.length == 0) {

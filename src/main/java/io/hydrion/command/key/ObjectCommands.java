@@ -11,7 +11,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
-import io.hydrion.store.list.ListValue;
 import java.util.List;
 
 /** OBJECT: how values are stored and how they are used. */
@@ -125,8 +124,7 @@ public final class ObjectCommands {
   }
 
   private static boolean fitsListpack(Request request, Entry entry) {
-    ListValue list = request.db().list(entry);
-    return list != null && list.fitsListpack();
+    return request.db().list(entry).fitsListpack();
   }
 
   private static void frequency(Request request, RespWriter out) {

@@ -8,6 +8,7 @@ import io.hydrion.command.MatchPattern;
 import io.hydrion.command.ScanOptions;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
@@ -72,8 +73,7 @@ public final class ScanCommands {
     if (!pattern.hasWildcard()) {
       keyNamed(request, filter);
     } else if (!walk(request, filter)) {
-      out.error(BulkList.TOO_LARGE + ", use SCAN");
-      return;
+      throw new CommandError(BulkList.TOO_LARGE + ", use SCAN");
     }
     filter.found().writeTo(out);
   }
@@ -202,9 +202,8 @@ public final class ScanCommands {
 
   private static void scan(Request request, RespWriter out) {
     ScanOptions options = new ScanOptions(request, ScanOptions.Of.KEYS, 1);
-    if (!options.checkCursor(out) || !options.read(out)) {
-      return;
-    }
+    options.checkCursor();
+    options.read();
     KeyFilter filter = new KeyFilter(request, true);
     filter.match(options.pattern());
     String type = options.type();
@@ -213,8 +212,7 @@ public final class ScanCommands {
     }
     long next = scan(request, filter, options.cursor(), options.count());
     if (filter.isFull()) {
-      out.error(BulkList.TOO_LARGE);
-      return;
+      throw new CommandError(BulkList.TOO_LARGE);
     }
     out.array(2);
     out.bulk(Long.toUnsignedString(next));

@@ -1,5 +1,6 @@
 package io.hydrion.command.key;
 
+import io.hydrion.store.ValueType;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -9,6 +10,7 @@ import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -162,19 +164,14 @@ public final class SortCommand {
   private void run(boolean mayStore) {
     for (int i = 2; i < request.argc(); i++) {
       int taken = parseOption(i, request.argc() - i - 1, mayStore);
-      if (taken < 0) {
-        return;
-      }
       i += taken;
     }
     Entry entry = request.key(1);
-    if (request.db().read(entry) && !copy(entry)) {
-      out.error(Errors.WRONG_TYPE);
-      return;
+    if (request.db().read(entry)) {
+      copy(entry);
     }
     if (sorts && !sortElements()) {
-      out.error("ERR One or more scores can't be converted into double");
-      return;
+      throw new CommandError("ERR One or more scores can't be converted into double");
     }
     if (storeAt > 0) {
       store();
@@ -183,7 +180,7 @@ public final class SortCommand {
     }
   }
 
-  /** Parses an option; returns its number of arguments, or -1 when it is invalid. */
+  /** Parses an option; returns its number of arguments. */
   private int parseOption(int i, int rest, boolean mayStore) {
     if (request.is(i, "asc")) {
       descending = false;
@@ -198,12 +195,8 @@ public final class SortCommand {
       return 0;
     }
     if (request.is(i, "limit") && rest >= 2) {
-      if (!request.isLong(i + 1) || !request.isLong(i + 2)) {
-        out.error(Errors.NOT_INTEGER);
-        return -1;
-      }
-      first = request.longAt(i + 1);
-      most = request.longAt(i + 2);
+      first = request.integer(i + 1);
+      most = request.integer(i + 2);
       return 2;
     }
     if (mayStore && request.is(i, "store") && rest >= 1) {
@@ -213,12 +206,10 @@ public final class SortCommand {
     if (request.is(i, "by") && rest >= 1) {
       by = Pattern.of(request.copy(i + 1));
       if (!by.isConstant() && isElsewhere(by)) {
-        out.error("ERR BY option of SORT" + DENIED);
-        return -1;
+        throw new CommandError("ERR BY option of SORT" + DENIED);
       }
       if (!by.isConstant() && !Authorization.mayReadAnyKey(request)) {
-        out.error("ERR BY option of SORT" + NO_PERMISSION);
-        return -1;
+        throw new CommandError("ERR BY option of SORT" + NO_PERMISSION);
       }
       sorts &= !by.isConstant(); // once turned off, sorting stays off
       return 1;
@@ -226,18 +217,15 @@ public final class SortCommand {
     if (request.is(i, "get") && rest >= 1) {
       Pattern pattern = Pattern.of(request.copy(i + 1));
       if (!pattern.isElement() && isElsewhere(pattern)) {
-        out.error("ERR GET option of SORT" + DENIED);
-        return -1;
+        throw new CommandError("ERR GET option of SORT" + DENIED);
       }
       if (!Authorization.mayReadAnyKey(request)) {
-        out.error("ERR GET option of SORT" + NO_PERMISSION);
-        return -1;
+        throw new CommandError("ERR GET option of SORT" + NO_PERMISSION);
       }
       wanted.add(pattern);
       return 1;
     }
-    out.error(Errors.SYNTAX);
-    return -1;
+    throw new CommandError(Errors.SYNTAX);
   }
 
   private static final String DENIED =
@@ -250,29 +238,19 @@ public final class SortCommand {
 
   // ---- the elements
 
-  /** Copies the relevant elements; returns false when the key has the wrong type. */
-  private boolean copy(Entry entry) {
-    return switch (entry.type()) {
-      case LIST -> {
-        ListValue list = request.db().list(entry);
-        yield list != null && copyList(list);
-      }
-      case SET -> {
-        SetValue set = request.db().set(entry);
-        yield set != null && copySet(set);
-      }
-      case SORTED_SET -> {
-        SortedSetValue set = request.db().sortedSet(entry);
-        yield set != null && copySortedSet(set);
-      }
-      case STRING, OBJECT, HASH, STREAM, ARRAY -> false;
-    };
+  /** Copies the relevant elements. */
+  private void copy(Entry entry) {
+    switch (entry.type()) {
+      case LIST -> copyList(request.db().list(entry));
+      case SET -> copySet(request.db().set(entry));
+      default -> copySortedSet(request.db().sortedSet(entry));
+    }
   }
 
-  private boolean copyList(ListValue list) {
+  private void copyList(ListValue list) {
     if (sorts) {
       list.forEach(elements::add);
-      return true;
+      return;
     }
     long n = range(list.size());
     if (n > 0) {
@@ -283,14 +261,13 @@ public final class SortCommand {
       }
     }
     inTurn();
-    return true;
   }
 
   /**
    * A set has no order: what is stored, or read by a script, is sorted after all, so that the same
    * commands have the same outcome.
    */
-  private boolean copySet(SetValue set) {
+  private void copySet(SetValue set) {
     if (!sorts && (storeAt > 0 || !request.mayBlock())) {
       sorts = true;
       byText = true;
@@ -301,13 +278,12 @@ public final class SortCommand {
     if (!sorts) {
       keepRange();
     }
-    return true;
   }
 
-  private boolean copySortedSet(SortedSetValue set) {
+  private void copySortedSet(SortedSetValue set) {
     if (sorts) {
       set.forEach((a, at, n, score) -> elements.add(a, at, n));
-      return true;
+      return;
     }
     long n = range(set.size());
     if (n > 0) {
@@ -319,7 +295,6 @@ public final class SortCommand {
       }
     }
     inTurn();
-    return true;
   }
 
   /** Limits the range to the number of elements; returns how many are wanted. */
@@ -419,10 +394,10 @@ public final class SortCommand {
   }
 
   private boolean findField(byte[] pattern, int at) {
-    HashValue hash = request.db().hash(entry);
-    if (hash == null) {
+    if (entry.type() != ValueType.HASH) {
       return false;
     }
+    HashValue hash = request.db().hash(entry);
     if (!hash.findLive(pattern, at, pattern.length - at)) {
       request.db().expiredFields(entry, hash);
       return false;

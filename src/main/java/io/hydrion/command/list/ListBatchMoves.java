@@ -2,7 +2,6 @@ package io.hydrion.command.list;
 
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.command.MemoryCheck;
@@ -11,9 +10,11 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Bytes;
@@ -85,21 +86,15 @@ public final class ListBatchMoves {
   private void run() {
     String error = parse();
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     long timeoutMillis = 0;
     if (options == 6) {
-      timeoutMillis = BlockingOptions.seconds(request, out, 5);
-      if (timeoutMillis == BlockingOptions.REFUSED) {
-        return;
-      }
+      timeoutMillis = BlockingOptions.seconds(request, 5);
     }
     Entry source = request.key(1);
-    ListValue list = request.db().write(source) ? request.db().list(source) : null;
-    if (source.exists() && list == null && !request.isRetry()) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (list != null && list.size() >= least) {
+    ListValue list = ListQueues.find(request, source) ? request.db().list(source) : null;
+    if (list != null && list.size() >= least) {
       move(source, list);
     } else if (options == 6 && request.mayBlock()) {
       request.block(1, 1, timeoutMillis, RespWriter::nilArray);
@@ -150,12 +145,9 @@ public final class ListBatchMoves {
     }
     Entry target = request.otherKey(2);
     boolean isThere = db.write(target);
-    if (isThere && db.otherList(target) == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(target, ValueType.LIST);
     List<byte[]> moved = elements(again(source), n);
-    ListValue to = requireNonNull(db.otherList(target));
+    ListValue to = db.otherList(target);
     try {
       push(to, moved);
     } catch (StoreFullException full) {
@@ -178,7 +170,7 @@ public final class ListBatchMoves {
   private ListValue again(Entry source) {
     boolean found = request.db().peek(source);
     assert found;
-    return requireNonNull(request.db().list(source));
+    return request.db().list(source);
   }
 
   /** Copies the elements to move, in their final order. */

@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -116,9 +117,7 @@ public final class ListCommands {
       return;
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (!request.isLong(2)) {
+    if (!request.isLong(2)) {
       out.error(Errors.NOT_INTEGER);
     } else if (!seek(list, request.longAt(2))) {
       out.nil();
@@ -141,8 +140,7 @@ public final class ListCommands {
   private static void linsert(Request request, RespWriter out) {
     boolean before = request.is(2, "before");
     if (!before && !request.is(2, "after")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
@@ -150,10 +148,6 @@ public final class ListCommands {
       return;
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     list.end(true);
     do {
       if (list.is(request.bytes(), request.offset(3), request.length(3))) {
@@ -170,12 +164,7 @@ public final class ListCommands {
   private static void llen(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
-    ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(list.size());
-    }
+    out.integer(request.db().list(entry).size());
   }
 
   private static void lpop(Request request, RespWriter out) {
@@ -185,11 +174,10 @@ public final class ListCommands {
   private static void pop(Request request, RespWriter out, boolean front) {
     boolean several = request.argc() == 3;
     if (request.argc() > 3) {
-      out.error(Errors.wrongArity(request.command().name()));
-      return;
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     }
-    if (several && !isNotNegative(request, out, 2, Errors.NOT_POSITIVE)) {
-      return;
+    if (several) {
+      requireNotNegative(request, 2, Errors.NOT_POSITIVE);
     }
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
@@ -201,22 +189,19 @@ public final class ListCommands {
       return;
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (!several) {
+    if (!several) {
       popOne(request, out, entry, list, front);
     } else {
       popSeveral(request, out, entry, list, request.longAt(2), front);
     }
   }
 
-  /** Whether an argument is an integer of at least 0; otherwise the error has been replied. */
-  private static boolean isNotNegative(Request request, RespWriter out, int i, String error) {
+  /** Checks that an argument is an integer of at least 0. */
+  private static void requireNotNegative(Request request, int i, String error) {
     boolean holds = request.isLong(i) && request.longAt(i) >= 0;
     if (!holds) {
-      out.error(error);
+      throw new CommandError(error);
     }
-    return holds;
   }
 
   /** Pops an element from a non-empty list, and replies with it. */
@@ -267,32 +252,21 @@ public final class ListCommands {
     for (int i = 3; i < request.argc(); i += 2) {
       int value = i + 1;
       if (value < request.argc() && request.is(i, "rank")) {
-        if (!request.isLong(value)) {
-          out.error(Errors.NOT_INTEGER);
-          return;
-        }
-        rank = request.longAt(value);
+        rank = request.integer(value);
         if (rank == Long.MIN_VALUE) {
-          out.error(Errors.NOT_ABSOLUTE);
-          return;
+          throw new CommandError(Errors.NOT_ABSOLUTE);
         }
         if (rank == 0) {
-          out.error(RANK_ZERO);
-          return;
+          throw new CommandError(RANK_ZERO);
         }
       } else if (value < request.argc() && request.is(i, "count")) {
-        if (!isNotNegative(request, out, value, "ERR COUNT can't be negative")) {
-          return;
-        }
+        requireNotNegative(request, value, "ERR COUNT can't be negative");
         count = request.longAt(value);
       } else if (value < request.argc() && request.is(i, "maxlen")) {
-        if (!isNotNegative(request, out, value, "ERR MAXLEN can't be negative")) {
-          return;
-        }
+        requireNotNegative(request, value, "ERR MAXLEN can't be negative");
         lengthMax = request.longAt(value);
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     positions(request, out, new Search(rank, count, lengthMax));
@@ -302,9 +276,7 @@ public final class ListCommands {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (search.count >= 0) {
+    if (search.count >= 0) {
       out.array(found ? positions(request, list, search, null) : 0);
       if (found) {
         positions(request, list, search, out);
@@ -350,10 +322,6 @@ public final class ListCommands {
       return;
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     int last = request.argc() - 1;
     int i = 2;
     try {
@@ -382,16 +350,11 @@ public final class ListCommands {
 
   private static void lrange(Request request, RespWriter out) {
     if (!request.isLong(2) || !request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long size = list.size();
     long start = start(request.longAt(2), size);
     long n = Math.max(0, end(request.longAt(3), size) - start);
@@ -413,14 +376,9 @@ public final class ListCommands {
   }
 
   private static void lrem(Request request, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long count = request.longAt(2);
+    long count = request.integer(2);
     if (count == Long.MIN_VALUE) {
-      out.error(Errors.NOT_ABSOLUTE);
-      return;
+      throw new CommandError(Errors.NOT_ABSOLUTE);
     }
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
@@ -428,10 +386,6 @@ public final class ListCommands {
       return;
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     boolean forward = count >= 0;
     long most = count == 0 ? Long.MAX_VALUE : Math.abs(count);
     long removed = 0;
@@ -454,13 +408,10 @@ public final class ListCommands {
   private static void lset(Request request, RespWriter out) {
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
-      out.error(Errors.NO_SUCH_KEY);
-      return;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (!request.isLong(2)) {
+    if (!request.isLong(2)) {
       out.error(Errors.NOT_INTEGER);
     } else if (!seek(list, request.longAt(2))) {
       out.error("ERR index out of range");
@@ -473,8 +424,7 @@ public final class ListCommands {
 
   private static void ltrim(Request request, RespWriter out) {
     if (!request.isLong(2) || !request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
@@ -482,10 +432,6 @@ public final class ListCommands {
       return;
     }
     ListValue list = request.db().list(entry);
-    if (list == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long size = list.size();
     long start = start(request.longAt(2), size);
     long end = end(request.longAt(3), size);

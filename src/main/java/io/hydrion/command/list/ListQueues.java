@@ -2,7 +2,6 @@ package io.hydrion.command.list;
 
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.BlockingOptions;
 import io.hydrion.command.MultiPopOptions;
@@ -15,6 +14,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -129,15 +129,11 @@ public final class ListQueues {
   /** The timeout is the last argument. */
   private static void moveOrWait(
       Request request, RespWriter out, boolean fromFront, boolean toFront) {
-    long timeoutMillis = BlockingOptions.seconds(request, out, request.argc() - 1);
-    if (timeoutMillis == BlockingOptions.REFUSED) {
-      return;
-    }
+    long timeoutMillis = BlockingOptions.seconds(request, request.argc() - 1);
     Entry source = request.key(1);
     if (find(request, source)) {
-      if (move(request, out, source, fromFront, toFront)) {
-        nameMove(request, fromFront, toFront);
-      }
+      move(request, out, source, fromFront, toFront);
+      nameMove(request, fromFront, toFront);
     } else if (request.mayBlock()) {
       request.block(1, 1, timeoutMillis, RespWriter::nilArray);
     } else {
@@ -160,17 +156,14 @@ public final class ListQueues {
   /**
    * Looks up a key; for a client that is already waiting, a value of another type does not count.
    */
-  private static boolean find(Request request, Entry entry) {
-    return request.db().write(entry) && !(request.isRetry() && request.db().list(entry) == null);
+  static boolean find(Request request, Entry entry) {
+    return request.db().write(entry) && !(request.isRetry() && entry.type() != ValueType.LIST);
   }
 
   private static void blmpop(Request request, RespWriter out) {
-    long options = MultiPopOptions.of(request, out, 2, "left", "right");
-    if (options == MultiPopOptions.REFUSED) {
-      return;
-    }
-    long timeoutMillis = BlockingOptions.seconds(request, out, 1);
-    if (timeoutMillis != BlockingOptions.REFUSED && !popAny(request, out, options, 3)) {
+    long options = MultiPopOptions.of(request, 2, "left", "right");
+    long timeoutMillis = BlockingOptions.seconds(request, 1);
+    if (!popAny(request, out, options, 3)) {
       block(request, out, 3, 2 + MultiPopOptions.keys(options), timeoutMillis);
     }
   }
@@ -195,16 +188,12 @@ public final class ListQueues {
       Entry entry = request.key(i);
       if (find(request, entry)) {
         ListValue list = request.db().list(entry);
-        if (list == null) {
-          out.error(Errors.WRONG_TYPE);
-        } else {
-          out.array(2);
-          out.bulk(request.bytes(), request.offset(i), request.length(i));
-          boolean front = MultiPopOptions.isFirst(options);
-          long count = Math.min(MultiPopOptions.count(options), list.size());
-          ListCommands.popSeveral(request, out, entry, list, count, front);
-          request.effect(3).word(front ? "LPOP" : "RPOP").argument(request, i).number(count);
-        }
+        out.array(2);
+        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        boolean front = MultiPopOptions.isFirst(options);
+        long count = Math.min(MultiPopOptions.count(options), list.size());
+        ListCommands.popSeveral(request, out, entry, list, count, front);
+        request.effect(3).word(front ? "LPOP" : "RPOP").argument(request, i).number(count);
         return true;
       }
     }
@@ -221,22 +210,15 @@ public final class ListQueues {
 
   private static void popOrWait(Request request, RespWriter out, boolean front) {
     int last = request.argc() - 2;
-    long timeoutMillis = BlockingOptions.seconds(request, out, request.argc() - 1);
-    if (timeoutMillis == BlockingOptions.REFUSED) {
-      return;
-    }
+    long timeoutMillis = BlockingOptions.seconds(request, request.argc() - 1);
     for (int i = 1; i <= last; i++) {
       Entry entry = request.key(i);
       if (find(request, entry)) {
         ListValue list = request.db().list(entry);
-        if (list == null) {
-          out.error(Errors.WRONG_TYPE);
-        } else {
-          out.array(2);
-          out.bulk(request.bytes(), request.offset(i), request.length(i));
-          ListCommands.popOne(request, out, entry, list, front);
-          request.effect(2).word(front ? "LPOP" : "RPOP").argument(request, i);
-        }
+        out.array(2);
+        out.bulk(request.bytes(), request.offset(i), request.length(i));
+        ListCommands.popOne(request, out, entry, list, front);
+        request.effect(2).word(front ? "LPOP" : "RPOP").argument(request, i);
         return;
       }
     }
@@ -258,21 +240,17 @@ public final class ListQueues {
   private static void moveNow(Request request, RespWriter out, boolean fromFront, boolean toFront) {
     Entry source = request.key(1);
     if (request.db().write(source)) {
-      boolean unused = move(request, out, source, fromFront, toFront);
+      move(request, out, source, fromFront, toFront);
     } else {
       out.nil();
     }
   }
 
-  /** Moves an element of an existing key; false: an error has been replied instead. */
-  private static boolean move(
+  /** Moves an element of an existing key. */
+  private static void move(
       Request request, RespWriter out, Entry source, boolean fromFront, boolean toFront) {
     Database db = request.db();
     ListValue from = db.list(source);
-    if (from == null) {
-      out.error(Errors.WRONG_TYPE);
-      return false;
-    }
     if (request.length(1) == request.length(2)
         && Bytes.equal(
             request.bytes(),
@@ -281,29 +259,24 @@ public final class ListQueues {
             request.offset(2),
             request.length(1))) {
       moveWithin(request, out, source, from, fromFront, toFront);
-      return true;
+      return;
     }
     Entry target = request.otherKey(2);
     db.write(target);
     ListValue to = db.otherList(target);
-    if (to == null) {
-      out.error(Errors.WRONG_TYPE);
-      return false;
-    }
     from = again(db, source); // the lookup may have removed an expired key
     from.end(fromFront);
     to.push(from.bytes(), from.offset(), from.length(), toFront);
     db.signalChange(target, KeyspaceEvents.LIST, toFront ? "lpush" : "rpush");
     db.ready(target);
     ListCommands.popOne(request, out, source, again(db, source), fromFront);
-    return true;
   }
 
   /** Looks up an existing list again, after its partition may have changed. */
   private static ListValue again(Database db, Entry entry) {
     boolean found = db.peek(entry);
     assert found;
-    return requireNonNull(db.list(entry));
+    return db.list(entry);
   }
 
   /** Moves an element of a list to an end of the same list. */
@@ -327,8 +300,8 @@ public final class ListQueues {
   }
 
   private static void lmpop(Request request, RespWriter out) {
-    long options = MultiPopOptions.of(request, out, 1, "left", "right");
-    if (options != MultiPopOptions.REFUSED && !popAny(request, out, options, 2)) {
+    long options = MultiPopOptions.of(request, 1, "left", "right");
+    if (!popAny(request, out, options, 2)) {
       out.nilArray();
     }
   }

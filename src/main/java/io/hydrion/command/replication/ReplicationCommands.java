@@ -12,6 +12,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Failover;
@@ -84,7 +85,7 @@ public final class ReplicationCommands {
             .summary("Sends a snapshot of all databases, and then all changes.")
             .run(
                 (request, out) -> {
-                  if (mayCopy(request, out)) {
+                  if (mayCopy(request)) {
                     copy(request, false);
                   }
                 }),
@@ -109,20 +110,17 @@ public final class ReplicationCommands {
 
   private void follow(Request request, RespWriter out) {
     if (request.settings().get(CLUSTER_ENABLED)) {
-      out.error("ERR REPLICAOF not allowed in cluster mode.");
-      return;
+      throw new CommandError("ERR REPLICAOF not allowed in cluster mode.");
     }
     if (isFailingOver()) {
-      out.error("ERR REPLICAOF not allowed while failing over.");
-      return;
+      throw new CommandError("ERR REPLICAOF not allowed while failing over.");
     }
     if (request.is(1, "no") && request.is(2, "one")) {
       done(request, out, () -> lead());
       return;
     }
     if (!request.isLong(2) || request.longAt(2) < 0 || request.longAt(2) > PORT_MAX) {
-      out.error("ERR Invalid master port");
-      return;
+      throw new CommandError("ERR Invalid master port");
     }
     String host = request.text(1);
     int port = (int) request.longAt(2);
@@ -150,8 +148,7 @@ public final class ReplicationCommands {
   /** Pairs of an option and its value, which a replica sends before it asks for the stream. */
   private void configure(Request request, RespWriter out) {
     if (request.argc() % 2 == 0) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     } else if (request.argc() == 5
         && request.is(1, "cluster-node")
         && request.settings().get(CLUSTER_ENABLED)) {
@@ -181,8 +178,7 @@ public final class ReplicationCommands {
       }
       String error = option(request, i, replication.replicas().of(request.session()));
       if (error != null) {
-        out.error(error);
-        return;
+        throw new CommandError(error);
       }
     }
     out.ok();
@@ -192,17 +188,15 @@ public final class ReplicationCommands {
   private void impersonate(Request request, RespWriter out) {
     Session session = request.session();
     if (!request.mayBlock() || (session.isLimited() && session.peer() != Session.Peer.NODE)) {
-      out.error("NOPERM Only a node of the cluster may act for other users");
-      return;
+      throw new CommandError("NOPERM Only a node of the cluster may act for other users");
     }
     try {
       session.login(context.users().guest(request.text(2), request.text(3)));
       session.cluster().setAcks(ClusterState.Acks.valueOf(request.text(4)));
     } catch (RuleException | IllegalArgumentException e) {
       out.error(Errors.SYNTAX);
-      session
-          .closeAfterReply(); // the next commands must not run with the permissions of the last
-                              // client
+      session.closeAfterReply(); // the next commands must not run with the permissions of the last
+      // client
       return;
     }
     if (session.cluster().acks() == ClusterState.Acks.IN_SYNC) {
@@ -292,7 +286,7 @@ public final class ReplicationCommands {
       out.error(Errors.NOT_INTEGER);
     } else if (request.argc() > 3 && request.is(3, "failover") && !request.isRetry()) {
       takeOver(request, out);
-    } else if (mayCopy(request, out)
+    } else if (mayCopy(request)
         && !replicas.resume(replica, request.text(1), request.longAt(2) - 1)) {
       copy(request, true);
     }
@@ -311,8 +305,8 @@ public final class ReplicationCommands {
 
   private void failOver(Request request, RespWriter out) {
     if (request.settings().get(CLUSTER_ENABLED)) {
-      out.error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
-      return;
+      throw new CommandError(
+          "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
     }
     Failover failover = replication.failover();
     FailoverOptions options = new FailoverOptions();
@@ -333,25 +327,22 @@ public final class ReplicationCommands {
     }
   }
 
-  /** Whether the client may become a replica; otherwise an error has been replied. */
-  private boolean mayCopy(Request request, RespWriter out) {
+  /** Whether the client may become a replica. */
+  private boolean mayCopy(Request request) {
     PrimaryLink link = replication.link();
     if (request.session().peer() != Session.Peer.CLIENT) {
       return false; // it is one already; Redis does not answer either
     }
     if (isFailingOver()) {
-      out.error("NOMASTERLINK Can't SYNC while failing over");
-      return false;
+      throw new CommandError("NOMASTERLINK Can't SYNC while failing over");
     }
     if (link != null && !link.isUp()) {
-      out.error("NOMASTERLINK Can't SYNC while not connected with my master");
-      return false;
+      throw new CommandError("NOMASTERLINK Can't SYNC while not connected with my master");
     }
     Cluster cluster = currentCluster.get();
     if (cluster != null && !cluster.hasMajority()) {
       // After a restart, a copy of this node could replace the only complete one.
-      out.error("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
-      return false;
+      throw new CommandError("NOMASTERLINK Can't SYNC before the cluster has confirmed this node");
     }
     return request.mayBlock();
   }

@@ -13,6 +13,7 @@ import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.FsyncPolicy;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replica;
@@ -53,20 +54,15 @@ public final class WaitCommands {
 
   private void waitForReplicas(Request request, RespWriter out) {
     if (replication.link() != null) {
-      out.error(
+      throw new CommandError(
           "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if"
               + " a replica is configured to be writable (which is not the default) writes to"
               + " replicas are just local and are not propagated.");
-      return;
     }
     if (!request.isLong(1)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
-    long timeoutMillis = BlockingOptions.millis(request, out, 2);
-    if (timeoutMillis == BlockingOptions.REFUSED) {
-      return;
-    }
+    long timeoutMillis = BlockingOptions.millis(request, 2);
     Replicas replicas = replication.replicas();
     long offset = replication.history().offset();
     int reached = replicas.count(offset, Replica::acknowledged);
@@ -83,31 +79,20 @@ public final class WaitCommands {
 
   private void waitForLogs(Request request, RespWriter out) {
     if (replication.link() != null) {
-      out.error(
+      throw new CommandError(
           "ERR WAITAOF cannot be used with replica instances. Please also note that writes to"
               + " replicas are just local and are not propagated.");
-      return;
     }
-    if (!request.isLong(1)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    if (request.longAt(1) < 0 || request.longAt(1) > 1) {
-      out.error("ERR value is out of range, value must between 0 and 1");
-      return;
+    if (request.integer(1) < 0 || request.longAt(1) > 1) {
+      throw new CommandError("ERR value is out of range, value must between 0 and 1");
     }
     if (!request.isLong(2) || request.longAt(2) < 0) {
-      out.error(Errors.NOT_POSITIVE);
-      return;
+      throw new CommandError(Errors.NOT_POSITIVE);
     }
-    long timeoutMillis = BlockingOptions.millis(request, out, 3);
-    if (timeoutMillis == BlockingOptions.REFUSED) {
-      return;
-    }
+    long timeoutMillis = BlockingOptions.millis(request, 3);
     long local = request.longAt(1);
     if (local > 0 && !isLogged()) {
-      out.error(NOT_LOGGED);
-      return;
+      throw new CommandError(NOT_LOGGED);
     }
     waitForLogs(request, out, local, request.longAt(2), timeoutMillis);
   }

@@ -12,6 +12,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.persistence.rdb.FunctionDump;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.FunctionLibrary;
 import io.hydrion.script.FunctionLibrary.Function;
@@ -188,8 +189,7 @@ public final class FunctionCommands {
     boolean replaces = false;
     for (int i = 2; i < last; i++) {
       if (!request.is(i, "replace")) {
-        out.error("ERR Unknown option given: " + request.textOfC(i));
-        return;
+        throw new CommandError("ERR Unknown option given: " + request.textOfC(i));
       }
       replaces = true;
     }
@@ -217,14 +217,12 @@ public final class FunctionCommands {
       } else if (request.is(3, "replace")) {
         policy = Policy.REPLACE;
       } else if (!request.is(3, "append")) {
-        out.error(
+        throw new CommandError(
             "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
-        return;
       }
     }
     if (!DumpCommands.isWhole(request.bytes(), request.offset(2), request.length(2), false)) {
-      out.error("ERR DUMP payload version or checksum are wrong");
-      return;
+      throw new CommandError("ERR DUMP payload version or checksum are wrong");
     }
     try {
       functions().restore(FunctionDump.codes(request.copy(2)), policy);
@@ -245,13 +243,11 @@ public final class FunctionCommands {
         showsCode = true;
       } else if (pattern == null && request.is(i, "libraryname")) {
         if (++i == request.argc()) {
-          out.error("ERR library name argument was not given");
-          return;
+          throw new CommandError("ERR library name argument was not given");
         }
         pattern = request.copy(i);
       } else {
-        out.error("ERR Unknown argument " + request.textOfC(i));
-        return;
+        throw new CommandError("ERR Unknown argument " + request.textOfC(i));
       }
     }
     byte[] wanted = pattern;

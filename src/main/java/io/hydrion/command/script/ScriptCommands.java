@@ -8,6 +8,7 @@ import io.hydrion.command.Help;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.InvalidScriptException;
 import io.hydrion.script.Scripts;
@@ -138,8 +139,7 @@ public final class ScriptCommands {
   private void flush(Request request, RespWriter out) {
     if (request.argc() > 3
         || (request.argc() == 3 && !request.is(2, "sync") && !request.is(2, "async"))) {
-      out.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-      return;
+      throw new CommandError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
     countFreed(request, scripts.count());
     scripts.flush();

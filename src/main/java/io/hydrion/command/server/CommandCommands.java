@@ -9,6 +9,7 @@ import io.hydrion.commandspec.CommandTable;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
@@ -121,8 +122,7 @@ public final class CommandCommands {
     List<byte[]> keys = new ArrayList<>();
     String error = findKeys(request, (key, flags) -> keys.add(key));
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     out.array(keys.size());
     keys.forEach(out::bulk);
@@ -139,8 +139,7 @@ public final class CommandCommands {
               flags.add(keyFlags);
             });
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     out.array(keys.size());
     for (int i = 0; i < keys.size(); i++) {
@@ -264,8 +263,7 @@ public final class CommandCommands {
       filter = null;
     }
     if (filter == null) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     List<CommandSpec> found = table(request).all().stream().filter(filter).toList();
     out.array(found.size());

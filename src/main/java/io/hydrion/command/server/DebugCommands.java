@@ -19,6 +19,7 @@ import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.rdb.RdbWriter;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
@@ -133,8 +134,8 @@ public final class DebugCommands {
       } else if (request.is(i, "merge")) {
         replaces = true;
       } else {
-        out.error("ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.");
-        return;
+        throw new CommandError(
+            "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.");
       }
     }
     boolean isSaved = saves;
@@ -275,14 +276,9 @@ public final class DebugCommands {
 
   private static void tableStatistics(Request request, RespWriter out) {
     Keyspace keyspace = request.keyspace();
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long db = request.longAt(2);
+    long db = request.integer(2);
     if (db < 0 || db >= keyspace.databases()) {
-      out.error("ERR Out of range database");
-      return;
+      throw new CommandError("ERR Out of range database");
     }
     StringBuilder text = new StringBuilder();
     text.append("keys: ").append(keyspace.size((int) db));
@@ -383,14 +379,12 @@ public final class DebugCommands {
 
   private static void populate(Request request, RespWriter out) {
     if (!isNotNegative(request, 2) || (request.argc() == 5 && !isNotNegative(request, 4))) {
-      out.error(Errors.NOT_POSITIVE);
-      return;
+      throw new CommandError(Errors.NOT_POSITIVE);
     }
     long count = request.longAt(2);
     long size = request.argc() == 5 ? request.longAt(4) : 0;
     if (size > request.settings().get(PROTO_MAX_BULK_LEN)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return;
+      throw new CommandError(Errors.STRING_TOO_LONG);
     }
     String prefix = request.argc() > 3 ? request.text(3) : "key";
     Keyspace keyspace = request.keyspace();
@@ -454,8 +448,7 @@ public final class DebugCommands {
       } else if (request.isLong(3)) {
         context.sessions().setReplyPeakResetMs(request.longAt(3));
       } else {
-        out.error(Errors.NOT_INTEGER);
-        return;
+        throw new CommandError(Errors.NOT_INTEGER);
       }
       out.ok();
     } else if (request.is(2, "resizing")) {

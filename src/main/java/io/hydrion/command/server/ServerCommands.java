@@ -9,6 +9,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
 import io.hydrion.persistence.lifecycle.RdbSaver;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
@@ -102,8 +103,7 @@ public final class ServerCommands {
 
   private void flushAll(Request request, RespWriter out) {
     if (!isFlushMode(request)) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     boolean unused = rdbSaver.drop();
     Database db = request.db();
@@ -120,8 +120,7 @@ public final class ServerCommands {
 
   private static void flush(Request request, RespWriter out) {
     if (!isFlushMode(request)) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     request.db().flush(isLazy(request));
     request.logAsSent();
@@ -141,8 +140,7 @@ public final class ServerCommands {
 
   private static void lolwut(Request request, RespWriter out) {
     if (request.argc() >= 3 && request.is(1, "version") && !request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     String picture = new HydraPicture(request.random()).draw();
     out.verbatim(

@@ -7,6 +7,7 @@ import io.hydrion.command.Offload;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.script.Scripts;
@@ -54,19 +55,16 @@ public final class ShutdownCommands {
     for (int i = 1; i < request.argc(); i++) {
       ShutdownOption option = ShutdownOption.named(request.text(i));
       if (option == null) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
       options.add(option);
     }
     if (ShutdownOption.contradict(options)) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     String busy = scripts.busyError();
     if (busy != null && !options.contains(ShutdownOption.NOSAVE)) {
-      out.error(busy);
-      return;
+      throw new CommandError(busy);
     }
     Offload.run(
         request,

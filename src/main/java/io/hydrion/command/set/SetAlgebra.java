@@ -9,6 +9,7 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.ElementVisitor;
@@ -107,7 +108,7 @@ public final class SetAlgebra {
   private SetAlgebra() {}
 
   private static void reply(Request request, Operation operation, RespWriter out) {
-    List<SetValue> sets = operands(request, operation, 1, request.argc() - 1, out);
+    List<SetValue> sets = operands(request, operation, 1, request.argc() - 1);
     if (sets == null) {
       return;
     }
@@ -130,7 +131,7 @@ public final class SetAlgebra {
 
   /** The result is complete before the destination changes, so that nothing is ever half done. */
   private static void store(Request request, Operation operation, RespWriter out) {
-    List<SetValue> sets = operands(request, operation, 2, request.argc() - 2, out);
+    List<SetValue> sets = operands(request, operation, 2, request.argc() - 2);
     if (sets == null) {
       return;
     }
@@ -150,12 +151,10 @@ public final class SetAlgebra {
 
   private static void count(Request request, Operation operation, RespWriter out) {
     if (!request.isLong(1) || request.longAt(1) < 1) {
-      out.error("ERR numkeys should be greater than 0");
-      return;
+      throw new CommandError("ERR numkeys should be greater than 0");
     }
     if (request.longAt(1) > request.argc() - 2) {
-      out.error("ERR Number of keys can't be greater than number of args");
-      return;
+      throw new CommandError("ERR Number of keys can't be greater than number of args");
     }
     int keys = (int) request.longAt(1);
     long limit = 0;
@@ -166,16 +165,14 @@ public final class SetAlgebra {
         continue;
       }
       if (!request.is(i, "limit") || ++i == request.argc()) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
       if (!request.isLong(i) || request.longAt(i) < 0) {
-        out.error("ERR LIMIT can't be negative");
-        return;
+        throw new CommandError("ERR LIMIT can't be negative");
       }
       limit = request.longAt(i);
     }
-    List<SetValue> sets = operands(request, operation, 2, keys, out);
+    List<SetValue> sets = operands(request, operation, 2, keys);
     if (sets != null) {
       long most = limit == 0 ? Long.MAX_VALUE : limit;
       long size = isRough ? estimate(sets) : count(request, operation, sets, most);
@@ -237,11 +234,10 @@ public final class SetAlgebra {
 
   /**
    * The relevant sets, in the order that {@link #walk} expects; none when the result is empty, a
-   * single one when it is the result. Null when a key has the wrong type: the error has been
-   * replied then.
+   * single one when it is the result.
    */
   private static @Nullable List<SetValue> operands(
-      Request request, Operation operation, int first, int count, RespWriter out) {
+      Request request, Operation operation, int first, int count) {
     MemoryCheck.forBytes((long) count * BYTES_A_SET);
     List<SetValue> sets = new ArrayList<>();
     boolean isFirstThere = false;
@@ -251,10 +247,6 @@ public final class SetAlgebra {
         continue;
       }
       SetValue set = request.db().newSet(entry);
-      if (set == null) {
-        out.error(Errors.WRONG_TYPE);
-        return null;
-      }
       isFirstThere |= i == first;
       sets.add(set);
       entry = new Entry();

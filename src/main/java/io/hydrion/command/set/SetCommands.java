@@ -3,7 +3,6 @@ package io.hydrion.command.set;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import static io.hydrion.execution.CommandDefinition.row;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.command.BulkList;
 import io.hydrion.command.ElementScan;
@@ -14,6 +13,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -116,10 +116,6 @@ public final class SetCommands {
     Entry entry = request.key(1);
     db.write(entry);
     SetValue set = db.set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     MemoryCheck.forArguments(request);
     long added = 0;
     try {
@@ -137,23 +133,14 @@ public final class SetCommands {
   private static void count(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
-    SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(set.size());
-    }
+    out.integer(request.db().set(entry).size());
   }
 
   private static void isMember(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
     SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(contains(set, request, 2) ? 1 : 0);
-    }
+    out.integer(contains(set, request, 2) ? 1 : 0);
   }
 
   private static boolean contains(SetValue set, Request request, int i) {
@@ -164,11 +151,7 @@ public final class SetCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      replyAll(set, out);
-    }
+    replyAll(set, out);
   }
 
   /** Replies with all members of a set. */
@@ -181,10 +164,6 @@ public final class SetCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       out.integer(contains(set, request, i) ? 1 : 0);
@@ -204,10 +183,7 @@ public final class SetCommands {
     }
     SetValue source = db.set(from);
     SetValue destination = db.otherSet(to);
-    if (source == null || destination == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+
     boolean isThere = contains(source, request, 3);
     if (!isThere || (to.exists() && source.isSameAs(destination))) {
       out.integer(isThere ? 1 : 0);
@@ -216,7 +192,7 @@ public final class SetCommands {
     boolean isNew = destination.add(request.bytes(), request.offset(3), request.length(3));
     db.peek(from);
     source = db.set(from);
-    if (source != null && source.remove(request.bytes(), request.offset(3), request.length(3))) {
+    if (source.remove(request.bytes(), request.offset(3), request.length(3))) {
       db.changedElements(from, source, "srem");
     }
     if (isNew) {
@@ -231,20 +207,16 @@ public final class SetCommands {
 
   private static void pop(Request request, RespWriter out) {
     if (request.argc() > 3) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     boolean isCounted = request.argc() == 3;
     if (isCounted && (!request.isLong(2) || request.longAt(2) < 0)) {
-      out.error(NOT_POSITIVE);
-      return;
+      throw new CommandError(NOT_POSITIVE);
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
     SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (isCounted) {
+    if (isCounted) {
       popSome(request, entry, set, request.longAt(2), out);
     } else if (!isThere) {
       out.nil();
@@ -317,29 +289,24 @@ public final class SetCommands {
           }
         });
     request.db().storeDraft(entry, draft, entry.expireAt());
-    request.db().changedElements(entry, requireNonNull(request.db().set(entry)), "spop", count);
+    request.db().changedElements(entry, request.db().set(entry), "spop", count);
   }
 
   private static void random(Request request, RespWriter out) {
     if (request.argc() > 3) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     boolean isCounted = request.argc() == 3;
     if (isCounted && !request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     if (isCounted && request.longAt(2) == Long.MIN_VALUE) {
-      out.error(Errors.NOT_ABSOLUTE);
-      return;
+      throw new CommandError(Errors.NOT_ABSOLUTE);
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().read(entry);
     SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (isCounted && (!isThere || request.longAt(2) == 0)) {
+    if (isCounted && (!isThere || request.longAt(2) == 0)) {
       out.array(0);
     } else if (!isThere) {
       out.nil();
@@ -364,8 +331,7 @@ public final class SetCommands {
    */
   private static void drawEach(Request request, SetValue set, long count, RespWriter out) {
     if (RandomSelection.isTooMany(request, count)) {
-      out.error(BulkList.TOO_LARGE);
-      return;
+      throw new CommandError(BulkList.TOO_LARGE);
     }
     out.array(count);
     for (long i = 0; i < count && !request.session().isCutOff(); i++) {
@@ -406,10 +372,6 @@ public final class SetCommands {
     Entry entry = request.key(1);
     request.db().write(entry);
     SetValue set = request.db().set(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long removed = 0;
     try {
       for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
@@ -430,7 +392,7 @@ public final class SetCommands {
         ValueType.SET,
         entry -> {
           SetValue set = request.db().newSet(entry);
-          return (cursor, scan) -> set == null ? 0 : set.scan(cursor, 1, scan::member);
+          return (cursor, scan) -> set.scan(cursor, 1, scan::member);
         });
   }
 }

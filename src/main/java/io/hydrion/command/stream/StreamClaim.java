@@ -1,6 +1,7 @@
 package io.hydrion.command.stream;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.stream.ConsumerGroup;
@@ -40,8 +41,8 @@ final class StreamClaim {
     this.minIdle = minIdle;
   }
 
-  /** Parses the options of XCLAIM from an argument on; false: the error has been replied. */
-  boolean parse(RespWriter out, int from) {
+  /** Parses the options of XCLAIM from an argument on. */
+  void parse(int from) {
     for (int i = from; i < request.argc(); i++) {
       boolean hasValue = i + 1 < request.argc();
       if (request.is(i, "force")) {
@@ -49,38 +50,26 @@ final class StreamClaim {
       } else if (request.is(i, "justid")) {
         idsOnly = true;
       } else if (hasValue && request.is(i, "idle")) {
-        if (!isNumber(out, ++i, "IDLE")) {
-          return false;
-        }
+        requireNumber(++i, "IDLE");
         delivered = request.now() - request.longAt(i);
       } else if (hasValue && request.is(i, "time")) {
-        if (!isNumber(out, ++i, "TIME")) {
-          return false;
-        }
+        requireNumber(++i, "TIME");
         delivered = request.longAt(i);
       } else if (hasValue && request.is(i, "retrycount")) {
-        if (!isNumber(out, ++i, "RETRYCOUNT")) {
-          return false;
-        }
+        requireNumber(++i, "RETRYCOUNT");
         deliveries = request.longAt(i);
       } else if (hasValue && request.is(i, "lastid")) {
-        if (!lastId.parse(request, out, ++i)) {
-          return false;
-        }
+        lastId.parse(request, ++i);
       } else {
-        out.error("ERR Unrecognized XCLAIM option '" + request.textOfC(i) + "'");
-        return false;
+        throw new CommandError("ERR Unrecognized XCLAIM option '" + request.textOfC(i) + "'");
       }
     }
-    return true;
   }
 
-  private boolean isNumber(RespWriter out, int i, String option) {
+  private void requireNumber(int i, String option) {
     if (!request.isLong(i)) {
-      out.error("ERR Invalid " + option + " option argument for XCLAIM");
-      return false;
+      throw new CommandError("ERR Invalid " + option + " option argument for XCLAIM");
     }
-    return true;
   }
 
   /** The delivery time of claimed entries, which is never in the future. */

@@ -6,6 +6,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -111,28 +112,19 @@ public final class StreamCommands {
 
   private static void add(Request request, RespWriter out) {
     TrimOptions options = new TrimOptions();
-    int at = options.parseAdd(request, out);
-    if (at == TrimOptions.REFUSED) {
-      return;
-    }
+    int at = options.parseAdd(request);
     int first = at + 1;
     int words = request.argc() - first;
     if (words < 2 || words % 2 != 0) {
-      out.error(Errors.wrongArity("xadd"));
-      return;
+      throw new CommandError(Errors.wrongArity("xadd"));
     }
     StreamId id = options.id;
     if (options.hasId && !id.isOpen && (id.ms | id.seq) == 0) {
-      out.error("ERR The ID specified in XADD must be greater than 0-0");
-      return;
+      throw new CommandError("ERR The ID specified in XADD must be greater than 0-0");
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     if (!isThere && options.onlyIfThere) {
       out.nil();
       return;
@@ -147,12 +139,9 @@ public final class StreamCommands {
       }
       return;
     }
-    if (!nextId(request, out, stream, options)) {
-      return;
-    }
+    nextId(request, stream, options);
     if (StreamValue.isTooLarge(request, first, words)) {
-      out.error("ERR Elements are too large to be stored");
-      return;
+      throw new CommandError("ERR Elements are too large to be stored");
     }
     stream.append(id.ms, id.seq, request, first, words);
     if (mark.length > 0) {
@@ -170,17 +159,14 @@ public final class StreamCommands {
     request.db().ready(entry);
   }
 
-  /**
-   * Determines the ID of a new entry; false when there is none: the error has been replied then.
-   */
-  private static boolean nextId(
-      Request request, RespWriter out, StreamValue stream, TrimOptions options) {
+  /** Determines the ID of a new entry. */
+  private static void nextId(Request request, StreamValue stream, TrimOptions options) {
     StreamId id = options.id;
     long lastMs = stream.lastMs();
     long lastSeq = stream.lastSeq();
     if ((lastMs & lastSeq) == StreamId.HIGHEST) {
-      out.error("ERR The stream has exhausted the last possible ID, unable to add more items");
-      return false;
+      throw new CommandError(
+          "ERR The stream has exhausted the last possible ID, unable to add more items");
     }
     if (!options.hasId) {
       id.ms = request.now();
@@ -194,10 +180,8 @@ public final class StreamCommands {
       id.seq = lastSeq + 1; // 0 if there is no such ID
     }
     if (stream.compareLast(id.ms, id.seq) >= 0) {
-      out.error(ID_TOO_SMALL);
-      return false;
+      throw new CommandError(ID_TOO_SMALL);
     }
-    return true;
   }
 
   private static void delete(Request request, RespWriter out) {
@@ -207,13 +191,7 @@ public final class StreamCommands {
       return;
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
-    if (!StreamId.areIds(request, out, 2, request.argc())) {
-      return;
-    }
+    StreamId.checkIds(request, 2, request.argc());
     StreamId id = new StreamId();
     int deleted = 0;
     for (int i = 2; i < request.argc(); i++) {
@@ -229,12 +207,7 @@ public final class StreamCommands {
   private static void length(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
-    StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(stream.size());
-    }
+    out.integer(request.db().stream(entry).size());
   }
 
   private static void range(Request request, RespWriter out) {
@@ -249,20 +222,14 @@ public final class StreamCommands {
       Request request, RespWriter out, int startAt, int endAt, boolean reverse) {
     StreamId start = new StreamId();
     StreamId end = new StreamId();
-    if (!start.parseStart(request, out, startAt) || !end.parseEnd(request, out, endAt)) {
-      return;
-    }
+    start.parseStart(request, startAt);
+    end.parseEnd(request, endAt);
     long count = Long.MAX_VALUE;
     for (int i = 4; i < request.argc(); i += 2) {
       if (!request.is(i, "count") || i + 1 >= request.argc()) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
-      if (!request.isLong(i + 1)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
-      }
-      count = Math.max(0, request.longAt(i + 1));
+      count = Math.max(0, request.integer(i + 1));
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -270,9 +237,7 @@ public final class StreamCommands {
       return;
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (count == 0) {
+    if (count == 0) {
       out.nilArray();
     } else {
       StreamReplies.range(out, stream, start, end, count, reverse);
@@ -283,49 +248,32 @@ public final class StreamCommands {
     StreamId id = new StreamId();
     StreamId deleted = new StreamId();
     long added = -1;
-    if (!id.parse(request, out, 2)) {
-      return;
-    }
+    id.parse(request, 2);
     for (int i = 3; i < request.argc(); i += 2) {
       boolean hasValue = i + 1 < request.argc();
       if (hasValue && request.is(i, "entriesadded")) {
-        if (!request.isLong(i + 1)) {
-          out.error(Errors.NOT_INTEGER);
-          return;
-        }
-        added = request.longAt(i + 1);
+        added = request.integer(i + 1);
         if (added < 0) {
-          out.error("ERR entries_added must be positive");
-          return;
+          throw new CommandError("ERR entries_added must be positive");
         }
       } else if (hasValue && request.is(i, "maxdeletedid")) {
-        if (!deleted.parse(request, out, i + 1)) {
-          return;
-        }
+        deleted.parse(request, i + 1);
         if (StreamValue.compareIds(id.ms, id.seq, deleted.ms, deleted.seq) < 0) {
-          out.error(
+          throw new CommandError(
               "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
-          return;
         }
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
-      out.error(Errors.NO_SUCH_KEY);
-      return;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     String error = setIdError(stream, id, added);
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     stream.setLastId(id.ms, id.seq);
     if (added >= 0) {
@@ -359,19 +307,13 @@ public final class StreamCommands {
 
   private static void trim(Request request, RespWriter out) {
     TrimOptions options = new TrimOptions();
-    if (!options.parseTrim(request, out)) {
-      return;
-    }
+    options.parseTrim(request);
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
       out.integer(0);
       return;
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long deleted = options.trim(stream);
     if (deleted > 0) {
       stream.rehome();

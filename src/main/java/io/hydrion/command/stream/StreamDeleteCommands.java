@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -61,41 +62,34 @@ public final class StreamDeleteCommands {
     int first;
     int end;
 
-    /** Parses the arguments from one on; false: the error has been replied. */
-    boolean parse(Request request, RespWriter out, int from) {
+    /** Parses the arguments from one on. */
+    void parse(Request request, int from) {
       for (int i = from; i < request.argc(); i++) {
         EntryReferences policy = EntryReferences.at(request, i);
         if (policy != null && references == null) {
           references = policy;
         } else if (request.is(i, "ids") && i + 1 < request.argc()) {
-          if (!ids(request, out, i + 1)) {
-            return false;
-          }
+          ids(request, i + 1);
           i = end - 1;
         } else {
-          out.error(Errors.SYNTAX);
-          return false;
+          throw new CommandError(Errors.SYNTAX);
         }
       }
       if (first == 0) {
-        out.error("ERR IDS option is required");
-        return false;
+        throw new CommandError("ERR IDS option is required");
       }
-      return StreamId.areIds(request, out, first, end);
+      StreamId.checkIds(request, first, end);
     }
 
-    private boolean ids(Request request, RespWriter out, int i) {
+    private void ids(Request request, int i) {
       if (!request.isLong(i) || request.longAt(i) < 1) {
-        out.error("ERR Number of IDs must be a positive integer");
-        return false;
+        throw new CommandError("ERR Number of IDs must be a positive integer");
       }
       first = i + 1;
       if (request.longAt(i) > request.argc() - first) {
-        out.error("ERR The `numids` parameter must match the number of arguments");
-        return false;
+        throw new CommandError("ERR The `numids` parameter must match the number of arguments");
       }
       end = first + (int) request.longAt(i);
-      return true;
     }
 
     int count() {
@@ -105,16 +99,10 @@ public final class StreamDeleteCommands {
 
   private static void acknowledgeAndDelete(Request request, RespWriter out) {
     DeleteOptions options = new DeleteOptions();
-    if (!options.parse(request, out, 3)) {
-      return;
-    }
+    options.parse(request, 3);
     Entry entry = request.key(1);
     request.db().read(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.array(options.count());
     StreamId id = new StreamId();
     boolean isChanged = false;
@@ -151,16 +139,10 @@ public final class StreamDeleteCommands {
 
   private static void delete(Request request, RespWriter out) {
     DeleteOptions options = new DeleteOptions();
-    if (!options.parse(request, out, 2)) {
-      return;
-    }
+    options.parse(request, 2);
     Entry entry = request.key(1);
     request.db().write(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.array(options.count());
     StreamId id = new StreamId();
     boolean isChanged = false;

@@ -6,13 +6,12 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamValue;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** XGROUP: the consumer groups of streams. */
 public final class StreamGroupCommands {
@@ -103,27 +102,20 @@ public final class StreamGroupCommands {
     boolean createsStream;
     long entriesRead = ConsumerGroup.UNKNOWN;
 
-    /** Parses the options; false: the error has been replied. */
-    boolean parse(Request request, RespWriter out, boolean isCreate) {
+    /** Parses the options. */
+    void parse(Request request, boolean isCreate) {
       for (int i = 5; i < request.argc(); i++) {
         if (isCreate && request.is(i, "mkstream")) {
           createsStream = true;
         } else if (request.is(i, "entriesread") && i + 1 < request.argc()) {
-          if (!request.isLong(++i)) {
-            out.error(Errors.NOT_INTEGER);
-            return false;
-          }
-          entriesRead = request.longAt(i);
+          entriesRead = request.integer(++i);
           if (entriesRead < ConsumerGroup.UNKNOWN) {
-            out.error("ERR value for ENTRIESREAD must be positive or -1");
-            return false;
+            throw new CommandError("ERR value for ENTRIESREAD must be positive or -1");
           }
         } else {
-          StreamReplies.misuse(request, out, "XGROUP");
-          return false;
+          throw StreamReplies.misuse(request, "XGROUP");
         }
       }
-      return true;
     }
 
     /**
@@ -134,26 +126,21 @@ public final class StreamGroupCommands {
     }
   }
 
-  /** The stream of a subcommand; null: the error has been replied. */
-  private static @Nullable StreamValue stream(
-      Request request, RespWriter out, Entry entry, boolean mayBeAbsent) {
+  /** The stream of a subcommand. */
+  private static StreamValue stream(Request request, Entry entry, boolean mayBeAbsent) {
     boolean isThere = request.db().write(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (!isThere && !mayBeAbsent) {
-      out.error(NO_KEY);
-      return null;
+    if (!isThere && !mayBeAbsent) {
+      throw new CommandError(NO_KEY);
     }
     return stream;
   }
 
-  /** The group of a subcommand; null: the error has been replied. */
-  private static @Nullable ConsumerGroup group(
-      Request request, RespWriter out, StreamValue stream) {
+  /** The group of a subcommand. */
+  private static ConsumerGroup group(Request request, StreamValue stream) {
     ConsumerGroup group = stream.group(request.bytes(), request.offset(3), request.length(3));
     if (group == null) {
-      StreamReplies.noGroupOfKey(request, out, 2, 3);
+      throw StreamReplies.noGroupOfKey(request, 2, 3);
     }
     return group;
   }
@@ -164,28 +151,21 @@ public final class StreamGroupCommands {
 
   private static void create(Request request, RespWriter out) {
     Options options = new Options();
-    if (!options.parse(request, out, true)) {
-      return;
-    }
+    options.parse(request, true);
     Entry entry = request.key(2);
-    StreamValue stream = stream(request, out, entry, options.createsStream);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = stream(request, entry, options.createsStream);
     if (request.argc() > 8) {
-      StreamReplies.misuse(request, out, "XGROUP");
-      return;
+      throw StreamReplies.misuse(request, "XGROUP");
     }
     StreamId id = new StreamId();
     if (isLastId(request)) {
       id.ms = stream.lastMs();
       id.seq = stream.lastSeq();
-    } else if (!id.parse(request, out, 4)) {
-      return;
+    } else {
+      id.parse(request, 4);
     }
     if (stream.group(request.bytes(), request.offset(3), request.length(3)) != null) {
-      out.error("BUSYGROUP Consumer Group name already exists");
-      return;
+      throw new CommandError("BUSYGROUP Consumer Group name already exists");
     }
     boolean isNew = !entry.exists();
     long read = options.entriesRead(entry, stream);
@@ -202,11 +182,8 @@ public final class StreamGroupCommands {
 
   private static void createConsumer(Request request, RespWriter out) {
     Entry entry = request.key(2);
-    StreamValue stream = stream(request, out, entry, false);
-    ConsumerGroup group = stream == null ? null : group(request, out, stream);
-    if (stream == null || group == null) {
-      return;
-    }
+    StreamValue stream = stream(request, entry, false);
+    ConsumerGroup group = group(request, stream);
     boolean isNew = group.consumer(request.bytes(), request.offset(4), request.length(4)) == 0;
     if (isNew) {
       group.createConsumer(request.bytes(), request.offset(4), request.length(4), request.now());
@@ -218,11 +195,8 @@ public final class StreamGroupCommands {
 
   private static void deleteConsumer(Request request, RespWriter out) {
     Entry entry = request.key(2);
-    StreamValue stream = stream(request, out, entry, false);
-    ConsumerGroup group = stream == null ? null : group(request, out, stream);
-    if (stream == null || group == null) {
-      return;
-    }
+    StreamValue stream = stream(request, entry, false);
+    ConsumerGroup group = group(request, stream);
     int consumer = group.consumer(request.bytes(), request.offset(4), request.length(4));
     long pending = 0;
     if (consumer != 0) {
@@ -237,10 +211,7 @@ public final class StreamGroupCommands {
   /** Clients blocked on the group are notified that it no longer exists. */
   private static void destroy(Request request, RespWriter out) {
     Entry entry = request.key(2);
-    StreamValue stream = stream(request, out, entry, false);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = stream(request, entry, false);
     boolean isThere = stream.destroyGroup(request.bytes(), request.offset(3), request.length(3));
     if (isThere) {
       stream.rehome();
@@ -256,25 +227,19 @@ public final class StreamGroupCommands {
 
   private static void setId(Request request, RespWriter out) {
     Options options = new Options();
-    if (!options.parse(request, out, false)) {
-      return;
-    }
+    options.parse(request, false);
     Entry entry = request.key(2);
-    StreamValue stream = stream(request, out, entry, false);
-    ConsumerGroup group = stream == null ? null : group(request, out, stream);
-    if (stream == null || group == null) {
-      return;
-    }
+    StreamValue stream = stream(request, entry, false);
+    ConsumerGroup group = group(request, stream);
     if (request.argc() > 7) {
-      StreamReplies.misuse(request, out, "XGROUP");
-      return;
+      throw StreamReplies.misuse(request, "XGROUP");
     }
     StreamId id = new StreamId();
     if (isLastId(request)) {
       id.ms = stream.lastMs();
       id.seq = stream.lastSeq();
-    } else if (!id.parseAny(request, out, 4)) {
-      return;
+    } else {
+      id.parseAny(request, 4);
     }
     group.setLastId(id.ms, id.seq);
     group.setEntriesRead(options.entriesRead(entry, stream));

@@ -1,7 +1,7 @@
 package io.hydrion.command.stream;
 
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.RespWriter;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.util.Bytes;
 
 /** The ID of a stream entry as clients write it: {@code ms-seq}, two unsigned numbers. */
@@ -23,42 +23,33 @@ final class StreamId {
 
   private long number;
 
-  /** Parses an argument, which may not be + or -; false: the error has been replied. */
-  boolean parse(Request request, RespWriter out, int i) {
-    if (isId(request, i)) {
-      return true;
+  /** Parses an argument, which may not be + or -. */
+  void parse(Request request, int i) {
+    if (!isId(request, i)) {
+      throw new CommandError(INVALID);
     }
-    out.error(INVALID);
-    return false;
   }
 
   /** As {@link #parse}, but ms-* is allowed too. */
-  boolean parseOpen(Request request, RespWriter out, int i) {
-    if (read(request.bytes(), request.offset(i), request.length(i), 0, false, true)) {
-      return true;
+  void parseOpen(Request request, int i) {
+    if (!read(request.bytes(), request.offset(i), request.length(i), 0, false, true)) {
+      throw new CommandError(INVALID);
     }
-    out.error(INVALID);
-    return false;
   }
 
   /** As {@link #parse}, but + and - mean the highest and the lowest ID. */
-  boolean parseAny(Request request, RespWriter out, int i) {
-    if (read(request.bytes(), request.offset(i), request.length(i), 0, true, false)) {
-      return true;
+  void parseAny(Request request, int i) {
+    if (!read(request.bytes(), request.offset(i), request.length(i), 0, true, false)) {
+      throw new CommandError(INVALID);
     }
-    out.error(INVALID);
-    return false;
   }
 
   /** Parses all arguments from one on, and replies with the error if one is invalid. */
-  static boolean areIds(Request request, RespWriter out, int first, int end) {
+  static void checkIds(Request request, int first, int end) {
     StreamId id = new StreamId();
     for (int i = first; i < end; i++) {
-      if (!id.parse(request, out, i)) {
-        return false;
-      }
+      id.parse(request, i);
     }
-    return true;
   }
 
   /** Parses an argument if it is an ID other than + and -. */
@@ -67,16 +58,16 @@ final class StreamId {
   }
 
   /** Parses the start of an interval; "(" excludes it. */
-  boolean parseStart(Request request, RespWriter out, int i) {
-    return parseBound(request, out, i, true);
+  void parseStart(Request request, int i) {
+    parseBound(request, i, true);
   }
 
   /** Parses the end of an interval; "(" excludes it. */
-  boolean parseEnd(Request request, RespWriter out, int i) {
-    return parseBound(request, out, i, false);
+  void parseEnd(Request request, int i) {
+    parseBound(request, i, false);
   }
 
-  private boolean parseBound(Request request, RespWriter out, int i, boolean isStart) {
+  private void parseBound(Request request, int i, boolean isStart) {
     byte[] a = request.bytes();
     int off = request.offset(i);
     int len = request.length(i);
@@ -87,14 +78,11 @@ final class StreamId {
             ? read(a, off + 1, len - 1, missing, false, false)
             : read(a, off, len, missing, true, false);
     if (!isId) {
-      out.error(INVALID);
-      return false;
+      throw new CommandError(INVALID);
     }
     if (isExclusive && !(isStart ? increment() : decrement())) {
-      out.error(isStart ? NO_START : NO_END);
-      return false;
+      throw new CommandError(isStart ? NO_START : NO_END);
     }
-    return true;
   }
 
   /** Moves to the next ID; from the highest one to 0-0, and returns false. */

@@ -10,6 +10,7 @@ import com.dynatrace.hash4j.hashing.HashValue128;
 import com.dynatrace.hash4j.hashing.Hashing;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -123,46 +124,36 @@ public final class StreamIdempotencyCommands {
     }
   }
 
-  private static @Nullable StreamValue stream(Request request, RespWriter out) {
+  private static StreamValue stream(Request request) {
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
-      out.error(Errors.NO_SUCH_KEY);
-      return null;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-    }
     return stream;
   }
 
   private static void configure(Request request, RespWriter out) {
-    StreamValue stream = stream(request, out);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = stream(request);
     int duration = 0;
     int size = 0;
     for (int i = 2; i < request.argc(); i += 2) {
       boolean isDuration = request.is(i, "idmp-duration");
       if (!isDuration && !request.is(i, "idmp-maxsize") || i + 1 == request.argc()) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
       String error =
           isDuration
               ? error(request, i + 1, "IDMP-DURATION", duration != 0, DURATION_MAX, "seconds")
               : error(request, i + 1, "IDMP-MAXSIZE", size != 0, SIZE_MAX, "entries");
       if (error != null) {
-        out.error(error);
-        return;
+        throw new CommandError(error);
       }
       duration = isDuration ? (int) request.longAt(i + 1) : duration;
       size = isDuration ? size : (int) request.longAt(i + 1);
     }
     if (duration + size == 0) {
-      out.error("ERR At least one parameter must be specified");
-      return;
+      throw new CommandError("ERR At least one parameter must be specified");
     }
     StreamProducers producers = stream.producers();
     open(request, producers);
@@ -192,21 +183,14 @@ public final class StreamIdempotencyCommands {
 
   private static void record(Request request, RespWriter out) {
     StreamId id = new StreamId();
-    if (!id.parse(request, out, 4)) {
-      return;
-    }
+    id.parse(request, 4);
     if (request.length(2) == 0 || request.length(3) == 0) {
-      out.error(
+      throw new CommandError(
           "ERR " + (request.length(2) == 0 ? "producer" : "idempotent") + " ID must be non-empty");
-      return;
     }
-    StreamValue stream = stream(request, out);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = stream(request);
     if (!stream.cursor().find(id.ms, id.seq)) {
-      out.error("ERR No such message in stream");
-      return;
+      throw new CommandError("ERR No such message in stream");
     }
     StreamProducers producers = stream.producers();
     open(request, producers);
@@ -224,8 +208,7 @@ public final class StreamIdempotencyCommands {
       stream.rehome();
       request.db().changedGroups(stream.entry(), "");
     } else if (producers.ms(found) != id.ms || producers.seq(found) != id.seq) {
-      out.error("ERR IID already exists for this producer with a different stream ID");
-      return;
+      throw new CommandError("ERR IID already exists for this producer with a different stream ID");
     }
     out.ok();
   }

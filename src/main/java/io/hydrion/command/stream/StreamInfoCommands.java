@@ -6,6 +6,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.command.Help;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -14,7 +15,6 @@ import io.hydrion.store.stream.StreamCursor;
 import io.hydrion.store.stream.StreamProducers;
 import io.hydrion.store.stream.StreamValue;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** XINFO: information about streams, their groups and consumers. */
 public final class StreamInfoCommands {
@@ -74,29 +74,21 @@ public final class StreamInfoCommands {
     return command;
   }
 
-  /** The stream of a subcommand; null: the error has been replied. */
-  private static @Nullable StreamValue streamOf(Request request, RespWriter out) {
+  /** The stream of a subcommand. */
+  private static StreamValue streamOf(Request request) {
     Entry entry = request.key(2);
     if (!request.db().read(entry)) {
-      out.error(Errors.NO_SUCH_KEY);
-      return null;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-    }
     return stream;
   }
 
   private static void consumers(Request request, RespWriter out) {
-    StreamValue stream = streamOf(request, out);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = streamOf(request);
     ConsumerGroup group = stream.group(request.bytes(), request.offset(3), request.length(3));
     if (group == null) {
-      StreamReplies.noGroupOfKey(request, out, 2, 3);
-      return;
+      throw StreamReplies.noGroupOfKey(request, 2, 3);
     }
     out.array(group.consumerCount());
     for (int i = 0; i < group.consumerCount(); i++) {
@@ -132,10 +124,7 @@ public final class StreamInfoCommands {
   }
 
   private static void groups(Request request, RespWriter out) {
-    StreamValue stream = streamOf(request, out);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = streamOf(request);
     out.array(stream.groupCount());
     for (int i = 0; i < stream.groupCount(); i++) {
       ConsumerGroup group = stream.groupAt(i);
@@ -155,10 +144,7 @@ public final class StreamInfoCommands {
   }
 
   private static void stream(Request request, RespWriter out) {
-    StreamValue stream = streamOf(request, out);
-    if (stream == null) {
-      return;
-    }
+    StreamValue stream = streamOf(request);
     int options = request.argc() - 3;
     if (options == 0) {
       describe(request, out, stream);
@@ -167,16 +153,11 @@ public final class StreamInfoCommands {
     if ((options != 1 && options != 3)
         || !request.is(3, "full")
         || (options == 3 && !request.is(4, "count"))) {
-      StreamReplies.misuse(request, out, "XINFO");
-      return;
+      throw StreamReplies.misuse(request, "XINFO");
     }
     long count = COUNT_DEFAULT;
     if (options == 3) {
-      if (!request.isLong(5)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
-      }
-      count = request.longAt(5) < 0 ? COUNT_DEFAULT : request.longAt(5);
+      count = request.integer(5) < 0 ? COUNT_DEFAULT : request.longAt(5);
     }
     describeFully(request, out, stream, count == 0 ? Long.MAX_VALUE : count);
   }

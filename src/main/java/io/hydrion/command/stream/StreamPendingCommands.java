@@ -6,6 +6,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -87,18 +88,12 @@ public final class StreamPendingCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ConsumerGroup group = group(request, stream);
     if (group == null) {
       out.integer(0);
       return;
     }
-    if (!StreamId.areIds(request, out, 3, request.argc())) {
-      return;
-    }
+    StreamId.checkIds(request, 3, request.argc());
     StreamId id = new StreamId();
     int acknowledged = 0;
     for (int i = 3; i < request.argc(); i++) {
@@ -121,38 +116,28 @@ public final class StreamPendingCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     if (!request.isLong(4)) {
-      out.error("ERR Invalid min-idle-time argument for XAUTOCLAIM");
-      return;
+      throw new CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM");
     }
     StreamId id = new StreamId();
-    if (!id.parseStart(request, out, 5)) {
-      return;
-    }
+    id.parseStart(request, 5);
     boolean idsOnly = false;
     long count = COUNT_DEFAULT;
     for (int i = 6; i < request.argc(); i++) {
       if (request.is(i, "count") && i + 1 < request.argc()) {
         count = request.isLong(++i) ? request.longAt(i) : 0;
         if (count < 1 || count > COUNT_MAX) {
-          out.error("ERR COUNT must be > 0");
-          return;
+          throw new CommandError("ERR COUNT must be > 0");
         }
       } else if (request.is(i, "justid")) {
         idsOnly = true;
       } else {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ConsumerGroup group = group(request, stream);
     if (group == null) {
-      StreamReplies.noGroup(request, out, 1, 2, "");
-      return;
+      throw StreamReplies.noGroup(request, 1, 2, "");
     }
     StreamClaim claim =
         new StreamClaim(request, entry, stream, group, Math.max(0, request.longAt(4)));
@@ -214,18 +199,12 @@ public final class StreamPendingCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ConsumerGroup group = group(request, stream);
     if (group == null) {
-      StreamReplies.noGroup(request, out, 1, 2, "");
-      return;
+      throw StreamReplies.noGroup(request, 1, 2, "");
     }
     if (!request.isLong(4)) {
-      out.error("ERR Invalid min-idle-time argument for XCLAIM");
-      return;
+      throw new CommandError("ERR Invalid min-idle-time argument for XCLAIM");
     }
     StreamClaim claim =
         new StreamClaim(request, entry, stream, group, Math.max(0, request.longAt(4)));
@@ -234,9 +213,7 @@ public final class StreamPendingCommands {
     while (end < request.argc() && id.isId(request, end)) {
       end++;
     }
-    if (!claim.parse(out, end)) {
-      return;
-    }
+    claim.parse(end);
     request.logOnlyNamed(); // only the named effects
     claim.moveLastId();
     claim.begin();
@@ -267,8 +244,7 @@ public final class StreamPendingCommands {
 
   private static void pending(Request request, RespWriter out) {
     if (request.argc() != 3 && (request.argc() < 6 || request.argc() > 9)) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     int range = 3;
     long minIdle = 0;
@@ -276,35 +252,24 @@ public final class StreamPendingCommands {
     StreamId end = new StreamId();
     if (request.argc() > 3) {
       if (request.is(3, "idle")) {
-        if (!request.isLong(4)) {
-          out.error(Errors.NOT_INTEGER);
-          return;
-        }
-        minIdle = request.longAt(4);
+        minIdle = request.integer(4);
         if (request.argc() < 8) {
-          out.error(Errors.SYNTAX);
-          return;
+          throw new CommandError(Errors.SYNTAX);
         }
         range = 5;
       }
       if (!request.isLong(range + 2)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
+        throw new CommandError(Errors.NOT_INTEGER);
       }
-      if (!start.parseStart(request, out, range) || !end.parseEnd(request, out, range + 1)) {
-        return;
-      }
+      start.parseStart(request, range);
+      end.parseEnd(request, range + 1);
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ConsumerGroup group = group(request, stream);
     if (group == null) {
-      StreamReplies.noGroup(request, out, 1, 2, "");
+      throw StreamReplies.noGroup(request, 1, 2, "");
     } else if (request.argc() == 3) {
       summary(out, group);
     } else {

@@ -9,9 +9,11 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.stream.ConsumerGroup;
 import io.hydrion.store.stream.StreamCursor;
@@ -101,8 +103,7 @@ public final class StreamReadCommands {
     this.request = request;
     this.out = out;
     this.isGroup = isGroup;
-    boolean parsed = parse();
-    streams = parsed ? streams : 0;
+    parse();
     kinds = new int[streams];
     starts = new long[3 * streams];
     if (minIdle >= 0) {
@@ -121,13 +122,9 @@ public final class StreamReadCommands {
   }
 
   private void run() {
-    if (streams == 0) {
-      return; // the error has been replied
-    }
+
     for (int i = 0; i < streams; i++) {
-      if (!check(i)) {
-        return;
-      }
+      check(i);
     }
     for (int i = 0; i < streams; i++) {
       prepare(i);
@@ -144,65 +141,53 @@ public final class StreamReadCommands {
 
   // ---- arguments
 
-  /** Parses everything but the IDs; false: the error has been replied. */
-  private boolean parse() {
+  /** Parses everything but the IDs. */
+  private void parse() {
     for (int i = 1; i < request.argc(); i++) {
       int more = request.argc() - i - 1;
       if (more > 0 && request.is(i, "block")) {
-        timeout = BlockingOptions.millis(request, out, ++i);
-        if (timeout == BlockingOptions.REFUSED) {
-          return false;
-        }
+        timeout = BlockingOptions.millis(request, ++i);
       } else if (more > 0 && request.is(i, "count")) {
-        if (!request.isLong(++i)) {
-          return refuse(Errors.NOT_INTEGER);
-        }
-        count = Math.max(0, request.longAt(i));
+        count = Math.max(0, request.integer(++i));
       } else if (more > 0 && (request.is(i, "maxcount") || request.is(i, "maxsize"))) {
         limits = limits == null ? new ReadLimits(out) : limits;
         String error =
             limits.parse(request, request.is(i, "maxcount") ? "MAXCOUNT" : "MAXSIZE", ++i);
         if (error != null) {
-          return refuse(error);
+          throw new CommandError(error);
         }
       } else if (more > 0 && request.is(i, "claim")) {
-        if (!isGroup) {
-          return refuseOption("CLAIM");
-        }
+        requireGroup("CLAIM");
         if (!request.isLong(++i)) {
-          return refuse("ERR min-idle-time is not an integer or out of range");
+          throw new CommandError("ERR min-idle-time is not an integer or out of range");
         }
         minIdle = request.longAt(i);
         if (minIdle < 0) {
-          return refuse("ERR min-idle-time must be a positive integer");
+          throw new CommandError("ERR min-idle-time must be a positive integer");
         }
       } else if (more > 0 && request.is(i, "streams")) {
         first = i + 1;
         break;
       } else if (more > 1 && request.is(i, "group")) {
-        if (!isGroup) {
-          return refuseOption("GROUP");
-        }
+        requireGroup("GROUP");
         group = i + 1;
         i += 2;
       } else if (request.is(i, "noack")) {
-        if (!isGroup) {
-          return refuseOption("NOACK");
-        }
+        requireGroup("NOACK");
         noAck = true;
       } else {
-        return refuse(Errors.SYNTAX);
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     if (first == 0) {
-      return refuse(Errors.SYNTAX);
+      throw new CommandError(Errors.SYNTAX);
     }
     if (limits != null && limits.isBelow(count)) {
-      return refuse("ERR MAXCOUNT must be greater than or equal to COUNT");
+      throw new CommandError("ERR MAXCOUNT must be greater than or equal to COUNT");
     }
     if ((request.argc() - first) % 2 != 0) {
       String ids = isGroup ? "an ID or '>'" : "an ID, '+', or '$'";
-      return refuse(
+      throw new CommandError(
           "ERR Unbalanced '"
               + (isGroup ? "xreadgroup" : "xread")
               + "' list of streams: for each stream key "
@@ -210,20 +195,18 @@ public final class StreamReadCommands {
               + " must be specified.");
     }
     if (isGroup && group == 0) {
-      return refuse("ERR Missing GROUP option for XREADGROUP");
+      throw new CommandError("ERR Missing GROUP option for XREADGROUP");
     }
     streams = (request.argc() - first) / 2;
-    return true;
   }
 
-  private boolean refuse(String error) {
-    out.error(error);
-    return false;
-  }
-
-  private boolean refuseOption(String option) {
-    return refuse(
-        "ERR The " + option + " option is only supported by XREADGROUP. You called XREAD instead.");
+  private void requireGroup(String option) {
+    if (!isGroup) {
+      throw new CommandError(
+          "ERR The "
+              + option
+              + " option is only supported by XREADGROUP. You called XREAD instead.");
+    }
   }
 
   private int keyAt(int i) {
@@ -238,29 +221,27 @@ public final class StreamReadCommands {
     return request.length(i) == 1 && request.bytes()[request.offset(i)] == sign;
   }
 
-  /** Checks the key, the group and the ID of a stream; false: the error has been replied. */
-  private boolean check(int i) {
+  /** Checks the key, the group and the ID of a stream. */
+  private void check(int i) {
     Entry entry = request.key(keyAt(i));
     boolean isThere = request.db().read(entry);
-    StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      return (request.isRetry() && !isGroup) || refuse(Errors.WRONG_TYPE); // it waits for a stream
+    if (isThere && entry.type() != ValueType.STREAM && request.isRetry() && !isGroup) {
+      return; // it waits for a stream
     }
+    StreamValue stream = request.db().stream(entry);
     if (isGroup && (!isThere || groupOf(stream) == null)) {
-      StreamReplies.noGroup(request, out, keyAt(i), group, " in XREADGROUP with GROUP option");
-      return false;
+      throw StreamReplies.noGroup(request, keyAt(i), group, " in XREADGROUP with GROUP option");
     }
     int at = idAt(i);
-    if (isSign(at, '$')) {
-      return !isGroup || refuse(meaningless('$'));
+    if (isSign(at, '$') || isSign(at, '+')) {
+      if (isGroup) {
+        throw new CommandError(meaningless(request.text(at).charAt(0)));
+      }
+    } else if (!isSign(at, '>')) {
+      id.parse(request, at);
+    } else if (!isGroup) {
+      throw new CommandError(NEW_WITHOUT_GROUP);
     }
-    if (isSign(at, '+')) {
-      return !isGroup || refuse(meaningless('+'));
-    }
-    if (isSign(at, '>')) {
-      return isGroup || refuse(NEW_WITHOUT_GROUP);
-    }
-    return id.parse(request, out, at);
   }
 
   private static String meaningless(char sign) {
@@ -284,9 +265,7 @@ public final class StreamReadCommands {
     Entry entry = request.key(i - streams);
     request.db().peek(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      return null;
-    }
+
     return Bytes.of(
         Long.toUnsignedString(stream.lastMs()) + "-" + Long.toUnsignedString(stream.lastSeq()));
   }
@@ -299,11 +278,8 @@ public final class StreamReadCommands {
       return;
     }
     Entry entry = request.key(keyAt(i));
-    if (request.db().read(entry)) {
-      StreamValue stream = request.db().stream(entry);
-      if (stream != null) {
-        prepare(i, entry, stream, count == 0 ? Long.MAX_VALUE : count);
-      }
+    if (request.db().read(entry) && entry.type() == ValueType.STREAM) {
+      prepare(i, entry, request.db().stream(entry), count == 0 ? Long.MAX_VALUE : count);
     }
   }
 
@@ -578,10 +554,7 @@ public final class StreamReadCommands {
       if (kinds[i] != NOTHING) {
         Entry entry = request.key(keyAt(i));
         request.db().peek(entry);
-        StreamValue stream = request.db().stream(entry);
-        if (stream != null) {
-          reply(i, stream);
-        }
+        reply(i, request.db().stream(entry));
       }
     }
   }

@@ -5,6 +5,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -59,23 +60,15 @@ public final class StreamReleaseCommand {
     Entry entry = request.key(1);
     request.db().write(entry);
     StreamValue stream = request.db().stream(entry);
-    if (stream == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     ConsumerGroup group = stream.group(request.bytes(), request.offset(2), request.length(2));
     if (group == null) {
-      StreamReplies.noGroup(request, out, 1, 2, "");
-      return;
+      throw StreamReplies.noGroup(request, 1, 2, "");
     }
     String error = parse();
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
-    if (!StreamId.areIds(request, out, first, end)) {
-      return;
-    }
+    StreamId.checkIds(request, first, end);
     StreamId id = new StreamId();
     int released = 0;
     for (int i = first; i < end; i++) {

@@ -1,6 +1,7 @@
 package io.hydrion.command.stream;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.stream.StreamCursor;
 import io.hydrion.store.stream.StreamValue;
@@ -50,8 +51,8 @@ final class StreamReplies {
     }
   }
 
-  static void noGroup(Request request, RespWriter out, int key, int group, String rest) {
-    out.error(
+  static CommandError noGroup(Request request, int key, int group, String rest) {
+    return new CommandError(
         "NOGROUP No such key '"
             + request.textOfC(key)
             + "' or consumer group '"
@@ -60,8 +61,8 @@ final class StreamReplies {
             + rest);
   }
 
-  static void noGroupOfKey(Request request, RespWriter out, int key, int group) {
-    out.error(
+  static CommandError noGroupOfKey(Request request, int key, int group) {
+    return new CommandError(
         "NOGROUP No such consumer group '"
             + request.textOfC(group)
             + "' for key name '"
@@ -69,9 +70,9 @@ final class StreamReplies {
             + "'");
   }
 
-  /** Replies with the error for a subcommand with the wrong arguments. */
-  static void misuse(Request request, RespWriter out, String container) {
-    out.error(
+  /** The error for a subcommand with the wrong arguments. */
+  static CommandError misuse(Request request, String container) {
+    return new CommandError(
         "ERR unknown subcommand or wrong number of arguments for '"
             + request.textOfC(1)
             + "'. Try "

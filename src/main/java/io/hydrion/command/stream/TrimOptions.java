@@ -4,8 +4,8 @@ import static io.hydrion.config.Directives.STREAM_NODE_MAX_ENTRIES;
 
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.stream.StreamValue;
 import org.jspecify.annotations.Nullable;
 
@@ -22,9 +22,6 @@ final class TrimOptions {
 
   private static final long LIMIT_DEFAULT = 10_000;
   private static final long LIMIT_MAX = 1_000_000;
-
-  /** Returned by a parser that has replied an error. */
-  static final int REFUSED = -1;
 
   private static final String MARKED_TWICE =
       "ERR syntax error, IDMP/IDMPAUTO specified multiple times";
@@ -55,8 +52,8 @@ final class TrimOptions {
   private long length;
   private final StreamId lowest = new StreamId();
 
-  /** Parses the options of XADD after the key; returns the position of the ID, or REFUSED. */
-  int parseAdd(Request request, RespWriter out) {
+  /** Parses the options of XADD after the key; returns the position of the ID. */
+  int parseAdd(Request request) {
     int i = 2;
     for (; i < request.argc() && !request.is(i, "*"); i++) {
       if (request.is(i, "nomkstream")) {
@@ -67,39 +64,30 @@ final class TrimOptions {
         references = EntryReferences.at(request, i);
         continue;
       }
-      int markEnd = mark(request, out, i);
+      int markEnd = mark(request, i);
       if (markEnd != i) {
-        if (markEnd == REFUSED) {
-          return REFUSED;
-        }
+
         i = markEnd;
         continue;
       }
-      int end = option(request, out, i);
-      if (end == REFUSED) {
-        return REFUSED;
-      }
+      int end = option(request, i);
       if (end == i) {
-        if (!id.parseOpen(request, out, i)) {
-          return REFUSED;
-        }
+        id.parseOpen(request, i);
         hasId = true;
         if (producer != 0 && !request.isReplaying()) {
-          out.error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
-          return REFUSED;
+          throw new CommandError(
+              "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
         }
         break;
       }
       i = end;
     }
-    return validate(request, out, true) ? i : REFUSED;
+    validate(request, true);
+    return i;
   }
 
-  /**
-   * Parses IDMP or IDMPAUTO; returns its last argument, {@code i} if it is another word, or
-   * REFUSED.
-   */
-  private int mark(Request request, RespWriter out, int i) {
+  /** Parses IDMP or IDMPAUTO; returns its last argument, {@code i} if it is another word. */
+  private int mark(Request request, int i) {
     boolean isAuto = request.is(i, "idmpauto");
     int operands = isAuto ? 1 : 2;
     if (!isAuto && !request.is(i, "idmp") || i + operands >= request.argc()) {
@@ -115,49 +103,44 @@ final class TrimOptions {
       error = "ERR syntax error, IDMP requires a non-empty idempotent ID";
     }
     if (error != null) {
-      out.error(error);
-      return REFUSED;
+      throw new CommandError(error);
     }
     producer = i + 1;
     isMarkedByContent = isAuto;
     return i + operands;
   }
 
-  /** Parses the options of XTRIM after the key; false: the error has been replied. */
-  boolean parseTrim(Request request, RespWriter out) {
+  /** Parses the options of XTRIM after the key. */
+  void parseTrim(Request request) {
     for (int i = 2; i < request.argc(); i++) {
       if (references == null && EntryReferences.at(request, i) != null) {
         references = EntryReferences.at(request, i);
         continue;
       }
-      int end = option(request, out, i);
-      if (end == REFUSED) {
-        return false;
-      }
+      int end = option(request, i);
       if (end == i) {
-        out.error(Errors.SYNTAX);
-        return false;
+        throw new CommandError(Errors.SYNTAX);
       }
       i = end;
     }
-    return validate(request, out, false);
+    validate(request, false);
   }
 
-  /** Parses an option; returns its last argument, {@code i} if it is another word, or REFUSED. */
-  private int option(Request request, RespWriter out, int i) {
+  /** Parses an option; returns its last argument, {@code i} if it is another word. */
+  private int option(Request request, int i) {
     if (i + 1 >= request.argc()) {
       return i;
     }
     if (request.is(i, "limit")) {
-      return limit(request, out, i + 1) ? i + 1 : REFUSED;
+      limit(request, i + 1);
+      return i + 1;
     }
     boolean byLength = request.is(i, "maxlen");
     if (!byLength && !request.is(i, "minid")) {
       return i;
     }
     if (strategy != Strategy.NONE) {
-      out.error(TWO_STRATEGIES);
-      return REFUSED;
+      throw new CommandError(TWO_STRATEGIES);
     }
     int at = i + 1;
     if (at + 1 < request.argc() && (request.is(at, "~") || request.is(at, "="))) {
@@ -165,38 +148,30 @@ final class TrimOptions {
       at++;
     }
     strategy = byLength ? Strategy.LENGTH : Strategy.ID;
-    boolean parsed = byLength ? length(request, out, at) : lowest.parse(request, out, at);
-    return parsed ? at : REFUSED;
+    if (byLength) {
+      length(request, at);
+    } else {
+      lowest.parse(request, at);
+    }
+    return at;
   }
 
-  private boolean length(Request request, RespWriter out, int i) {
-    if (!request.isLong(i)) {
-      out.error(Errors.NOT_INTEGER);
-      return false;
-    }
-    length = request.longAt(i);
+  private void length(Request request, int i) {
+    length = request.integer(i);
     if (length < 0) {
-      out.error("ERR The MAXLEN argument must be >= 0.");
-      return false;
+      throw new CommandError("ERR The MAXLEN argument must be >= 0.");
     }
-    return true;
   }
 
-  private boolean limit(Request request, RespWriter out, int i) {
-    if (!request.isLong(i)) {
-      out.error(Errors.NOT_INTEGER);
-      return false;
-    }
-    limit = request.longAt(i);
+  private void limit(Request request, int i) {
+    limit = request.integer(i);
     if (limit < 0) {
-      out.error("ERR The LIMIT argument must be >= 0.");
-      return false;
+      throw new CommandError("ERR The LIMIT argument must be >= 0.");
     }
     hasLimit = true;
-    return true;
   }
 
-  private boolean validate(Request request, RespWriter out, boolean isAdd) {
+  private void validate(Request request, boolean isAdd) {
     String error = null;
     if (limit != 0 && strategy == Strategy.NONE) {
       error = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
@@ -206,8 +181,7 @@ final class TrimOptions {
       error = "ERR syntax error, LIMIT cannot be used without the special ~ option";
     }
     if (error != null) {
-      out.error(error);
-      return false;
+      throw new CommandError(error);
     }
     if (request.isReplaying()) {
       limit = 0; // Redis keeps LIMIT in its log, although the exact result has been logged
@@ -215,7 +189,6 @@ final class TrimOptions {
       long entries = request.settings().get(STREAM_NODE_MAX_ENTRIES);
       limit = entries <= 0 ? LIMIT_DEFAULT : Math.min(entries, LIMIT_MAX / BLOCKS) * BLOCKS;
     }
-    return true;
   }
 
   /** Whether the result of trimming depends on the stream's memory layout. */

@@ -9,14 +9,17 @@ import io.hydrion.algorithm.BitField.Overflow;
 import io.hydrion.algorithm.Bits;
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.ElementVisitor;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
@@ -121,27 +124,21 @@ public final class BitmapCommands {
   private static void bitcount(Request request, RespWriter out) {
     int argc = request.argc();
     if (argc > 5) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if ((argc > 2 && !request.isLong(2)) || (argc > 3 && !request.isLong(3))) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     boolean inBits = argc == 5 && request.is(4, "bit");
     if (argc == 5 && !inBits && !request.is(4, "byte")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.integer(0);
       return;
     }
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     int at = entry.valueOffset();
     int length = entry.valueLength();
     if (argc == 2) {
@@ -177,10 +174,7 @@ public final class BitmapCommands {
   }
 
   private static void bitfield(Request request, RespWriter out) {
-    List<FieldOperation> operations = parseOperations(request, out);
-    if (operations == null) {
-      return;
-    }
+    List<FieldOperation> operations = parseOperations(request);
     if (operations.stream().allMatch(operation -> operation.kind == Kind.GET)) {
       readFields(request, out, operations);
     } else {
@@ -189,10 +183,7 @@ public final class BitmapCommands {
   }
 
   private static void bitfieldRo(Request request, RespWriter out) {
-    List<FieldOperation> operations = parseOperations(request, out);
-    if (operations == null) {
-      return;
-    }
+    List<FieldOperation> operations = parseOperations(request);
     if (operations.stream().allMatch(operation -> operation.kind == Kind.GET)) {
       readFields(request, out, operations);
     } else {
@@ -219,11 +210,8 @@ public final class BitmapCommands {
     }
   }
 
-  /**
-   * Parses the operations after the key; null when they are invalid, and then the error has been
-   * replied.
-   */
-  private static @Nullable List<FieldOperation> parseOperations(Request request, RespWriter out) {
+  /** Parses the operations after the key. */
+  private static List<FieldOperation> parseOperations(Request request) {
     List<FieldOperation> operations = new ArrayList<>();
     Overflow overflow = Overflow.WRAP;
     int i = 2;
@@ -232,8 +220,7 @@ public final class BitmapCommands {
       if (request.is(i, "overflow") && rest >= 1) {
         Overflow given = overflow(request, i + 1);
         if (given == null) {
-          out.error("ERR Invalid OVERFLOW type specified");
-          return null;
+          throw new CommandError("ERR Invalid OVERFLOW type specified");
         }
         overflow = given;
         i += 2;
@@ -241,13 +228,9 @@ public final class BitmapCommands {
       }
       Kind kind = kind(request, i, rest);
       if (kind == null) {
-        out.error(Errors.SYNTAX);
-        return null;
+        throw new CommandError(Errors.SYNTAX);
       }
-      FieldOperation operation = parseOperation(request, out, i, kind, overflow);
-      if (operation == null) {
-        return null;
-      }
+      FieldOperation operation = parseOperation(request, i, kind, overflow);
       operations.add(operation);
       i += kind == Kind.GET ? 3 : 4;
     }
@@ -274,8 +257,8 @@ public final class BitmapCommands {
     return request.is(i, "incrby") && rest >= 3 ? Kind.INCREMENT : null;
   }
 
-  private static @Nullable FieldOperation parseOperation(
-      Request request, RespWriter out, int i, Kind kind, Overflow overflow) {
+  private static FieldOperation parseOperation(
+      Request request, int i, Kind kind, Overflow overflow) {
     int type = request.length(i + 1) == 0 ? 0 : request.bytes()[request.offset(i + 1)];
     boolean signed = type == 'i';
     int at = request.offset(i + 1) + 1;
@@ -285,17 +268,14 @@ public final class BitmapCommands {
             ? Bytes.parseLong(request.bytes(), at, length)
             : 0;
     if (bits < 1 || bits > (signed ? 64 : 63)) {
-      out.error(BAD_TYPE);
-      return null;
+      throw new CommandError(BAD_TYPE);
     }
     long offset = bitOffset(request, i + 2, (int) bits);
     if (offset == NONE) {
-      out.error(BAD_OFFSET);
-      return null;
+      throw new CommandError(BAD_OFFSET);
     }
     if (kind != Kind.GET && !request.isLong(i + 3)) {
-      out.error(Errors.NOT_INTEGER);
-      return null;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     long operand = kind == Kind.GET ? 0 : request.longAt(i + 3);
     return new FieldOperation(kind, overflow, signed, (int) bits, offset, operand);
@@ -327,10 +307,7 @@ public final class BitmapCommands {
   private static void readFields(Request request, RespWriter out, List<FieldOperation> operations) {
     Entry entry = request.key(1);
     boolean found = request.db().read(entry);
-    if (found && !entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     out.array(operations.size());
     for (FieldOperation operation : operations) {
       out.integer(
@@ -347,13 +324,10 @@ public final class BitmapCommands {
       }
     }
     Entry entry = request.key(1);
-    if (request.db().write(entry) && !entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    request.db().write(entry);
+    Database.require(entry, ValueType.STRING);
     if (isBeyondRecord(last)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return;
+      throw new CommandError(Errors.STRING_TOO_LONG);
     }
     boolean grown = reach(request, entry, last);
     out.array(operations.size());
@@ -432,25 +406,20 @@ public final class BitmapCommands {
   private static void bitop(Request request, RespWriter out) {
     Combination combination = combination(request);
     if (combination == null) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if (combination == Combination.NOT && request.argc() != 4) {
-      out.error("ERR BITOP NOT must be called with a single source key.");
-      return;
+      throw new CommandError("ERR BITOP NOT must be called with a single source key.");
     }
     if (request.argc() - 3 < combination.sourcesMin) {
-      out.error("ERR BITOP " + combination + " must be called with at least two source keys.");
-      return;
+      throw new CommandError(
+          "ERR BITOP " + combination + " must be called with at least two source keys.");
     }
     int longest = 0;
     for (int i = 3; i < request.argc(); i++) {
       Entry entry = request.key(i);
       if (request.db().read(entry)) {
-        if (!entry.isString()) {
-          out.error(Errors.WRONG_TYPE);
-          return;
-        }
+        Database.require(entry, ValueType.STRING);
         longest = Math.max(longest, entry.valueLength());
       }
     }
@@ -532,42 +501,30 @@ public final class BitmapCommands {
   }
 
   private static void bitpos(Request request, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long bit = request.longAt(2);
+    long bit = request.integer(2);
     if (bit != 0 && bit != 1) {
-      out.error("ERR The bit argument must be 1 or 0.");
-      return;
+      throw new CommandError("ERR The bit argument must be 1 or 0.");
     }
     int argc = request.argc();
     if (argc > 6) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if (argc > 3 && !request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     boolean inBits = argc == 6 && request.is(5, "bit");
     if (argc == 6 && !inBits && !request.is(5, "byte")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if (argc > 4 && !request.isLong(4)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.integer(bit == 0 ? 0 : -1);
       return;
     }
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     long total = inBits ? entry.valueLength() * 8L : entry.valueLength();
     long start = first(argc > 3 ? request.longAt(3) : 0, total);
     long end = last(argc > 4 ? request.longAt(4) : -1, total);
@@ -592,8 +549,7 @@ public final class BitmapCommands {
   private static void getbit(Request request, RespWriter out) {
     long offset = bitOffset(request, 2, 0);
     if (offset == NONE) {
-      out.error(BAD_OFFSET);
-      return;
+      throw new CommandError(BAD_OFFSET);
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -608,21 +564,16 @@ public final class BitmapCommands {
   private static void setbit(Request request, RespWriter out) {
     long offset = bitOffset(request, 2, 0);
     if (offset == NONE) {
-      out.error(BAD_OFFSET);
-      return;
+      throw new CommandError(BAD_OFFSET);
     }
     if (!request.isLong(3) || (request.longAt(3) & ~1) != 0) {
-      out.error(BAD_BIT);
-      return;
+      throw new CommandError(BAD_BIT);
     }
     Entry entry = request.key(1);
-    if (request.db().write(entry) && !entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    request.db().write(entry);
+    Database.require(entry, ValueType.STRING);
     if (isBeyondRecord(offset)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return;
+      throw new CommandError(Errors.STRING_TOO_LONG);
     }
     boolean grown = reach(request, entry, offset);
     long bit = request.longAt(3);

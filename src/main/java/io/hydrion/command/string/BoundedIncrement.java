@@ -6,13 +6,16 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
 import java.util.List;
@@ -60,21 +63,15 @@ public final class BoundedIncrement {
   private void run() {
     String error = parse();
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     long deadline = Partition.NEVER;
     if (time != 0) {
-      deadline = ExpireOptions.deadline(request, out, time, unit);
-      if (deadline == ExpireOptions.REFUSED) {
-        return;
-      }
+      deadline = ExpireOptions.deadline(request, time, unit);
     }
     Entry entry = request.key(1);
-    if (request.db().write(entry) && !entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    request.db().write(entry);
+    Database.require(entry, ValueType.STRING);
     byte[] sum = byFloat == 0 ? addInteger(entry) : addFloat(entry);
     if (sum != null) {
       store(entry, sum, deadline);
@@ -186,8 +183,7 @@ public final class BoundedIncrement {
     long old = 0;
     if (entry.exists()) {
       if (!Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
-        out.error(Errors.NOT_INTEGER);
-        return null;
+        throw new CommandError(Errors.NOT_INTEGER);
       }
       old = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
@@ -204,8 +200,7 @@ public final class BoundedIncrement {
     }
     long added = sum - old;
     if (((sum ^ old) & (sum ^ added)) < 0) {
-      out.error("ERR applied increment would overflow");
-      return null;
+      throw new CommandError("ERR applied increment would overflow");
     }
     replyIntegers(sum, added);
     return Bytes.of(Long.toString(sum));
@@ -225,12 +220,10 @@ public final class BoundedIncrement {
             : LongDouble.ZERO;
     LongDouble increment = floatAt(byFloat);
     if (old == null || increment == null) {
-      out.error(Errors.NOT_FLOAT);
-      return null;
+      throw new CommandError(Errors.NOT_FLOAT);
     }
     if (!old.finite()) {
-      out.error("ERR value cannot be Infinity");
-      return null;
+      throw new CommandError("ERR value cannot be Infinity");
     }
     LongDouble sum = old.plus(increment);
     boolean isAbove = sum.finite() ? sum.isAbove(mostFloat()) : !sum.negative();
@@ -243,8 +236,7 @@ public final class BoundedIncrement {
     }
     LongDouble added = sum.plus(old.negated());
     if (!added.finite()) {
-      out.error("ERR applied increment would be Infinity");
-      return null;
+      throw new CommandError("ERR applied increment would be Infinity");
     }
     replyFloats(sum, added);
     return Bytes.of(sum.toFixed());

@@ -9,6 +9,7 @@ import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -66,8 +67,7 @@ public final class ConditionalCommands {
 
   private static void deleteIf(Request request, RespWriter out) {
     if (request.argc() != 2 && request.argc() != 4) {
-      out.error(Errors.wrongArity("delex"));
-      return;
+      throw new CommandError(Errors.wrongArity("delex"));
     }
     Entry entry = request.key(1);
     boolean hasCondition = request.argc() == 4;
@@ -78,8 +78,7 @@ public final class ConditionalCommands {
     if (hasCondition) {
       String error = conditionError(request, entry);
       if (error != null) {
-        out.error(error);
-        return;
+        throw new CommandError(error);
       }
     }
     deleteWhere(
@@ -132,26 +131,20 @@ public final class ConditionalCommands {
 
   private static void setMany(Request request, RespWriter out) {
     if (!request.isLong(1) || request.longAt(1) < 1 || request.longAt(1) > Integer.MAX_VALUE) {
-      out.error("ERR invalid numkeys value");
-      return;
+      throw new CommandError("ERR invalid numkeys value");
     }
     long rest = 2 + 2 * request.longAt(1);
     if (rest > request.argc()) {
-      out.error("ERR wrong number of key-value pairs");
-      return;
+      throw new CommandError("ERR wrong number of key-value pairs");
     }
     int end = (int) rest;
     long options = ExpireOptions.ofSetMany(request, end);
     if (options == ExpireOptions.MALFORMED) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     long deadline = Partition.NEVER;
     if (ExpireOptions.hasTime(options)) {
-      deadline = ExpireOptions.deadline(request, out, options);
-      if (deadline == ExpireOptions.REFUSED) {
-        return;
-      }
+      deadline = ExpireOptions.deadline(request, options);
     }
     boolean wantsNone = (options & ExpireOptions.IF_MISSING) != 0;
     if (wantsNone || (options & ExpireOptions.IF_PRESENT) != 0) {

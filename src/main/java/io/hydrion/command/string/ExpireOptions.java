@@ -1,8 +1,8 @@
 package io.hydrion.command.string;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Partition;
 
 /** The options of SET, MSETEX and GETEX: an expiry, and a condition for writing. */
@@ -33,9 +33,6 @@ final class ExpireOptions {
 
   /** Invalid options. */
   static final long MALFORMED = -1;
-
-  /** An invalid time; the error has been replied. */
-  static final long REFUSED = -1;
 
   private ExpireOptions() {}
 
@@ -139,18 +136,14 @@ final class ExpireOptions {
     return (options & (AT_SECONDS | AT_MILLIS)) != 0;
   }
 
-  /** The expiry that the options define, in ms since the epoch, or REFUSED. */
-  static long deadline(Request request, RespWriter out, long options) {
-    return deadline(request, out, (int) (options >>> 32), (int) options & TIME);
+  /** The expiry that the options define, in ms since the epoch. */
+  static long deadline(Request request, long options) {
+    return deadline(request, (int) (options >>> 32), (int) options & TIME);
   }
 
-  /** The expiry that the argument at {@code i} defines in the given unit, or REFUSED. */
-  static long deadline(Request request, RespWriter out, int i, int unit) {
-    if (!request.isLong(i)) {
-      out.error(Errors.NOT_INTEGER);
-      return REFUSED;
-    }
-    long time = request.longAt(i);
+  /** The expiry that the argument at {@code i} defines in the given unit. */
+  static long deadline(Request request, int i, int unit) {
+    long time = request.integer(i);
     boolean seconds = (unit & (SECONDS | AT_SECONDS)) != 0;
     if (time > 0 && (!seconds || time <= Long.MAX_VALUE / 1000)) {
       time *= seconds ? 1000 : 1;
@@ -161,7 +154,6 @@ final class ExpireOptions {
         return Math.min(time, Partition.NEVER - 1);
       }
     }
-    out.error(Errors.invalidExpire(request.command().name()));
-    return REFUSED;
+    throw new CommandError(Errors.invalidExpire(request.command().name()));
   }
 }

@@ -7,11 +7,13 @@ import static io.hydrion.execution.CommandDefinition.row;
 import io.hydrion.algorithm.hll.HyperLogLog;
 import io.hydrion.algorithm.hll.SparseRegisters;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
 import io.hydrion.util.Bytes;
 import java.util.Arrays;
 import java.util.List;
@@ -72,17 +74,12 @@ public final class HyperLogLogCommands {
 
   private HyperLogLogCommands() {}
 
-  /** Whether an existing key holds a HyperLogLog; if not, the error has been replied. */
-  private static boolean isOne(RespWriter out, Entry entry) {
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return false;
-    }
+  /** Checks that an existing key holds a HyperLogLog. */
+  private static void requireHyperLogLog(Entry entry) {
+    Database.require(entry, ValueType.STRING);
     if (!HyperLogLog.isOne(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
-      out.error(NOT_ONE);
-      return false;
+      throw new CommandError(NOT_ONE);
     }
-    return true;
   }
 
   /** Marks the value as partially written, as Redis does even for reads. */
@@ -99,10 +96,9 @@ public final class HyperLogLogCommands {
       request.db().resizeQuietly(entry, HyperLogLog.EMPTY_LENGTH, Encoding.EDITED);
       HyperLogLog.putEmpty(entry.bytes(), entry.valueOffset());
       changes = 1;
-    } else if (isOne(out, entry)) {
-      markEdited(request, entry);
     } else {
-      return;
+      requireHyperLogLog(entry);
+      markEdited(request, entry);
     }
     for (int i = 2; i < request.argc(); i++) {
       int added =
@@ -111,8 +107,7 @@ public final class HyperLogLogCommands {
               entry,
               HyperLogLog.hash(request.bytes(), request.offset(i), request.length(i)));
       if (added == INVALID) {
-        out.error(CORRUPTED);
-        return;
+        throw new CommandError(CORRUPTED);
       }
       changes += added;
     }
@@ -193,9 +188,7 @@ public final class HyperLogLogCommands {
     if (request.argc() > 2) {
       byte[] registers = new byte[HyperLogLog.REGISTERS];
       for (int i = 1; i < request.argc(); i++) {
-        if (!merge(request, out, i, registers)) {
-          return;
-        }
+        merge(request, i, registers);
       }
       out.integer(HyperLogLog.estimate(registers));
       return;
@@ -205,9 +198,7 @@ public final class HyperLogLogCommands {
       out.integer(0);
       return;
     }
-    if (!isOne(out, entry)) {
-      return;
-    }
+    requireHyperLogLog(entry);
     markEdited(request, entry);
     byte[] a = entry.bytes();
     int off = entry.valueOffset();
@@ -215,8 +206,7 @@ public final class HyperLogLogCommands {
     if (estimate < 0) {
       estimate = HyperLogLog.estimate(a, off, entry.valueLength());
       if (estimate == HyperLogLog.INVALID) {
-        out.error(CORRUPTED);
-        return;
+        throw new CommandError(CORRUPTED);
       }
       HyperLogLog.setCached(a, off, estimate);
       request.db().changed(entry, 0, ""); // invalidates WATCH without publishing an event
@@ -224,39 +214,31 @@ public final class HyperLogLogCommands {
     out.integer(estimate);
   }
 
-  /** Raises registers to those of a key, if it exists; false when an error has been replied. */
-  private static boolean merge(Request request, RespWriter out, int i, byte[] registers) {
+  /** Raises registers to those of a key, if it exists. */
+  private static void merge(Request request, int i, byte[] registers) {
     Entry entry = request.key(i);
     if (!request.db().read(entry)) {
-      return true;
+      return;
     }
-    if (!isOne(out, entry)) {
-      return false;
-    }
+    requireHyperLogLog(entry);
     if (!HyperLogLog.merge(registers, entry.bytes(), entry.valueOffset(), entry.valueLength())) {
-      out.error(CORRUPTED);
-      return false;
+      throw new CommandError(CORRUPTED);
     }
-    return true;
   }
 
   private static void pfdebug(Request request, RespWriter out) {
     Entry entry = request.key(2);
     if (!request.db().write(entry)) {
-      out.error("ERR The specified key does not exist");
-      return;
+      throw new CommandError("ERR The specified key does not exist");
     }
-    if (!isOne(out, entry)) {
-      return;
-    }
+    requireHyperLogLog(entry);
     markEdited(request, entry);
     boolean dense = HyperLogLog.isDense(entry.bytes(), entry.valueOffset());
     if (request.is(1, "getreg")) {
-      if (makeDense(request, out, entry)) {
-        out.array(HyperLogLog.REGISTERS);
-        for (int i = 0; i < HyperLogLog.REGISTERS; i++) {
-          out.integer(HyperLogLog.denseGet(entry.bytes(), entry.valueOffset(), i));
-        }
+      makeDense(request, entry);
+      out.array(HyperLogLog.REGISTERS);
+      for (int i = 0; i < HyperLogLog.REGISTERS; i++) {
+        out.integer(HyperLogLog.denseGet(entry.bytes(), entry.valueOffset(), i));
       }
     } else if (request.is(1, "decode")) {
       if (dense) {
@@ -269,37 +251,29 @@ public final class HyperLogLogCommands {
     } else if (request.is(1, "encoding")) {
       out.simple(dense ? "dense" : "sparse");
     } else if (request.is(1, "todense")) {
-      if (makeDense(request, out, entry)) {
-        out.integer(dense ? 0 : 1);
-      }
+      makeDense(request, entry);
+      out.integer(dense ? 0 : 1);
     } else {
       out.error("ERR Unknown PFDEBUG subcommand '" + request.textOfC(1) + "'");
     }
   }
 
-  /**
-   * Makes sure that a HyperLogLog is dense; false when it is corrupt: the error has been replied
-   * then.
-   */
-  private static boolean makeDense(Request request, RespWriter out, Entry entry) {
+  /** Makes sure that a HyperLogLog is dense. */
+  private static void makeDense(Request request, Entry entry) {
     if (HyperLogLog.isDense(entry.bytes(), entry.valueOffset())) {
-      return true;
+      return;
     }
     if (!toDense(request, entry)) {
-      out.error(CORRUPTED);
-      return false;
+      throw new CommandError(CORRUPTED);
     }
     request.countChanges(1);
-    return true;
   }
 
   private static void pfmerge(Request request, RespWriter out) {
     byte[] registers = new byte[HyperLogLog.REGISTERS];
     boolean dense = false;
     for (int i = 1; i < request.argc(); i++) {
-      if (!merge(request, out, i, registers)) {
-        return;
-      }
+      merge(request, i, registers);
       Entry entry = request.key(i);
       dense |= request.db().peek(entry) && HyperLogLog.isDense(entry.bytes(), entry.valueOffset());
     }

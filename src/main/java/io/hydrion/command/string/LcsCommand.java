@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.algorithm.Lcs;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -26,8 +27,7 @@ final class LcsCommand {
     request.db().read(b);
     request.db().peek(a); // the second lookup may have removed an expired key
     if ((a.exists() && !a.isString()) || (b.exists() && !b.isString())) {
-      out.error("ERR The specified keys must contain string values");
-      return;
+      throw new CommandError("ERR The specified keys must contain string values");
     }
     boolean lengthOnly = false;
     boolean indices = false;
@@ -41,29 +41,25 @@ final class LcsCommand {
       } else if (request.is(i, "withmatchlen")) {
         withLengths = true;
       } else if (!request.is(i, "minmatchlen") || ++i == request.argc()) {
-        out.error(Errors.SYNTAX);
-        return;
+        throw new CommandError(Errors.SYNTAX);
       } else if (!request.isLong(i)) {
-        out.error(Errors.NOT_INTEGER);
-        return;
+        throw new CommandError(Errors.NOT_INTEGER);
       } else {
         shortest = request.longAt(i);
       }
     }
     if (lengthOnly && indices) {
-      out.error("ERR If you want both the length and indexes, please just use IDX.");
-      return;
+      throw new CommandError("ERR If you want both the length and indexes, please just use IDX.");
     }
     int aLength = a.exists() ? a.valueLength() : 0;
     int bLength = b.exists() ? b.valueLength() : 0;
     long table = (aLength + 1L) * (bLength + 1L) * 4;
     if (table > request.settings().get(PROTO_MAX_BULK_LEN) || table < 0) {
-      out.error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
-      return;
+      throw new CommandError(
+          "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
     }
     if (table > TABLE_MAX) {
-      out.error("ERR Insufficient memory, failed allocating transient memory for LCS");
-      return;
+      throw new CommandError("ERR Insufficient memory, failed allocating transient memory for LCS");
     }
     Lcs lcs = new Lcs(a.bytes(), a.valueOffset(), aLength, b.bytes(), b.valueOffset(), bLength);
     if (lengthOnly) {

@@ -9,13 +9,16 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
 import io.hydrion.execution.Effects;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.LongDouble;
 import java.util.Arrays;
@@ -193,14 +196,10 @@ public final class StringCommands {
       out.integer(more);
       return;
     }
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     int length = entry.valueLength();
     if (MemoryCheck.isTooLong(request, length, more)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return;
+      throw new CommandError(Errors.STRING_TOO_LONG);
     }
     request.db().resizeString(entry, length + more, Encoding.EDITED);
     System.arraycopy(
@@ -226,21 +225,16 @@ public final class StringCommands {
     Entry entry = request.key(1);
     long value = 0;
     if (request.db().write(entry)) {
-      if (!entry.isString()) {
-        out.error(Errors.WRONG_TYPE);
-        return;
-      }
+      Database.require(entry, ValueType.STRING);
       if (!entry.isInteger()
           && !Bytes.isLong(entry.bytes(), entry.valueOffset(), entry.valueLength())) {
-        out.error(Errors.NOT_INTEGER);
-        return;
+        throw new CommandError(Errors.NOT_INTEGER);
       }
       value = Bytes.parseLong(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
     long sum = value + increment;
     if (((value ^ sum) & (increment ^ sum)) < 0) {
-      out.error(Errors.OVERFLOW);
-      return;
+      throw new CommandError(Errors.OVERFLOW);
     }
     request.db().setInteger(entry, sum);
     out.integer(sum);
@@ -251,21 +245,20 @@ public final class StringCommands {
   }
 
   /** Replies with the string at a key, or nil. Returns false when it has another type. */
-  private static boolean replyValue(Request request, RespWriter out, Entry entry) {
+  private static void replyValue(Request request, RespWriter out, Entry entry) {
     if (!request.db().read(entry)) {
       out.nil();
     } else if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return false;
+      throw new CommandError(Errors.WRONG_TYPE);
     } else {
       out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
-    return true;
   }
 
   private static void getdel(Request request, RespWriter out) {
     Entry entry = request.key(1);
-    if (replyValue(request, out, entry) && entry.exists()) {
+    replyValue(request, out, entry);
+    if (entry.exists()) {
       request.db().delete(entry, "del");
       request.deletionEffect(1, request.settings().get(LAZYFREE_LAZY_USER_DEL));
     }
@@ -274,24 +267,17 @@ public final class StringCommands {
   private static void getex(Request request, RespWriter out) {
     long options = ExpireOptions.ofGet(request);
     if (options == ExpireOptions.MALFORMED) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.nil();
       return;
     }
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     long deadline = Partition.NEVER;
     if (ExpireOptions.hasTime(options)) {
-      deadline = ExpireOptions.deadline(request, out, options);
-      if (deadline == ExpireOptions.REFUSED) {
-        return;
-      }
+      deadline = ExpireOptions.deadline(request, options);
     }
     out.bulk(entry.bytes(), entry.valueOffset(), entry.valueLength());
     if (ExpireOptions.isAbsolute(options) && request.isPast(deadline)) {
@@ -308,18 +294,14 @@ public final class StringCommands {
 
   private static void getrange(Request request, RespWriter out) {
     if (!request.isLong(2) || !request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
       out.bulk(Bytes.EMPTY);
       return;
     }
-    if (!entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     long start = request.longAt(2);
     long end = request.longAt(3);
     int length = entry.valueLength();
@@ -335,12 +317,11 @@ public final class StringCommands {
 
   private static void getset(Request request, RespWriter out) {
     Entry entry = request.key(1);
-    if (replyValue(request, out, entry)) {
-      request
-          .db()
-          .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
-      request.effect(3).word("SET").arguments(request, 1, 3);
-    }
+    replyValue(request, out, entry);
+    request
+        .db()
+        .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
+    request.effect(3).word("SET").arguments(request, 1, 3);
   }
 
   private static void incr(Request request, RespWriter out) {
@@ -359,21 +340,16 @@ public final class StringCommands {
     Entry entry = request.key(1);
     LongDouble value = LongDouble.ZERO;
     if (request.db().write(entry)) {
-      if (!entry.isString()) {
-        out.error(Errors.WRONG_TYPE);
-        return;
-      }
+      Database.require(entry, ValueType.STRING);
       value = LongDouble.parse(entry.bytes(), entry.valueOffset(), entry.valueLength());
     }
     LongDouble increment = LongDouble.parse(request.bytes(), request.offset(2), request.length(2));
     if (value == null || increment == null) {
-      out.error(Errors.NOT_FLOAT);
-      return;
+      throw new CommandError(Errors.NOT_FLOAT);
     }
     LongDouble sum = value.plus(increment);
     if (!sum.finite()) {
-      out.error("ERR increment would produce NaN or Infinity");
-      return;
+      throw new CommandError("ERR increment would produce NaN or Infinity");
     }
     byte[] text = Bytes.of(sum.toFixed());
     request.db().resizeString(entry, text.length, Encoding.RAW);
@@ -396,8 +372,7 @@ public final class StringCommands {
 
   private static void mset(Request request, RespWriter out) {
     if (request.argc() % 2 == 0) {
-      out.error(Errors.wrongArity(request.command().name()));
-      return;
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     }
     setAll(request);
     out.ok();
@@ -422,8 +397,7 @@ public final class StringCommands {
 
   private static void msetnx(Request request, RespWriter out) {
     if (request.argc() % 2 == 0) {
-      out.error(Errors.wrongArity(request.command().name()));
-      return;
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     }
     for (int i = 1; i < request.argc(); i += 2) {
       if (request.db().write(request.key(i))) {
@@ -455,25 +429,20 @@ public final class StringCommands {
   private static void setWithOptions(Request request, RespWriter out) {
     long options = ExpireOptions.ofSet(request);
     if (options == ExpireOptions.MALFORMED) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     long deadline = Partition.NEVER;
     if (ExpireOptions.hasTime(options)) {
-      deadline = ExpireOptions.deadline(request, out, options);
-      if (deadline == ExpireOptions.REFUSED) {
-        return;
-      }
+      deadline = ExpireOptions.deadline(request, options);
     }
     Entry entry = request.key(1);
     int comparison = ExpireOptions.comparison(options);
-    if (comparison != 0
-        && !isComparable(request, out, entry, comparison, ExpireOptions.operand(options))) {
-      return;
+    if (comparison != 0) {
+      requireComparable(request, entry, comparison, ExpireOptions.operand(options));
     }
     boolean wantsOld = (options & ExpireOptions.GET_OLD) != 0;
-    if (wantsOld && !replyValue(request, out, entry)) {
-      return;
+    if (wantsOld) {
+      replyValue(request, out, entry);
     }
     boolean found = request.db().write(entry);
     if (failsCondition(request, entry, found, options)) {
@@ -502,18 +471,16 @@ public final class StringCommands {
     }
   }
 
-  /** Whether a key is missing, or has a string to compare; otherwise the error has been replied. */
-  private static boolean isComparable(
-      Request request, RespWriter out, Entry entry, int comparison, int operand) {
+  /** Checks that a key is missing, or has a string to compare. */
+  private static void requireComparable(Request request, Entry entry, int comparison, int operand) {
     if (!request.db().peek(entry)) {
-      return true;
+      return;
     }
     String error =
         entry.isString() ? ValueComparison.error(request, comparison, operand) : Errors.WRONG_TYPE;
     if (error != null) {
-      out.error(error);
+      throw new CommandError(error);
     }
-    return error == null;
   }
 
   private static boolean failsCondition(Request request, Entry entry, boolean found, long options) {
@@ -568,13 +535,11 @@ public final class StringCommands {
   }
 
   private static void setUntil(Request request, RespWriter out, int unit) {
-    long deadline = ExpireOptions.deadline(request, out, 2, unit);
-    if (deadline != ExpireOptions.REFUSED) {
-      Entry entry = request.key(1);
-      request.db().write(entry);
-      put(request, entry, 3, deadline);
-      out.ok();
-    }
+    long deadline = ExpireOptions.deadline(request, 2, unit);
+    Entry entry = request.key(1);
+    request.db().write(entry);
+    put(request, entry, 3, deadline);
+    out.ok();
   }
 
   private static void setnx(Request request, RespWriter out) {
@@ -590,21 +555,13 @@ public final class StringCommands {
   }
 
   private static void setrange(Request request, RespWriter out) {
-    if (!request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long offset = request.longAt(2);
+    long offset = request.integer(2);
     if (offset < 0) {
-      out.error("ERR offset is out of range");
-      return;
+      throw new CommandError("ERR offset is out of range");
     }
     Entry entry = request.key(1);
     boolean found = request.db().write(entry);
-    if (found && !entry.isString()) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
+    Database.require(entry, ValueType.STRING);
     int length = found ? entry.valueLength() : 0;
     int n = request.length(3);
     if (n == 0) {
@@ -612,8 +569,7 @@ public final class StringCommands {
       return;
     }
     if (MemoryCheck.isTooLong(request, offset, n)) {
-      out.error(Errors.STRING_TOO_LONG);
-      return;
+      throw new CommandError(Errors.STRING_TOO_LONG);
     }
     int at = (int) offset;
     int longer = Math.max(length, at + n);

@@ -1,8 +1,8 @@
 package io.hydrion.command.zset;
 
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.zset.SortedSetValue;
 import io.hydrion.util.text.DoubleText;
 import org.jspecify.annotations.Nullable;
@@ -78,21 +78,14 @@ final class ScoreRange {
     return count;
   }
 
-  /**
-   * Parses the options after the bounds; false when they are invalid: the error has been replied
-   * then.
-   */
-  boolean readOptions(boolean scoresAllowed, RespWriter out) {
+  /** Parses the options after the bounds. */
+  void readOptions(boolean scoresAllowed) {
     for (int i = key + 3; i < request.argc(); i++) {
       if (scoresAllowed && request.is(i, "withscores")) {
         withScores = true;
       } else if (request.is(i, "limit") && i + 2 < request.argc()) {
-        if (!request.isLong(i + 1) || !request.isLong(i + 2)) {
-          out.error(Errors.NOT_INTEGER);
-          return false;
-        }
-        offset = request.longAt(i + 1);
-        limit = request.longAt(i + 2);
+        offset = request.integer(i + 1);
+        limit = request.integer(i + 2);
         i += 2;
       } else if (direction == Direction.ANY && request.is(i, "rev")) {
         direction = Direction.REVERSE;
@@ -101,60 +94,39 @@ final class ScoreRange {
       } else if (option == null && request.is(i, "byscore")) {
         option = By.SCORE;
       } else {
-        out.error(Errors.SYNTAX);
-        return false;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
     if (limit != NO_LIMIT && (option == null || option == By.RANK)) {
-      out.error(
+      throw new CommandError(
           "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-      return false;
     }
     if (withScores && option == By.MEMBER) {
-      out.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
-      return false;
+      throw new CommandError(
+          "ERR syntax error, WITHSCORES not supported in combination with BYLEX");
     }
-    return true;
   }
 
-  /** Parses the bounds; false when they are invalid: the error has been replied then. */
-  boolean readBounds(RespWriter out) {
+  /** Parses the bounds. */
+  void readBounds() {
     by = option == null ? By.RANK : option;
     boolean isSwapped = isReverse() && by != By.RANK;
     low = isSwapped ? key + 2 : key + 1;
     high = isSwapped ? key + 1 : key + 2;
-    return switch (by) {
-      case RANK -> {
-        boolean isValid = request.isLong(low) && request.isLong(high);
-        if (isValid) {
-          start = request.longAt(low);
-          stop = request.longAt(high);
-        } else {
-          out.error(Errors.NOT_INTEGER);
-        }
-        yield isValid;
+    isLowOpen = isOpen(low);
+    isHighOpen = isOpen(high);
+    if (by == By.RANK) {
+      start = request.integer(low);
+      stop = request.integer(high);
+    } else if (by == By.SCORE) {
+      lowest = score(low, isLowOpen);
+      highest = score(high, isHighOpen);
+      if (Double.isNaN(lowest) || Double.isNaN(highest)) {
+        throw new CommandError("ERR min or max is not a float");
       }
-      case SCORE -> {
-        isLowOpen = isOpen(low);
-        isHighOpen = isOpen(high);
-        lowest = score(low, isLowOpen);
-        highest = score(high, isHighOpen);
-        boolean isValid = !Double.isNaN(lowest) && !Double.isNaN(highest);
-        if (!isValid) {
-          out.error("ERR min or max is not a float");
-        }
-        yield isValid;
-      }
-      case MEMBER -> {
-        isLowOpen = isOpen(low);
-        isHighOpen = isOpen(high);
-        boolean isValid = isMember(low) && isMember(high);
-        if (!isValid) {
-          out.error("ERR min or max not valid string range item");
-        }
-        yield isValid;
-      }
-    };
+    } else if (!isMember(low) || !isMember(high)) {
+      throw new CommandError("ERR min or max not valid string range item");
+    }
   }
 
   private int firstByte(int i) {

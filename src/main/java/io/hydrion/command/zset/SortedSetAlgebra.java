@@ -7,6 +7,7 @@ import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -158,9 +159,7 @@ public final class SortedSetAlgebra {
 
   private static void reply(Request request, Operation operation, RespWriter out) {
     SortedSetAlgebra algebra = new SortedSetAlgebra(request, operation, 1, false, false);
-    if (!algebra.read(out)) {
-      return;
-    }
+    algebra.read();
     ScoredList result = algebra.result();
     SortedSetCommands.replyHead(result.size(), algebra.withScores, out);
     while (result.next()) {
@@ -176,9 +175,7 @@ public final class SortedSetAlgebra {
 
   private static void store(Request request, Operation operation, RespWriter out) {
     SortedSetAlgebra algebra = new SortedSetAlgebra(request, operation, 2, true, false);
-    if (!algebra.read(out)) {
-      return;
-    }
+    algebra.read();
     ScoredList result = algebra.result();
     ValueDraft draft = request.db().draft();
     int size = result.size();
@@ -191,40 +188,33 @@ public final class SortedSetAlgebra {
   private static void count(Request request, RespWriter out) {
     SortedSetAlgebra algebra =
         new SortedSetAlgebra(request, Operation.INTERSECTION, 1, false, true);
-    if (algebra.read(out)) {
-      out.integer(algebra.countShared());
-    }
+    algebra.read();
+    out.integer(algebra.countShared());
   }
 
   // ---- arguments
 
-  /** Parses all arguments and looks up the sets; false when an error has been replied. */
-  private boolean read(RespWriter out) {
-    if (!request.isLong(numkeys)) {
-      out.error(Errors.NOT_INTEGER);
-      return false;
-    }
-    long keys = request.longAt(numkeys);
+  /** Parses all arguments and looks up the sets. */
+  private void read() {
+    long keys = request.integer(numkeys);
     if (keys < 1) {
-      out.error(
+      throw new CommandError(
           "ERR at least 1 input key is needed for '" + request.command().fullName() + "' command");
-      return false;
     }
     if (keys > request.argc() - numkeys - 1) {
-      out.error(Errors.SYNTAX);
-      return false;
+      throw new CommandError(Errors.SYNTAX);
     }
-    return find((int) keys, out) && readOptions(numkeys + 1 + (int) keys, out);
+    find((int) keys);
+    readOptions(numkeys + 1 + (int) keys);
   }
 
-  private boolean find(int keys, RespWriter out) {
+  private void find(int keys) {
     MemoryCheck.forBytes((long) keys * BYTES_A_SET);
     for (int i = numkeys + 1; i <= numkeys + keys; i++) {
       Entry entry = request.key(i, new Entry());
       boolean isThere = request.db().read(entry);
       if (isThere && entry.type() != ValueType.SORTED_SET && entry.type() != ValueType.SET) {
-        out.error(Errors.WRONG_TYPE);
-        return false;
+        throw new CommandError(Errors.WRONG_TYPE);
       }
       boolean isPlain = isThere && entry.type() == ValueType.SET;
       operands.add(
@@ -232,23 +222,19 @@ public final class SortedSetAlgebra {
               ? new ScoredOperand(request.db().newSet(entry), null)
               : new ScoredOperand(null, request.db().newSortedSet(entry)));
     }
-    return true;
   }
 
-  private boolean readOptions(int from, RespWriter out) {
+  private void readOptions(int from) {
     boolean isWeighted = operation != Operation.DIFFERENCE && !isCounted;
     int i = from;
     while (i < request.argc()) {
       if (isWeighted && request.is(i, "weights") && request.argc() - i > operands.size()) {
-        if (!readWeights(i + 1, out)) {
-          return false;
-        }
+        readWeights(i + 1);
         i += operands.size() + 1;
       } else if (isWeighted && request.is(i, "aggregate") && i + 1 < request.argc()) {
         Aggregate named = aggregateAt(i + 1);
         if (named == null) {
-          out.error(Errors.SYNTAX);
-          return false;
+          throw new CommandError(Errors.SYNTAX);
         }
         aggregate = named;
         i += 2;
@@ -257,30 +243,25 @@ public final class SortedSetAlgebra {
         i++;
       } else if (isCounted && request.is(i, "limit") && i + 1 < request.argc()) {
         if (!request.isLong(i + 1) || request.longAt(i + 1) < 0) {
-          out.error("ERR LIMIT can't be negative");
-          return false;
+          throw new CommandError("ERR LIMIT can't be negative");
         }
         limit = request.longAt(i + 1);
         i += 2;
       } else {
-        out.error(Errors.SYNTAX);
-        return false;
+        throw new CommandError(Errors.SYNTAX);
       }
     }
-    return true;
   }
 
-  private boolean readWeights(int from, RespWriter out) {
+  private void readWeights(int from) {
     for (int k = 0; k < operands.size(); k++) {
       double weight =
           DoubleText.parse(request.bytes(), request.offset(from + k), request.length(from + k));
       if (Double.isNaN(weight)) {
-        out.error("ERR weight value is not a float");
-        return false;
+        throw new CommandError("ERR weight value is not a float");
       }
       operands.get(k).weight = weight;
     }
-    return true;
   }
 
   private @Nullable Aggregate aggregateAt(int i) {

@@ -10,6 +10,7 @@ import io.hydrion.command.RandomSelection;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -150,23 +151,19 @@ public final class SortedSetCommands {
     }
     String error = check(request, flags, first);
     if (error != null) {
-      out.error(error);
-      return;
+      throw new CommandError(error);
     }
     double score = Double.NaN;
     for (int i = first; i < request.argc(); i += 2) {
       score = DoubleText.parse(request.bytes(), request.offset(i), request.length(i));
       if (Double.isNaN(score)) {
-        out.error(Errors.NOT_FLOAT);
-        return;
+        throw new CommandError(Errors.NOT_FLOAT);
       }
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().write(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if ((flags & INCR) != 0) {
+    if ((flags & INCR) != 0) {
       increment(request, entry, flags, first + 1, score, set, out);
     } else if (!isThere && (flags & XX) != 0) {
       out.integer(0);
@@ -280,8 +277,7 @@ public final class SortedSetCommands {
         return;
       }
       if (Double.isNaN(score)) {
-        out.error(NOT_A_NUMBER);
-        return;
+        throw new CommandError(NOT_A_NUMBER);
       }
       if (((flags & LT) != 0 && score >= old) || ((flags & GT) != 0 && score <= old)) {
         out.nil();
@@ -305,12 +301,7 @@ public final class SortedSetCommands {
   private static void size(Request request, RespWriter out) {
     Entry entry = request.key(1);
     request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      out.integer(set.size());
-    }
+    out.integer(request.db().sortedSet(entry).size());
   }
 
   private static void increment(Request request, RespWriter out) {
@@ -321,10 +312,6 @@ public final class SortedSetCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       replyScore(request, i, set, out);
@@ -343,28 +330,22 @@ public final class SortedSetCommands {
     boolean isCounted = request.argc() > 2;
     boolean withScores = request.argc() == 4 && request.is(3, "withscores");
     if (isCounted && !request.isLong(2)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
+      throw new CommandError(Errors.NOT_INTEGER);
     }
     long count = isCounted ? request.longAt(2) : 1;
     if (count == Long.MIN_VALUE) {
-      out.error(Errors.NOT_ABSOLUTE);
-      return;
+      throw new CommandError(Errors.NOT_ABSOLUTE);
     }
     if (request.argc() > 4 || (request.argc() == 4 && !withScores)) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if (withScores && Math.abs(count) > Long.MAX_VALUE / 2) {
-      out.error("ERR value is out of range");
-      return;
+      throw new CommandError("ERR value is out of range");
     }
     Entry entry = request.key(1);
     boolean isThere = request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (isCounted && (!isThere || count == 0)) {
+    if (isCounted && (!isThere || count == 0)) {
       out.array(0);
     } else if (!isThere) {
       out.nil();
@@ -401,8 +382,7 @@ public final class SortedSetCommands {
   private static void drawEach(
       Request request, SortedSetValue set, long count, boolean withScores, RespWriter out) {
     if (RandomSelection.isTooMany(request, withScores ? 2 * count : count)) {
-      out.error(BulkList.TOO_LARGE);
-      return;
+      throw new CommandError(BulkList.TOO_LARGE);
     }
     replyHead(count, withScores, out);
     for (long i = 0; i < count && !request.session().isCutOff(); i++) {
@@ -441,20 +421,16 @@ public final class SortedSetCommands {
 
   private static void rank(Request request, boolean isReverse, RespWriter out) {
     if (request.argc() > 4) {
-      out.error(Errors.wrongArity(request.command().name()));
-      return;
+      throw new CommandError(Errors.wrongArity(request.command().name()));
     }
     boolean withScore = request.argc() == 4;
     if (withScore && !request.is(3, "withscore")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else if (!set.find(request.bytes(), request.offset(2), request.length(2))) {
+    if (!set.find(request.bytes(), request.offset(2), request.length(2))) {
       if (withScore) {
         out.nilArray();
       } else {
@@ -476,10 +452,6 @@ public final class SortedSetCommands {
     Entry entry = request.key(1);
     request.db().write(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     long removed = 0;
     for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
       removed += set.remove(request.bytes(), request.offset(i), request.length(i)) ? 1 : 0;
@@ -497,7 +469,7 @@ public final class SortedSetCommands {
         ValueType.SORTED_SET,
         entry -> {
           SortedSetValue set = request.db().newSortedSet(entry);
-          return (cursor, scan) -> set == null ? 0 : set.scan(cursor, 1, scan::scored);
+          return (cursor, scan) -> set.scan(cursor, 1, scan::scored);
         });
   }
 
@@ -505,10 +477,6 @@ public final class SortedSetCommands {
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      replyScore(request, 2, set, out);
-    }
+    replyScore(request, 2, set, out);
   }
 }

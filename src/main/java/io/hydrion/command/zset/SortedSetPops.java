@@ -7,12 +7,13 @@ import io.hydrion.command.BlockingOptions;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.store.ValueType;
 import io.hydrion.store.zset.SortedSetValue;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** Sorted sets: popping the members with the lowest or highest scores. */
 public final class SortedSetPops {
@@ -92,37 +93,31 @@ public final class SortedSetPops {
   /** The options of ZMPOP and BZMPOP. */
   private record Options(int firstKey, int keys, boolean isMax, long count) {}
 
-  /** Parses the arguments from the number of keys on; null when the error has been replied. */
-  private static @Nullable Options options(Request request, int at, RespWriter out) {
+  /** Parses the arguments from the number of keys on. */
+  private static Options options(Request request, int at) {
     if (!request.isLong(at) || request.longAt(at) < 1) {
-      out.error("ERR numkeys should be greater than 0");
-      return null;
+      throw new CommandError("ERR numkeys should be greater than 0");
     }
     if (request.longAt(at) >= request.argc() - at - 1) {
-      out.error(Errors.SYNTAX);
-      return null;
+      throw new CommandError(Errors.SYNTAX);
     }
     int keys = (int) request.longAt(at);
     int where = at + keys + 1;
     boolean isMax = request.is(where, "max");
     if (!isMax && !request.is(where, "min")) {
-      out.error(Errors.SYNTAX);
-      return null;
+      throw new CommandError(Errors.SYNTAX);
     }
     long count = 1;
     int behind = where + 1;
     if (behind < request.argc()) {
       if (!request.is(behind, "count") || behind + 1 == request.argc()) {
-        out.error(Errors.SYNTAX);
-        return null;
+        throw new CommandError(Errors.SYNTAX);
       }
       if (!request.isLong(behind + 1) || request.longAt(behind + 1) < 1) {
-        out.error("ERR count should be greater than 0");
-        return null;
+        throw new CommandError("ERR count should be greater than 0");
       }
       if (behind + 2 < request.argc()) {
-        out.error(Errors.SYNTAX);
-        return null;
+        throw new CommandError(Errors.SYNTAX);
       }
       count = request.longAt(behind + 1);
     }
@@ -130,12 +125,9 @@ public final class SortedSetPops {
   }
 
   private static void awaitSome(Request request, RespWriter out) {
-    Options options = options(request, 2, out);
-    if (options == null) {
-      return;
-    }
-    long timeout = BlockingOptions.seconds(request, out, 1);
-    if (timeout != BlockingOptions.REFUSED && !popFirst(request, options, out)) {
+    Options options = options(request, 2);
+    long timeout = BlockingOptions.seconds(request, 1);
+    if (!popFirst(request, options, out)) {
       await(request, options.firstKey, options.firstKey + options.keys - 1, timeout, out);
     }
   }
@@ -151,16 +143,10 @@ public final class SortedSetPops {
 
   private static void awaitOne(Request request, boolean isMax, RespWriter out) {
     int last = request.argc() - 2;
-    long timeout = BlockingOptions.seconds(request, out, last + 1);
-    if (timeout == BlockingOptions.REFUSED) {
-      return;
-    }
+    long timeout = BlockingOptions.seconds(request, last + 1);
     for (int i = 1; i <= last; i++) {
       Entry entry = request.key(i);
-      SortedSetValue set = find(request, entry, out);
-      if (set == null) {
-        return;
-      }
+      SortedSetValue set = find(request, entry);
       if (!set.isEmpty()) {
         out.array(3);
         out.bulk(request.bytes(), request.offset(i), request.length(i));
@@ -172,31 +158,19 @@ public final class SortedSetPops {
     await(request, 1, last, timeout, out);
   }
 
-  /**
-   * The sorted set at a key, empty when there is none. Null when the key has another type: the
-   * error has been replied, or a client that is already waiting continues to wait for a sorted set.
-   */
-  private static @Nullable SortedSetValue find(Request request, Entry entry, RespWriter out) {
-    request.db().write(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null && request.isRetry()) {
+  /** The sorted set at a key; for a client that is already waiting, other types count as empty. */
+  private static SortedSetValue find(Request request, Entry entry) {
+    if (request.db().write(entry) && request.isRetry() && entry.type() != ValueType.SORTED_SET) {
       entry.absent();
-      return request.db().sortedSet(entry);
     }
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    }
-    return set;
+    return request.db().sortedSet(entry);
   }
 
   /** Pops members of the first non-empty key; true when there is a reply. */
   private static boolean popFirst(Request request, Options options, RespWriter out) {
     for (int i = options.firstKey; i < options.firstKey + options.keys; i++) {
       Entry entry = request.key(i);
-      SortedSetValue set = find(request, entry, out);
-      if (set == null) {
-        return true;
-      }
+      SortedSetValue set = find(request, entry);
       if (!set.isEmpty()) {
         long count = Math.min(options.count, set.size());
         out.array(2);
@@ -215,27 +189,22 @@ public final class SortedSetPops {
   }
 
   private static void popSome(Request request, RespWriter out) {
-    Options options = options(request, 1, out);
-    if (options != null && !popFirst(request, options, out)) {
+    Options options = options(request, 1);
+    if (!popFirst(request, options, out)) {
       out.nilArray();
     }
   }
 
   private static void pop(Request request, boolean isMax, RespWriter out) {
     if (request.argc() > 3) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     boolean isCounted = request.argc() == 3;
     if (isCounted && (!request.isLong(2) || request.longAt(2) < 0)) {
-      out.error(Errors.NOT_POSITIVE);
-      return;
+      throw new CommandError(Errors.NOT_POSITIVE);
     }
     Entry entry = request.key(1);
-    SortedSetValue set = find(request, entry, out);
-    if (set == null) {
-      return;
-    }
+    SortedSetValue set = find(request, entry);
     long count = Math.min(isCounted ? request.longAt(2) : 1, set.size());
     boolean inPairs = isCounted && out.isResp3();
     out.array(inPairs ? count : 2 * count);

@@ -7,7 +7,6 @@ import io.hydrion.command.zset.ScoreRange.By;
 import io.hydrion.command.zset.ScoreRange.Direction;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
@@ -132,32 +131,21 @@ public final class SortedSetRanges {
 
   private static void count(Request request, By by, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 1, by, Direction.FORWARD);
-    if (!range.readBounds(out)) {
-      return;
-    }
+    range.readBounds();
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-    } else {
-      range.resolve(set);
-      out.integer(range.count());
-    }
+    range.resolve(set);
+    out.integer(range.count());
   }
 
   private static void range(Request request, @Nullable By by, Direction direction, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 1, by, direction);
-    if (!range.readOptions(true, out) || !range.readBounds(out)) {
-      return;
-    }
+    range.readOptions(true);
+    range.readBounds();
     Entry entry = request.key(1);
     request.db().read(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     range.resolve(set);
     long left = range.count();
     SortedSetCommands.replyHead(left, range.withScores(), out);
@@ -173,16 +161,11 @@ public final class SortedSetRanges {
   /** The result is complete before the destination changes, so that nothing is ever half done. */
   private static void store(Request request, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 2, null, Direction.ANY);
-    if (!range.readOptions(false, out) || !range.readBounds(out)) {
-      return;
-    }
+    range.readOptions(false);
+    range.readBounds();
     Entry source = request.key(2);
     request.db().read(source);
     SortedSetValue set = request.db().sortedSet(source);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     range.resolve(set);
     ValueDraft draft = request.db().draft();
     long count = range.count();
@@ -264,16 +247,10 @@ public final class SortedSetRanges {
 
   private static void remove(Request request, By by, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 1, by, Direction.FORWARD);
-    if (!range.readBounds(out)) {
-      return;
-    }
+    range.readBounds();
     Entry entry = request.key(1);
     request.db().write(entry);
     SortedSetValue set = request.db().sortedSet(entry);
-    if (set == null) {
-      out.error(Errors.WRONG_TYPE);
-      return;
-    }
     range.resolve(set);
     if (range.count() > 0) {
       set.removeRange(range.first(), range.count());

@@ -17,7 +17,7 @@ import io.hydrion.event.store.EventStore;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
-import io.hydrion.protocol.Errors;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import java.io.IOException;
@@ -218,12 +218,12 @@ public final class EventCommands {
     return refusal.getMessage() + ", the current version is " + refusal.currentVersion();
   }
 
-  /** The stream that an argument names; null: the error has been replied. */
-  private static @Nullable String stream(Request request, RespWriter out, int i) {
+  /** The stream that an argument names. */
+  private static String stream(Request request, int i) {
     String name = request.utf8(i);
     if (name == null || name.isEmpty()) {
-      out.error(name == null ? EventOptions.NOT_UTF_8 : "ERR a stream must have a name");
-      return null;
+      throw new CommandError(
+          name == null ? EventOptions.NOT_UTF_8 : "ERR a stream must have a name");
     }
     return name;
   }
@@ -231,16 +231,13 @@ public final class EventCommands {
   // ---- handlers, in the order of the table
 
   private void append(Request request, RespWriter out) {
-    String stream = stream(request, out, 1);
-    EventOptions options =
-        stream == null ? null : EventOptions.parse(request, out, 3, EventOptions.APPEND);
-    if (stream != null && options != null) {
-      NewEvent event = new NewEvent(options.id, options.type, request.copy(2));
-      reply(
-          request,
-          store -> store.append(stream, event, options.expected).join(),
-          EventCommands::place);
-    }
+    String stream = stream(request, 1);
+    EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
+    NewEvent event = new NewEvent(options.id, options.type, request.copy(2));
+    reply(
+        request,
+        store -> store.append(stream, event, options.expected).join(),
+        EventCommands::place);
   }
 
   /** Replies where something was appended. */
@@ -251,19 +248,14 @@ public final class EventCommands {
   }
 
   private void delete(Request request, RespWriter out) {
-    String stream = stream(request, out, 1);
-    EventOptions options =
-        stream == null ? null : EventOptions.parse(request, out, 2, EventOptions.CONDITION);
-    if (stream != null && options != null) {
-      reply(request, store -> store.delete(stream, options.expected).join(), EventCommands::place);
-    }
+    String stream = stream(request, 1);
+    EventOptions options = EventOptions.parse(request, 2, EventOptions.CONDITION);
+    reply(request, store -> store.delete(stream, options.expected).join(), EventCommands::place);
   }
 
   private void info(Request request, RespWriter out) {
-    String stream = stream(request, out, 1);
-    if (stream != null) {
-      reply(request, store -> store.versions(stream), EventCommands::versions);
-    }
+    String stream = stream(request, 1);
+    reply(request, store -> store.versions(stream), EventCommands::versions);
   }
 
   private static void versions(RespWriter out, StreamVersions versions) {
@@ -279,33 +271,27 @@ public final class EventCommands {
   }
 
   private void read(Request request, RespWriter out) {
-    String stream = stream(request, out, 1);
-    if (stream != null) {
-      read(request, out, stream, 2);
-    }
+    String stream = stream(request, 1);
+    read(request, stream, 2);
   }
 
   private void readAll(Request request, RespWriter out) {
-    if (mayReadAll(request, out)) {
-      read(request, out, null, 1);
-    }
+    requireAllKeys(request);
+    read(request, null, 1);
   }
 
-  /** Whether the client may see the events of all streams; replies an error if not. */
-  private static boolean mayReadAll(Request request, RespWriter out) {
+  /** Checks that the client may see the events of all streams; replies an error if not. */
+  private static void requireAllKeys(Request request) {
     boolean isAllowed = Authorization.mayReadAnyKey(request);
     if (!isAllowed) {
-      out.error("NOPERM No permissions to access a key");
+      throw new CommandError("NOPERM No permissions to access a key");
     }
-    return isAllowed;
   }
 
-  private void read(Request request, RespWriter out, @Nullable String stream, int firstOption) {
-    EventOptions options = EventOptions.parse(request, out, firstOption, EventOptions.READ);
-    if (options != null) {
-      Selection which = new Selection(stream, options.from, options.includesDeleted);
-      reply(request, store -> store.read(which, options.count), EventCommands::events);
-    }
+  private void read(Request request, @Nullable String stream, int firstOption) {
+    EventOptions options = EventOptions.parse(request, firstOption, EventOptions.READ);
+    Selection which = new Selection(stream, options.from, options.includesDeleted);
+    reply(request, store -> store.read(which, options.count), EventCommands::events);
   }
 
   private static void events(RespWriter out, List<Event> events) {
@@ -328,10 +314,8 @@ public final class EventCommands {
   }
 
   private void deleteSnapshot(Request request, RespWriter out) {
-    String stream = stream(request, out, 2);
-    if (stream != null) {
-      reply(request, store -> store.deleteSnapshot(stream).join(), (to, where) -> to.ok());
-    }
+    String stream = stream(request, 2);
+    reply(request, store -> store.deleteSnapshot(stream).join(), (to, where) -> to.ok());
   }
 
   private void help(Request request, RespWriter out) {
@@ -349,13 +333,9 @@ public final class EventCommands {
   }
 
   private void loadSnapshot(Request request, RespWriter out) {
-    String stream = stream(request, out, 2);
-    if (stream != null) {
-      reply(
-          request,
-          store -> Optional.ofNullable(store.loadSnapshot(stream)),
-          EventCommands::snapshot);
-    }
+    String stream = stream(request, 2);
+    reply(
+        request, store -> Optional.ofNullable(store.loadSnapshot(stream)), EventCommands::snapshot);
   }
 
   private static void snapshot(RespWriter out, Optional<StoredSnapshot> found) {
@@ -374,15 +354,8 @@ public final class EventCommands {
   }
 
   private void saveSnapshot(Request request, RespWriter out) {
-    String stream = stream(request, out, 2);
-    if (stream == null) {
-      return;
-    }
-    if (!request.isLong(3)) {
-      out.error(Errors.NOT_INTEGER);
-      return;
-    }
-    long version = request.longAt(3);
+    String stream = stream(request, 2);
+    long version = request.integer(3);
     byte[] data = request.copy(4);
     reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());
@@ -391,24 +364,17 @@ public final class EventCommands {
   // ---- subscriptions
 
   private void subscribe(Request request, RespWriter out) {
-    String stream = stream(request, out, 1);
-    if (stream != null) {
-      subscribe(request, out, stream, 2);
-    }
+    String stream = stream(request, 1);
+    subscribe(request, stream, 2);
   }
 
   private void subscribeAll(Request request, RespWriter out) {
-    if (mayReadAll(request, out)) {
-      subscribe(request, out, null, 1);
-    }
+    requireAllKeys(request);
+    subscribe(request, null, 1);
   }
 
-  private void subscribe(
-      Request request, RespWriter out, @Nullable String stream, int firstOption) {
-    EventOptions options = EventOptions.parse(request, out, firstOption, EventOptions.SUBSCRIBE);
-    if (options == null) {
-      return;
-    }
+  private void subscribe(Request request, @Nullable String stream, int firstOption) {
+    EventOptions options = EventOptions.parse(request, firstOption, EventOptions.SUBSCRIBE);
     Session session = request.session();
     String name = request.command().name();
     await(
@@ -434,10 +400,7 @@ public final class EventCommands {
     EventSubscriptions subscriptions = events.subscriptions();
     List<@Nullable String> streams = new ArrayList<>();
     for (int i = 1; i < request.argc(); i++) {
-      String stream = stream(request, out, i);
-      if (stream == null) {
-        return;
-      }
+      String stream = stream(request, i);
       streams.add(stream);
     }
     if (request.argc() == 1) {

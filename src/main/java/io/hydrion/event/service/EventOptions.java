@@ -2,8 +2,8 @@ package io.hydrion.event.service;
 
 import io.hydrion.event.store.EventStore;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
-import io.hydrion.protocol.RespWriter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -33,10 +33,8 @@ public final class EventOptions {
    * Parses the arguments from a position on.
    *
    * @param allowed the command's options, in lower case
-   * @return null: the error has been replied
    */
-  static @Nullable EventOptions parse(
-      Request request, RespWriter out, int at, List<String> allowed) {
+  static EventOptions parse(Request request, int at, List<String> allowed) {
     EventOptions options = new EventOptions();
     for (int i = at; i < request.argc(); i++) {
       int option = i;
@@ -44,13 +42,11 @@ public final class EventOptions {
           allowed.stream().filter(word -> request.is(option, word)).findFirst().orElse("");
       boolean isAlone = name.equals("nx") || name.equals("xx") || name.equals("withdeleted");
       if (name.isEmpty() || (!isAlone && ++i == request.argc())) {
-        out.error(Errors.SYNTAX);
-        return null;
+        throw new CommandError(Errors.SYNTAX);
       }
       String error = options.set(request, name, i, allowed);
       if (error != null) {
-        out.error(error);
-        return null;
+        throw new CommandError(error);
       }
     }
     return options;

@@ -3,6 +3,7 @@ package io.hydrion.table.service;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.DatabaseKey;
@@ -14,7 +15,6 @@ import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import org.jspecify.annotations.Nullable;
 
 /** How TABLE.* commands get at the tables of their keys, and at threads for queries. */
 public final class TableAccess {
@@ -45,8 +45,8 @@ public final class TableAccess {
     return code + Bytes.string(message, 0, message.length).replace('\r', ' ').replace('\n', ' ');
   }
 
-  /** The table at an existing key; null: it has none, and the error has been replied. */
-  static @Nullable TableValue table(Request request, RespWriter out, Entry entry) {
+  /** The table at an existing key. */
+  static TableValue table(Request request, Entry entry) {
     ObjectValue value = null;
     if (entry.isObject()) {
       value = request.db().partition(entry).object(entry);
@@ -60,18 +60,16 @@ public final class TableAccess {
     if (value instanceof TableValue table) {
       return table;
     }
-    out.error(entry.isString() ? NO_TABLE : Errors.WRONG_TYPE);
-    return null;
+    throw new CommandError(entry.isString() ? NO_TABLE : Errors.WRONG_TYPE);
   }
 
-  /** The table at a key, to be read; null: there is none, and the error has been replied. */
-  static @Nullable TableValue read(Request request, RespWriter out, int key) {
+  /** The table at a key, to be read. */
+  static TableValue read(Request request, int key) {
     Entry entry = request.key(key);
     if (!request.db().read(entry)) {
-      out.error(Errors.NO_SUCH_KEY);
-      return null;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    return table(request, out, entry);
+    return table(request, entry);
   }
 
   /** The key at an argument, to be kept. */

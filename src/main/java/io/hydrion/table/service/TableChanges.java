@@ -3,6 +3,7 @@ package io.hydrion.table.service;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
@@ -71,14 +72,13 @@ final class TableChanges {
     }
   }
 
-  /** The table at the command's key; null: there is none, and the error has been replied. */
-  private static @Nullable TableValue find(Request request, RespWriter out) {
+  /** The table at the command's key. */
+  private static TableValue find(Request request) {
     Entry entry = request.key(1);
     if (!request.db().write(entry)) {
-      out.error(Errors.NO_SUCH_KEY);
-      return null;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    return TableAccess.table(request, out, entry);
+    return TableAccess.table(request, entry);
   }
 
   private static void set(Request request, int key, TableValue table, boolean keepsExpiry) {
@@ -112,17 +112,13 @@ final class TableChanges {
   static void apply(Request request, RespWriter out) {
     MemoryCheck.forArguments(request);
     if (request.is(2, "append")) {
-      TableValue table = find(request, out);
-      if (table == null) {
-        return;
-      }
+      TableValue table = find(request);
       set(request, 1, table.with(table.decode(request.copy(3))), true);
     } else if (request.is(2, "new") || request.is(2, "replace")) {
       TableVersion empty = TableLog.read(List.of(request.copy(3)), () -> {});
       set(request, 1, new TableValue(empty), request.is(2, "replace"));
     } else {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     out.ok();
   }
@@ -161,8 +157,7 @@ final class TableChanges {
     boolean quietly = request.is(2, "nx");
     int at = quietly ? 3 : 2;
     if (!request.is(at, "schema")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Schema schema = TableArguments.schema(request, at + 1);
     Entry entry = request.key(1);
@@ -177,13 +172,11 @@ final class TableChanges {
   }
 
   static void insert(Request request, RespWriter out) {
-    TableValue table = find(request, out);
-    if (table != null) {
-      MemoryCheck.forArguments(request);
-      Rows rows = TableArguments.rows(request, table.schema());
-      append(request, table, table.decode(TableLog.insertion(rows)));
-      out.integer(rows.size());
-    }
+    TableValue table = find(request);
+    MemoryCheck.forArguments(request);
+    Rows rows = TableArguments.rows(request, table.schema());
+    append(request, table, table.decode(TableLog.insertion(rows)));
+    out.integer(rows.size());
   }
 
   /**
@@ -200,16 +193,14 @@ final class TableChanges {
         || !(isArrow || request.is(3, "csv"))
         || request.argc() > 6
         || (request.argc() == 6 && !replaces && !request.is(5, "append"))) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Entry entry = request.key(1);
     boolean exists = request.db().write(entry);
     if (!exists && !isArrow) {
-      out.error(Errors.NO_SUCH_KEY);
-      return;
+      throw new CommandError(Errors.NO_SUCH_KEY);
     }
-    TableValue table = exists ? TableAccess.table(request, out, entry) : null;
+    TableValue table = exists ? TableAccess.table(request, entry) : null;
     if (exists && table == null) {
       return;
     }
@@ -245,7 +236,7 @@ final class TableChanges {
       Request request, RespWriter out, Loaded loaded, @Nullable Definition old) {
     Entry entry = request.key(1);
     boolean exists = request.db().write(entry);
-    TableValue table = exists ? TableAccess.table(request, out, entry) : null;
+    TableValue table = exists ? TableAccess.table(request, entry) : null;
     if (exists && table == null) {
       return;
     }
@@ -258,8 +249,7 @@ final class TableChanges {
         && table.schema().equals(old.schema())) {
       append(request, table, loaded.part);
     } else {
-      out.error("ERR the table has been replaced or altered meanwhile; try again");
-      return;
+      throw new CommandError("ERR the table has been replaced or altered meanwhile; try again");
     }
     out.integer(loaded.rows);
   }
@@ -300,31 +290,28 @@ final class TableChanges {
 
   void delete(Request request, RespWriter out) {
     if (request.argc() != 4 || !request.is(2, "where")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Change change = new Change(TableArguments.text(request, 3), null);
-    change(request, out, change, true, tables.query(MILLIS_MAX));
+    change(request, change, true, tables.query(MILLIS_MAX));
   }
 
   void update(Request request, RespWriter out) {
     if (!request.is(2, "set")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     int columns = (int) TableArguments.number(request, 3, 1, Schema.COLUMNS_MAX);
     int end = 4 + 2 * columns;
     boolean all = request.argc() == end;
     if (!all && (request.argc() != end + 2 || !request.is(end, "where"))) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     Map<String, String> values = new LinkedHashMap<>();
     for (int i = 4; i < end; i += 2) {
       values.put(TableArguments.text(request, i), TableArguments.text(request, i + 1));
     }
     Change change = new Change(all ? null : TableArguments.text(request, end + 1), values);
-    change(request, out, change, true, tables.query(MILLIS_MAX));
+    change(request, change, true, tables.query(MILLIS_MAX));
   }
 
   /**
@@ -332,14 +319,10 @@ final class TableChanges {
    *
    * @param mayCompact whether a table that has become much larger than its rows is compacted first
    */
-  private void change(
-      Request request, RespWriter out, Change change, boolean mayCompact, Query query) {
-    TableValue table = find(request, out);
-    if (table == null) {
-      return;
-    }
+  private void change(Request request, Change change, boolean mayCompact, Query query) {
+    TableValue table = find(request);
     if (mayCompact && table.version().isLoose()) {
-      compact(request, table, query, (again, to) -> change(again, to, change, false, query));
+      compact(request, table, query, (again, to) -> change(again, change, false, query));
       return;
     }
     TableAccess.await(
@@ -353,10 +336,10 @@ final class TableChanges {
               rows.deleted().length);
         },
         (again, to, changed) -> {
-          TableValue now = find(again, to);
-          if (now != null && !now.hasOnlyGrownSince(table)) {
-            change(again, to, change, mayCompact, query);
-          } else if (now != null) {
+          TableValue now = find(again);
+          if (!now.hasOnlyGrownSince(table)) {
+            change(again, change, mayCompact, query);
+          } else {
             if (changed.rows > 0) {
               append(again, now, changed.part);
             }
@@ -384,10 +367,7 @@ final class TableChanges {
                         TableLog.insertions(old, 0, query.memory(), query::check),
                         query::check)),
         (again, to, built) -> {
-          TableValue now = find(again, to);
-          if (now == null) {
-            return;
-          }
+          TableValue now = find(again);
           if (built.isEmpty()) {
             relocateSparseGroup(again, now, query, then);
             return;
@@ -435,10 +415,10 @@ final class TableChanges {
                             table.decode(
                                 TableLog.relocation(group, table.schema(), query.memory())))),
         (again, to, part) -> {
-          TableValue now = find(again, to);
-          if (now != null && part.isPresent() && now.hasOnlyGrownSince(table)) {
+          TableValue now = find(again);
+          if (part.isPresent() && now.hasOnlyGrownSince(table)) {
             relocateSparseGroup(again, append(again, now, part.get()), query, then);
-          } else if (now != null) {
+          } else {
             then.handle(again, to);
           }
         });
@@ -457,19 +437,14 @@ final class TableChanges {
   }
 
   void optimize(Request request, RespWriter out) {
-    TableValue table = find(request, out);
-    if (table != null) {
-      compact(request, table, tables.query(MILLIS_MAX), (again, to) -> to.ok());
-    }
+    TableValue table = find(request);
+    compact(request, table, tables.query(MILLIS_MAX), (again, to) -> to.ok());
   }
 
   // ---- columns
 
   void alter(Request request, RespWriter out) {
-    TableValue table = find(request, out);
-    if (table == null) {
-      return;
-    }
+    TableValue table = find(request);
     Definition now = Definition.of(table.version());
     String column = TableArguments.text(request, 3);
     boolean retypes = request.is(2, "retype");
@@ -483,8 +458,7 @@ final class TableChanges {
     } else if (retypes && request.argc() == 5) {
       next = now.schema().retype(column, Type.parse(TableArguments.text(request, 4)));
     } else {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     if (!retypes) {
       define(request, out, table, now.with(next));
@@ -501,10 +475,10 @@ final class TableChanges {
           return table;
         },
         (again, to, checked) -> {
-          TableValue found = find(again, to);
+          TableValue found = find(again);
           if (checked.equals(found)) {
             define(again, to, checked, now.with(next));
-          } else if (found != null) {
+          } else {
             alter(again, to);
           }
         });
@@ -520,13 +494,9 @@ final class TableChanges {
   static void index(Request request, RespWriter out) {
     boolean drops = request.argc() == 4 && request.is(3, "drop");
     if (request.argc() > 3 && !drops) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
-    TableValue table = find(request, out);
-    if (table == null) {
-      return;
-    }
+    TableValue table = find(request);
     Definition now = Definition.of(table.version());
     int id = now.schema().column(TableArguments.text(request, 2)).id();
     Set<Integer> indexed = new HashSet<>(now.indexed());
@@ -545,13 +515,9 @@ final class TableChanges {
   static void pin(Request request, RespWriter out) {
     boolean isPinned = request.is(2, "gpu");
     if (!isPinned && !request.is(2, "auto")) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
-    TableValue table = find(request, out);
-    if (table == null) {
-      return;
-    }
+    TableValue table = find(request);
     Definition now = Definition.of(table.version());
     if (now.isPinned() == isPinned) {
       out.ok();

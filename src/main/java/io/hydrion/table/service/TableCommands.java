@@ -8,6 +8,7 @@ import io.hydrion.commandspec.KeyFinders;
 import io.hydrion.commandspec.KeySpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.table.Column;
@@ -29,7 +30,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 
 /** TABLE.*: tables of typed columns, each a {@link TableValue}. */
 public final class TableCommands {
@@ -247,10 +247,7 @@ public final class TableCommands {
   // ---- queries
 
   private static void info(Request request, RespWriter out) {
-    TableValue value = TableAccess.read(request, out, 1);
-    if (value == null) {
-      return;
-    }
+    TableValue value = TableAccess.read(request, 1);
     TableVersion table = value.version();
     out.map(7);
     out.bulk("rows");
@@ -287,7 +284,7 @@ public final class TableCommands {
   private void query(Request request, RespWriter out, Parser parser) {
     int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
     if (KeyFinders.hasInto(request)) {
-      store(request, out, keys, parser);
+      store(request, keys, parser);
     } else {
       select(request, out, parser);
     }
@@ -297,8 +294,8 @@ public final class TableCommands {
     int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
     boolean resp3 = out.isResp3();
     TableStages stages = parser.parse(request, 2 + keys);
-    Inputs inputs = inputs(request, out, keys);
-    if (inputs == null || isAnsweredAtOnce(inputs, stages, out)) {
+    Inputs inputs = inputs(request, keys);
+    if (isAnsweredAtOnce(inputs, stages, out)) {
       return;
     }
     Owner owner = Owner.of(request, 2);
@@ -358,20 +355,16 @@ public final class TableCommands {
   }
 
   /** A query whose result becomes a table. */
-  private void store(Request request, RespWriter out, int keys, Parser parser) {
+  private void store(Request request, int keys, Parser parser) {
     int into = 3 + keys;
     if (into == request.argc()) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     TableStages stages = parser.parse(request, into + 1);
     if (stages.hasReplyOptions()) {
       throw TableException.invalid("FORMAT and WITHCURSOR don't go with INTO");
     }
-    Inputs inputs = inputs(request, out, keys);
-    if (inputs == null) {
-      return;
-    }
+    Inputs inputs = inputs(request, keys);
     plan(
         request,
         inputs,
@@ -426,8 +419,7 @@ public final class TableCommands {
   private void readCursor(Request request, RespWriter out) {
     boolean hasCount = request.argc() == 6 && request.is(4, "count");
     if (request.argc() > 4 && !hasCount) {
-      out.error(Errors.SYNTAX);
-      return;
+      throw new CommandError(Errors.SYNTAX);
     }
     boolean resp3 = out.isResp3();
     long id = TableArguments.number(request, 3, 1, Long.MAX_VALUE);
@@ -456,10 +448,7 @@ public final class TableCommands {
   private void explain(Request request, RespWriter out) {
     int keys = (int) TableArguments.number(request, 1, 1, request.argc() - 2);
     TableStages stages = TableStages.parse(request, 2 + keys);
-    Inputs inputs = inputs(request, out, keys);
-    if (inputs == null) {
-      return;
-    }
+    Inputs inputs = inputs(request, keys);
     plan(
         request,
         inputs,
@@ -493,14 +482,10 @@ public final class TableCommands {
     }
   }
 
-  /** Null: a table is missing, and the error has been replied. */
-  private @Nullable Inputs inputs(Request request, RespWriter out, int keys) {
+  private Inputs inputs(Request request, int keys) {
     Map<String, TableValue> tables = new LinkedHashMap<>();
     for (int i = 2; i < 2 + keys; i++) {
-      TableValue stored = TableAccess.read(request, out, i);
-      if (stored == null) {
-        return null;
-      }
+      TableValue stored = TableAccess.read(request, i);
       tables.put(TableArguments.tableName(request, i), stored);
     }
     return new Inputs(TableArguments.tableName(request, 2), tables);
