@@ -28,16 +28,16 @@ public final class GpuBenchmark {
   private static final int PART = 1_000_000;
   private static final int THREADS = Runtime.getRuntime().availableProcessors();
 
-  private final Table facts =
-      new Table(
+  private Table facts =
+      Table.empty(
           Schema.builder()
               .column("a", Type.I32)
               .column("b", Type.I32)
               .column("k", Type.I32)
               .column("id", Type.I32)
               .build());
-  private final Table dimension =
-      new Table(Schema.builder().column("id", Type.I32).column("v", Type.I32).build());
+  private Table dimension =
+      Table.empty(Schema.builder().column("id", Type.I32).column("v", Type.I32).build());
   private final int rows;
 
   private GpuBenchmark(int rows) {
@@ -51,15 +51,13 @@ public final class GpuBenchmark {
         part.column(2).append(x % 16);
         part.column(3).append(x / 7 % PART);
       }
-      facts.insert(part);
-      while (facts.maintain()) {}
+      facts = facts.with(part);
     }
     Rows all = new Rows(dimension.schema());
     for (long i = 0; i < PART; i++) {
       all.add(i, i % 100);
     }
-    dimension.insert(all);
-    while (dimension.maintain()) {}
+    dimension = dimension.with(all);
   }
 
   private Map<String, Plan> cases() {

@@ -66,8 +66,8 @@ public final class TableBenchmark {
   private final int rows;
   private final int rounds;
   private final int keys;
-  private final Table facts = new Table(FACTS);
-  private final Table dimension = new Table(DIMENSION);
+  private Table facts = Table.empty(FACTS);
+  private Table dimension = Table.empty(DIMENSION);
 
   private TableBenchmark(int rows, int rounds, int keys) {
     this.keys = keys;
@@ -93,16 +93,14 @@ public final class TableBenchmark {
         part.column(3).append(key);
         part.column(4).append(key * 4294967311L);
       }
-      facts.insert(part);
-      while (facts.maintain()) {}
+      facts = facts.with(part);
     }
     Rows all = new Rows(DIMENSION);
     for (long i = 0; i < keys; i++) {
       long key = i * 7919 % keys;
       all.add(key, key * 4294967311L, key % 100);
     }
-    dimension.insert(all);
-    while (dimension.maintain()) {}
+    dimension = dimension.with(all);
   }
 
   private static Plan sum(Plan input, String column) {

@@ -84,13 +84,13 @@ public final class TableServerBenchmark {
             .column("b", Type.F64)
             .column("c", Type.TEXT)
             .build();
-    Table table = new Table(schema);
+    Table table = Table.empty(schema);
     Rows all = new Rows(schema);
     for (long i = 0; i < rows; i++) {
       long x = i * 48271 % 2147483647;
       all.add(i, x % 100_000, x / 64.0, Bytes.utf8("text " + x % 1000));
     }
-    table.insert(all);
+    table = table.with(all);
     ByteArrayOutputStream stream = new ByteArrayOutputStream();
     ArrowWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), stream);
     return stream.toByteArray();

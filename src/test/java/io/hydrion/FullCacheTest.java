@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -472,5 +473,37 @@ class FullCacheTest {
               }
             })
         .hasMessageStartingWith("OOM");
+  }
+
+  @Test
+  void manyDatabases_countInTheBudget() throws IOException {
+    start(true, "--databases 400 --maxmemory 75% --maxmemory-policy allkeys-random");
+    for (int database = 0; database < 300; database++) {
+      client.select(database);
+      try (Pipeline pipeline = client.pipelined()) {
+        for (int i = 0; i < 200; i++) {
+          pipeline.setex(key(i), 9000, value(i, 10));
+        }
+      }
+    }
+    await().atMost(TIMEOUT).until(() -> info("used_memory") > 100 * MB);
+    assertThat(write(300 * MB, 1000)).isZero();
+    assertThat(info("used_memory")).isLessThan(info("heap_max"));
+  }
+
+  @Test
+  void readThatNeedsMemory_evictsForIt() throws IOException {
+    start(true, "--maxmemory 75% --maxmemory-policy volatile-random");
+    for (int i = 0; i < 300; i++) {
+      byte[] element = new byte[100_000];
+      new Random(i).nextBytes(element);
+      client.rpush(key(-1), element);
+    }
+    try (Pipeline pipeline = client.pipelined()) {
+      for (int i = 0; i < 200_000; i++) {
+        pipeline.setex(key(i), 9000, value(i, 1000));
+      }
+    }
+    assertThat(client.dump(key(-1))).hasSizeGreaterThan(30_000_000);
   }
 }

@@ -1,6 +1,7 @@
 package io.hydrion.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
 
 import io.hydrion.util.Version;
 import java.io.PrintStream;
@@ -39,8 +40,7 @@ public final class Main {
             new Stress(System.out),
             new ClusterAdmin(System.out));
     // Directives look like options, and their values like anything.
-    line.getSubcommands()
-        .get("server")
+    requireNonNull(line.getSubcommands().get("server"))
         .setUnmatchedOptionsArePositionalParams(true)
         .setPosixClusteredShortOptionsAllowed(false)
         .setEndOfOptionsDelimiter("\0");

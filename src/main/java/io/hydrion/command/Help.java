@@ -1,10 +1,16 @@
 package io.hydrion.command;
 
+import io.hydrion.execution.CommandHandler;
 import io.hydrion.protocol.RespWriter;
 
 /** The replies of the HELP subcommands. */
 public final class Help {
   private Help() {}
+
+  /** A handler that does {@link #reply}. */
+  public static CommandHandler of(String container, String lines) {
+    return (request, out) -> reply(out, container, lines);
+  }
 
   /**
    * Replies with the subcommands of a container.

@@ -52,21 +52,6 @@ public final class KeyFinders {
     return true;
   }
 
-  /** The key that GEORADIUS reads, and the one after its last STORE or STOREDIST. */
-  public static boolean stored(Arguments arguments, KeyFinder.Keys to) {
-    int stored = -1;
-    for (int i = 5; i < arguments.argc() - 1; i++) {
-      if (arguments.is(i, "store") || arguments.is(i, "storedist")) {
-        stored = ++i;
-      }
-    }
-    to.key(1, "RO ACCESS");
-    if (stored > 0) {
-      to.key(stored, "OW UPDATE");
-    }
-    return true;
-  }
-
   /** The keys that TABLE.QUERY reads, and the one behind an INTO that follows them. */
   public static boolean into(Arguments arguments, KeyFinder.Keys to) {
     int into = intoAt(arguments);

@@ -49,6 +49,7 @@ import io.hydrion.command.stream.StreamReadCommands;
 import io.hydrion.command.stream.StreamReleaseCommand;
 import io.hydrion.command.string.BitmapCommands;
 import io.hydrion.command.string.BoundedIncrement;
+import io.hydrion.command.string.CacheCommands;
 import io.hydrion.command.string.ConditionalCommands;
 import io.hydrion.command.string.HyperLogLogCommands;
 import io.hydrion.command.string.StringCommands;
@@ -78,6 +79,7 @@ public final class Commands {
             ConditionalCommands.TABLE,
             BoundedIncrement.TABLE,
             BitmapCommands.TABLE,
+            CacheCommands.TABLE,
             SetCommands.TABLE,
             SetAlgebra.TABLE,
             HashCommands.TABLE,

@@ -6,6 +6,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +20,7 @@ final class Cron implements Scheduler, AutoCloseable {
 
   private final ScheduledThreadPoolExecutor executor =
       new ScheduledThreadPoolExecutor(1, this::newThread);
+  private final LongAdder busyNanos = new LongAdder();
   private final String name;
   private volatile @Nullable Thread thread;
 
@@ -48,12 +50,19 @@ final class Cron implements Scheduler, AutoCloseable {
     executor.scheduleWithFixedDelay(() -> run(task), millis, millis, TimeUnit.MILLISECONDS);
   }
 
-  private static void run(Runnable task) {
+  private void run(Runnable task) {
+    long began = System.nanoTime();
     try {
       task.run();
     } catch (RuntimeException | AssertionError e) {
       LOG.error("a task in the background failed", e);
     }
+    busyNanos.add(System.nanoTime() - began);
+  }
+
+  /** How long all tasks have run. */
+  long busyNanos() {
+    return busyNanos.sum();
   }
 
   /** Stops the thread and waits for it to end. */

@@ -183,6 +183,7 @@ public final class Engine implements AutoCloseable {
             eviction,
             reclaimer,
             expiry,
+            cron::busyNanos,
             scripts,
             persistence,
             replication);
@@ -303,6 +304,7 @@ public final class Engine implements AutoCloseable {
     MemoryBudget budget = context.budget();
     Settings settings = context.settings();
     budget.register(Part.KEYS, context.keyspace()::memory);
+    budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
     budget.register(Part.EVENTS, events::memory);
     budget.register(
         Part.BACKLOG,

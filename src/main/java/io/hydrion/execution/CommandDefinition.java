@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -48,6 +49,13 @@ public final class CommandDefinition {
     return new Builder(this, name, arity, command.group(), since, flags, syntax);
   }
 
+  /** Begins the row of the subcommand HELP. */
+  public Builder help(String since) {
+    return sub("HELP", 2, since, CommandFlags.LOADING | CommandFlags.STALE, "")
+        .complexity("O(1)")
+        .summary("Lists the subcommands.");
+  }
+
   /** Builds a row. */
   public static final class Builder extends CommandSpec.Builder<Builder> {
     private final @Nullable CommandDefinition container;
@@ -81,6 +89,7 @@ public final class CommandDefinition {
     /** Completes the row of a container, which only has subcommands. */
     public CommandDefinition container() {
       return acl()
+          .complexity("by subcommand")
           .run(
               (request, out) -> {
                 throw new IllegalStateException("a container is not run");

@@ -1,12 +1,12 @@
 package io.hydrion.execution;
 
-import io.hydrion.protocol.CommandError;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.metrics.Telemetry;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.ReplyTooLargeException;
@@ -133,10 +133,6 @@ public final class CommandExecutor {
 
   public BackgroundWork background() {
     return background;
-  }
-
-  public WorkerPool spareWorkers() {
-    return workers;
   }
 
   /** See {@link Worker#forgetValues}; for the workers that belong to no thread. */
@@ -619,7 +615,7 @@ public final class CommandExecutor {
               && out.drained() == drained;
       if (mayRepeat
           && isUntouched
-          && request.command().has(CommandFlags.DENYOOM)
+          && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY)
           && !session.isPrimary()) {
         out.truncate(length);
         request.worker().lackingBytes = e.bytes() + 2 * drafted;

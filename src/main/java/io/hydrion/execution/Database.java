@@ -286,6 +286,15 @@ public final class Database implements AggregateValue.Owner {
     store(entry, encoding, length, entry.exists() ? entry.expireAt() : Partition.NEVER, true);
   }
 
+  /** Sets a key to a string with a media type. */
+  public void setTyped(
+      Entry entry, byte[] value, int off, int len, byte[] contentType, long expireAt) {
+    ValueType old = typeOf(entry);
+    partition(entry).storeTyped(entry, len, contentType, expireAt, beforeStore(entry), false);
+    System.arraycopy(value, off, entry.bytes(), entry.valueOffset(), len);
+    signalStored(entry, old);
+  }
+
   /** Sets a key to a number in decimal; the expiry stays. */
   public void setInteger(Entry entry, long value) {
     int length = Bytes.decimalLength(value);
@@ -319,12 +328,20 @@ public final class Database implements AggregateValue.Owner {
   /** Sets a key to an object, and signals the change. */
   public void setObject(Entry entry, ObjectValue value, long expireAt) {
     ValueType old = typeOf(entry);
+    partition(entry).storeObject(entry, value, expireAt, beforeStore(entry));
+    signalStored(entry, old);
+  }
+
+  /** Returns the access bits for a key that gets a new value. */
+  private int beforeStore(Entry entry) {
     wakeStreamReaders(entry);
-    int access = old == null ? accessTracker.initial(worker.nowMillis()) : entry.access();
-    partition(entry).storeObject(entry, value, expireAt, access);
+    return entry.exists() ? entry.access() : accessTracker.initial(worker.nowMillis());
+  }
+
+  private void signalStored(Entry entry, @Nullable ValueType old) {
     if (old == null) {
       notifyEvent(entry, KeyspaceEvents.NEW, "new");
-    } else if (old != ValueType.OBJECT) {
+    } else if (old != ValueType.OBJECT || !entry.isObject()) {
       signalOverwritten(entry, old);
     }
     changedValue(entry);

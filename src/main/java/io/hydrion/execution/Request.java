@@ -625,6 +625,20 @@ public final class Request implements Arguments {
     return key(i, entries[0]);
   }
 
+  /** As {@link #key}, looked up by {@link Database#read}. */
+  public Entry readKey(int i) {
+    Entry entry = key(i);
+    database.read(entry);
+    return entry;
+  }
+
+  /** As {@link #key}, looked up by {@link Database#write}. */
+  public Entry writeKey(int i) {
+    Entry entry = key(i);
+    database.write(entry);
+    return entry;
+  }
+
   /** A second key, usable at the same time as {@link #key}. */
   public Entry otherKey(int i) {
     return key(i, entries[1]);

@@ -69,17 +69,6 @@ public final class LuaString implements Comparable<LuaString> {
     return bytes;
   }
 
-  /** The bytes between two zero-based offsets, excluding the end. */
-  public LuaString substring(int from, int to) {
-    return from == 0 && to == bytes.length ? this : copyOf(bytes, from, to - from);
-  }
-
-  public LuaString concat(LuaString other) {
-    byte[] joined = Arrays.copyOf(bytes, Math.addExact(bytes.length, other.bytes.length));
-    System.arraycopy(other.bytes, 0, joined, bytes.length, other.bytes.length);
-    return of(joined);
-  }
-
   /** Compares as sequences of unsigned bytes. */
   @Override
   public int compareTo(LuaString other) {

@@ -14,17 +14,6 @@ public final class Operations {
     return NOWHERE.index(state, object, key);
   }
 
-  /** {@code object[key] = value}. */
-  public static void setIndex(
-      LuaState state, @Nullable Object object, @Nullable Object key, @Nullable Object value) {
-    NOWHERE.setIndex(state, object, key, value);
-  }
-
-  /** {@code a == b}. */
-  public static boolean equal(LuaState state, @Nullable Object a, @Nullable Object b) {
-    return NOWHERE.equal(state, a, b);
-  }
-
   /** {@code a < b}. */
   public static boolean lessThan(LuaState state, @Nullable Object a, @Nullable Object b) {
     return NOWHERE.lessThan(state, a, b);

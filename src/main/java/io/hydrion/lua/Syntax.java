@@ -149,29 +149,27 @@ public final class Syntax {
 
   /** Operators, in order of precedence. */
   public enum Operator {
-    EQ("==", 3, 3),
-    NE("~=", 3, 3),
-    LT("<", 3, 3),
-    LE("<=", 3, 3),
-    GT(">", 3, 3),
-    GE(">=", 3, 3),
-    CONCAT("..", 5, 4),
-    ADD("+", 6, 6),
-    SUB("-", 6, 6),
-    MUL("*", 7, 7),
-    DIV("/", 7, 7),
-    MOD("%", 7, 7),
-    NOT("not", 8, 8),
-    MINUS("-", 8, 8),
-    LENGTH("#", 8, 8),
-    POW("^", 10, 9);
+    EQ(3, 3),
+    NE(3, 3),
+    LT(3, 3),
+    LE(3, 3),
+    GT(3, 3),
+    GE(3, 3),
+    CONCAT(5, 4),
+    ADD(6, 6),
+    SUB(6, 6),
+    MUL(7, 7),
+    DIV(7, 7),
+    MOD(7, 7),
+    NOT(8, 8),
+    MINUS(8, 8),
+    LENGTH(8, 8),
+    POW(10, 9);
 
-    public final String text;
     public final int left;
     public final int right;
 
-    Operator(String text, int left, int right) {
-      this.text = text;
+    Operator(int left, int right) {
       this.left = left;
       this.right = right;
     }

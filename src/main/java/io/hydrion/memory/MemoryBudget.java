@@ -27,6 +27,8 @@ public final class MemoryBudget implements AutoCloseable {
     BACKLOG(Charge.RESIDENT),
     /** The index and the queue of the event store. */
     EVENTS(Charge.RESIDENT),
+    /** The fixed arrays of databases, beyond what the usual sixteen take. Evictions free none. */
+    DATABASES(Charge.TRANSIENT),
     /** RESP connections and their buffers. */
     CLIENTS(Charge.TRANSIENT),
     /** The bodies of HTTP and gRPC requests and responses. */
@@ -117,7 +119,7 @@ public final class MemoryBudget implements AutoCloseable {
   private synchronized void sumUp() {
     sampledResident = sumSampled(Charge.RESIDENT);
     sampledTransient = sumSampled(Charge.TRANSIENT);
-    long limit = configuredLimit();
+    long limit = Math.min(configuredLimit(), capacity - bytes(Part.DATABASES));
     slabsSafe = limit - sampledResident - bytes(Part.SCRIPTS) - 2 * transientMax(limit);
   }
 
@@ -179,7 +181,7 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** By how much the data exceeds what the heap can hold, whatever maxmemory is; else 0. */
   public long heapExcess() {
-    if (storeBytes() < capacity / 10 * 9 && !slabs.isStarved()) {
+    if (storeBytes() + bytes(Part.DATABASES) < capacity / 10 * 9 && !slabs.isStarved()) {
       return 0;
     }
     return Math.max(0, charged() - heapLimit());
@@ -190,9 +192,10 @@ public final class MemoryBudget implements AutoCloseable {
   }
 
   private long heapLimit() {
+    long most = Math.max(0, capacity - bytes(Part.DATABASES));
     return slabs.isStarved()
-        ? Math.min(capacity, (slabs.reservedBytes() + slabs.objectBytes()) / 10 * 9)
-        : capacity;
+        ? Math.min(most, (slabs.reservedBytes() + slabs.objectBytes()) / 10 * 9)
+        : most;
   }
 
   /** Whether fragmentation has taken the slabs so far beyond the limit that writers must help. */
@@ -221,6 +224,6 @@ public final class MemoryBudget implements AutoCloseable {
   /** Without clients, most of whose buffers are off the heap, and Lua, which counts garbage too. */
   private long heldOnHeap() {
     long besides = bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS);
-    return slabs.reservedBytes() + sampledResident + besides;
+    return slabs.reservedBytes() + sampledResident + besides + bytes(Part.DATABASES);
   }
 }

@@ -55,10 +55,6 @@ public final class Monitors {
     return sessions.isEmpty();
   }
 
-  public int size() {
-    return sessions.size();
-  }
-
   /**
    * Shows a command that has just run, unless no client monitors or the command is hidden from
    * MONITOR.

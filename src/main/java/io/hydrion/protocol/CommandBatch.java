@@ -27,10 +27,6 @@ public final class CommandBatch {
     return count;
   }
 
-  public boolean isFull() {
-    return count == COMMANDS_MAX;
-  }
-
   /** The number of arguments of a command, including its name. */
   public int argc(int command) {
     return first[command + 1] - first[command];

@@ -386,18 +386,6 @@ public final class RespWriter {
     newline();
   }
 
-  /** A floating-point number as given text; a bulk string in RESP2. */
-  public void real(byte[] text, int off, int len) {
-    if (!resp3) {
-      bulk(text, off, len);
-    } else if (ensure(len + 3L)) {
-      buffer[length] = ',';
-      System.arraycopy(text, off, buffer, length + 1, len);
-      length += len + 1;
-      newline();
-    }
-  }
-
   /** An integer of any size; a bulk string in RESP2. */
   public void bigNumber(String digits) {
     if (resp3) {

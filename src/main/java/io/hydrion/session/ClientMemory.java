@@ -43,7 +43,7 @@ public final class ClientMemory {
 
   private static final int LOGGED_NAME_MAX = 128;
 
-  private record Holder(Session session, long bytes) {}
+  private record Holder(Session session, long bytes, long unsent) {}
 
   private final Settings settings;
   private final Sessions sessions;
@@ -184,14 +184,22 @@ public final class ClientMemory {
     if (total.get() <= limit) {
       return;
     }
+    // When slow readers have used up the allowance, a client that is sending a value is not at
+    // fault.
+    long unsent = sessions.all().stream().mapToLong(each -> each.output().pendingBytes()).sum();
+    boolean readersFirst = !sparing && unsent > total.get() / 2;
+    Comparator<Holder> order =
+        Comparator.comparingLong(holder -> readersFirst ? holder.unsent : holder.bytes);
     List<Holder> largestFirst =
         sessions.all().stream()
             .filter(
                 session ->
                     !sparing || (!session.isNoEvict() && session.peer() == Session.Peer.CLIENT))
-            .map(session -> new Holder(session, session.heldBytes.get()))
+            .map(
+                session ->
+                    new Holder(session, session.heldBytes.get(), session.output().pendingBytes()))
             .filter(holder -> holder.bytes > 0)
-            .sorted(Comparator.comparingLong(Holder::bytes).reversed())
+            .sorted(order.reversed())
             .toList();
     for (Holder holder : largestFirst) {
       if (total.get() <= limit) {

@@ -36,11 +36,6 @@ public final class Watches implements KeyListener {
     }
   }
 
-  /** How many keys are watched, counted once per client. */
-  public int size() {
-    return keys;
-  }
-
   private synchronized void count(int delta) {
     boolean any = keys > 0;
     keys += delta;

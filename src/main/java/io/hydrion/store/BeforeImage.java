@@ -35,7 +35,7 @@ public final class BeforeImage {
   }
 
   private static @Nullable BeforeImage ofRecord(int database, Partition partition, Entry entry) {
-    int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
+    int bytes = entry.recordBytes();
     byte[] record = BufferPool.tryTake(bytes);
     return record == null ? null : new BeforeImage(database, partition, entry, bytes, record);
   }

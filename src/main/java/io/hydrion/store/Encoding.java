@@ -17,7 +17,9 @@ public enum Encoding {
   /** A root that refers to blocks outside the record ({@link OverflowBlocks}). */
   LINKED(5),
   /** An object's handle of 4 bytes, then the name of its type. */
-  HANDLE(6);
+  HANDLE(6),
+  /** Bytes, followed beyond the value's length by a media type: its length (2 bytes) and text. */
+  TYPED(7);
 
   private static final Encoding[] BY_ID = new Encoding[16];
 

@@ -18,7 +18,7 @@ public final class Entry {
    *   8 bytes   with flag WIDE: key length and value length (32 bits each) instead of the two above
    *   8 bytes   with flag TTL: the time at which the key expires, in ms since the epoch
    *   8 bytes   with flag FIELD_TTL: when to look for expired fields of the hash
-   *   the key, the value
+   *   the key, the value, and with Encoding.TYPED a content type
    */
   static final int TTL = 1;
   static final int WIDE = 2;
@@ -188,7 +188,7 @@ public final class Entry {
 
   /** When the key expires, in ms since the epoch; {@link Partition#NEVER} when it does not. */
   public long expireAt() {
-    return hasExpiry() ? Bytes.getLong(chunk, base + (isWide() ? 16 : 8)) : Partition.NEVER;
+    return hasExpiry() ? Bytes.getLong(chunk, base + (isWide(header) ? 16 : 8)) : Partition.NEVER;
   }
 
   /** Whether the value is a hash that has fields with an expiry. */
@@ -212,7 +212,7 @@ public final class Entry {
   }
 
   private int fieldsExpiryOffset() {
-    return base + 8 + (isWide() ? 8 : 0) + (hasExpiry() ? 8 : 0);
+    return base + 8 + (isWide(header) ? 8 : 0) + (hasExpiry() ? 8 : 0);
   }
 
   /**
@@ -236,14 +236,30 @@ public final class Entry {
 
   /** The size of the record's block in bytes. */
   public int blockBytes() {
-    return Arena.blockBytes(recordBytes(flags(), keyLength, valueLength));
+    return Arena.blockBytes(recordBytes());
+  }
+
+  int recordBytes() {
+    return recordBytes(flags(), keyLength, valueLength + trailerLength());
+  }
+
+  private int trailerLength() {
+    return (header >>> 4 & 0xf) == Encoding.TYPED.id()
+        ? Short.BYTES + Bytes.getShort(chunk, valueOffset + valueLength)
+        : 0;
+  }
+
+  /** The media type of a string; empty when it has none. */
+  public byte[] contentType() {
+    int n = trailerLength() - Short.BYTES;
+    return n < 0 ? Bytes.EMPTY : Bytes.copy(chunk, valueOffset + valueLength + Short.BYTES, n);
   }
 
   int flags() {
     return (int) (header >>> FLAGS_SHIFT) & 0xff;
   }
 
-  private boolean isWide() {
+  private static boolean isWide(long header) {
     return (header & (long) WIDE << FLAGS_SHIFT) != 0;
   }
 
@@ -268,23 +284,8 @@ public final class Entry {
    */
   boolean matches(byte[] inChunk, int at, int atAddress) {
     long h = Bytes.getLong(inChunk, at);
-    int n = (int) (h >>> KEY_LENGTH_SHIFT) & 0xff;
-    int v = (int) (h >>> VALUE_LENGTH_SHIFT);
-    int body = at + 8;
-    int f = (int) (h >>> FLAGS_SHIFT);
-    if ((f & (WIDE | TTL | FIELD_TTL)) != 0) {
-      if ((f & WIDE) != 0) {
-        n = Bytes.getInt(inChunk, body);
-        v = Bytes.getInt(inChunk, body + 4);
-        body += 8;
-      }
-      if ((f & TTL) != 0) {
-        body += 8;
-      }
-      if ((f & FIELD_TTL) != 0) {
-        body += 8;
-      }
-    }
+    int n = keyLength(inChunk, at, h);
+    int body = at + headBytes(h);
     if (n != keyLength || !Bytes.equal(inChunk, body, keyBytes, keyOffset, n)) {
       return false;
     }
@@ -293,7 +294,7 @@ public final class Entry {
     address = atAddress;
     header = h;
     valueOffset = body + n;
-    valueLength = v;
+    valueLength = valueLength(inChunk, at, h);
     return true;
   }
 
@@ -306,14 +307,22 @@ public final class Entry {
     if ((h >>> 4 & 0xf) != Encoding.LINKED.id()) {
       return -1;
     }
-    int n = (int) (h >>> KEY_LENGTH_SHIFT) & 0xff;
-    int f = (int) (h >>> FLAGS_SHIFT);
-    int body = at + 8;
-    if ((f & WIDE) != 0) {
-      n = Bytes.getInt(inChunk, body);
-      body += 8;
-    }
-    return body + ((f & TTL) != 0 ? 8 : 0) + ((f & FIELD_TTL) != 0 ? 8 : 0) + n;
+    return at + headBytes(h) + keyLength(inChunk, at, h);
+  }
+
+  /** The bytes in front of the key of a record with this header. */
+  private static int headBytes(long header) {
+    return recordBytes((int) (header >>> FLAGS_SHIFT), 0, 0);
+  }
+
+  private static int keyLength(byte[] chunk, int at, long header) {
+    return isWide(header)
+        ? Bytes.getInt(chunk, at + 8)
+        : (int) (header >>> KEY_LENGTH_SHIFT) & 0xff;
+  }
+
+  private static int valueLength(byte[] chunk, int at, long header) {
+    return isWide(header) ? Bytes.getInt(chunk, at + 12) : (int) (header >>> VALUE_LENGTH_SHIFT);
   }
 
   /** Storing a reference costs a write barrier. */
@@ -326,31 +335,16 @@ public final class Entry {
   /** Points at the record of an index element, and its key. */
   void load(byte[] inChunk, int at, long element) {
     long h = Bytes.getLong(inChunk, at);
-    int n = (int) (h >>> KEY_LENGTH_SHIFT) & 0xff;
-    int v = (int) (h >>> VALUE_LENGTH_SHIFT);
-    int body = at + 8;
-    int f = (int) (h >>> FLAGS_SHIFT);
-    if ((f & WIDE) != 0) {
-      n = Bytes.getInt(inChunk, body);
-      v = Bytes.getInt(inChunk, body + 4);
-      body += 8;
-    }
-    if ((f & TTL) != 0) {
-      body += 8;
-    }
-    if ((f & FIELD_TTL) != 0) {
-      body += 8;
-    }
     pointInto(inChunk);
     base = at;
     address = KeyIndex.address(element);
     hash = (int) (element >>> 32);
     header = h;
     keyBytes = inChunk;
-    keyOffset = body;
-    keyLength = n;
-    valueOffset = body + n;
-    valueLength = v;
+    keyOffset = at + headBytes(h);
+    keyLength = keyLength(inChunk, at, h);
+    valueOffset = keyOffset + keyLength;
+    valueLength = valueLength(inChunk, at, h);
   }
 
   /** Writes the header and key of a new record at a position in a chunk, and points there. */
@@ -410,7 +404,7 @@ public final class Entry {
   /** Changes the value's length, type and encoding in place; the header must have room for them. */
   void reshape(int typeAndEncoding, int n) {
     header = header & ~0xffL | typeAndEncoding & 0xffL;
-    if (isWide()) {
+    if (isWide(header)) {
       Bytes.putInt(chunk, base + 12, n);
     } else {
       header = header & (1L << VALUE_LENGTH_SHIFT) - 1 | (long) n << VALUE_LENGTH_SHIFT;
@@ -424,6 +418,6 @@ public final class Entry {
   }
 
   void storeExpireAt(long expireAt) {
-    Bytes.putLong(chunk, base + (isWide() ? 16 : 8), expireAt);
+    Bytes.putLong(chunk, base + (isWide(header) ? 16 : 8), expireAt);
   }
 }

@@ -101,15 +101,6 @@ final class ExpiryIndex {
     }
   }
 
-  /** The earliest possible deadline; {@link Partition#NEVER} when there is none. */
-  long soonest() {
-    long earliest = Partition.NEVER;
-    for (long at : soonest) {
-      earliest = Math.min(earliest, at);
-    }
-    return earliest;
-  }
-
   /** Receives elements whose deadline has passed; may change the partition. */
   @FunctionalInterface
   interface Due {

@@ -89,11 +89,6 @@ final class KeyIndex {
     return (int) (tables[slot] >>> SIZE_SHIFT) & SIZE_MASK;
   }
 
-  /** How many slots there are, a power of two. */
-  int slots() {
-    return tables.length;
-  }
-
   /** Bytes that the tables take in the arena. */
   long tableBytes() {
     return tableBytes;

@@ -216,6 +216,15 @@ public final class Keyspace {
     return sum;
   }
 
+  /** Bytes of the arrays that every partition has, beyond those of 16 databases; for any thread. */
+  public long databaseOverhead() {
+    long slots = -16L * Slots.COUNT;
+    for (Shard shard : shards) {
+      slots += (long) shard.partitionCount() * shard.slots();
+    }
+    return Math.max(0, slots) * Partition.BYTES_PER_SLOT;
+  }
+
   /** Bytes of the index tables; for any thread. */
   public long indexBytes() {
     return sum(Partition::indexBytes);

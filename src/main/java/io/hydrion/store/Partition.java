@@ -6,17 +6,13 @@ import io.hydrion.store.arena.Arena;
 import io.hydrion.store.arena.DedicatedArenas;
 import io.hydrion.store.arena.DefragStep;
 import io.hydrion.store.arena.StoreFullException;
-import io.hydrion.store.object.ObjectType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.store.object.Value;
-import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.BitSet;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
@@ -31,6 +27,9 @@ import org.jspecify.annotations.Nullable;
 public final class Partition {
   /** The expiry of a key that does not expire. */
   public static final long NEVER = Long.MAX_VALUE;
+
+  /** What a partition takes for each slot, however few its keys, once some of them expire. */
+  static final int BYTES_PER_SLOT = 24;
 
   private static final int CACHE_LINE = 64;
 
@@ -124,10 +123,7 @@ public final class Partition {
     }
   }
 
-  /**
-   * Bytes used by records and tables. Arrays that every partition has, however few its keys (at
-   * most 24 bytes per slot), are not counted, since evictions would not free them.
-   */
+  /** Bytes used by records and tables, without {@link #BYTES_PER_SLOT}. */
   public long memory() {
     return arena.usedBytes() + ownArenas.sum(Arena::usedBytes) + objects.bytes();
   }
@@ -212,33 +208,6 @@ public final class Partition {
       System.arraycopy(name, 0, entry.chunk, entry.valueOffset + Integer.BYTES, name.length);
     }
     Bytes.putInt(entry.chunk, entry.valueOffset, objects.add(value));
-  }
-
-  /** Replaces strings by the objects that {@link ObjectType.Loader#upgrade} finds in them. */
-  public void upgradeStrings() {
-    Entry entry = new Entry();
-    for (ObjectType type : types().objectTypes()) {
-      for (int slot = shard.firstSlot(); slot <= shard.firstSlot() + slotMask; slot++) {
-        Map<ByteKey, ObjectValue> found = new HashMap<>();
-        forEach(
-            slot,
-            entry,
-            each -> {
-              ObjectValue value =
-                  each.isString()
-                      ? type.loader().upgrade(each.chunk, each.valueOffset, each.valueLength)
-                      : null;
-              if (value != null) {
-                found.put(new ByteKey(each.copyKey()), value);
-              }
-            });
-        found.forEach(
-            (key, value) -> {
-              find(entry.key(key.bytes(), 0, key.bytes().length, seed));
-              storeObject(entry, value, entry.expireAt(), entry.access());
-            });
-      }
-    }
   }
 
   private void takeObject(Entry entry) {
@@ -333,8 +302,8 @@ public final class Partition {
    * has the same layout and block size. The entry must come from {@link #find}, without changes
    * since.
    *
-   * @param keep whether to keep the value's first bytes, up to the shorter length, and the sweep
-   *     time of a hash's fields; all other bytes are undefined
+   * @param keep whether to keep the value's first bytes, up to the shorter length, its content
+   *     type, and the sweep time of a hash's fields; all other bytes are undefined
    */
   public void store(
       Entry entry,
@@ -344,7 +313,15 @@ public final class Partition {
       long expireAt,
       int access,
       boolean keep) {
-    store(entry, type, encoding, n, expireAt, keep ? entry.fieldsExpireAt() : NEVER, access, keep);
+    long fieldsAt = keep ? entry.fieldsExpireAt() : NEVER;
+    byte[] contentType = keep && entry.exists() ? entry.contentType() : Bytes.EMPTY;
+    store(entry, type, encoding, n, expireAt, fieldsAt, access, keep, contentType);
+  }
+
+  /** As {@link #store}, for a string with a media type of less than 32 KiB; empty: none. */
+  public void storeTyped(
+      Entry entry, int n, byte[] contentType, long expireAt, int access, boolean keep) {
+    store(entry, ValueType.STRING, Encoding.RAW, n, expireAt, NEVER, access, keep, contentType);
   }
 
   private void store(
@@ -355,13 +332,23 @@ public final class Partition {
       long expireAt,
       long fieldsExpireAt,
       int access,
-      boolean keep) {
+      boolean keep,
+      byte[] contentType) {
     ValueType old = entry.exists() ? entry.type() : type;
     long from =
         entry.exists() && (entry.isString() || !keep)
             ? SizeHistogram.sizeOf(this, entry)
             : SizeHistogram.NONE;
-    storeMarked(entry, type, encoding, n, expireAt, fieldsExpireAt, access, keep);
+    if (contentType.length == 0) {
+      storeMarked(entry, type, encoding, n, expireAt, fieldsExpireAt, access, keep);
+    } else {
+      int total = n + Short.BYTES + contentType.length;
+      storeMarked(entry, type, Encoding.RAW, total, expireAt, NEVER, access, keep);
+      int at = entry.valueOffset + n;
+      Bytes.putShort(entry.chunk, at, contentType.length);
+      System.arraycopy(contentType, 0, entry.chunk, at + Short.BYTES, contentType.length);
+      entry.reshape(type.id() | Encoding.TYPED.id() << 4, n);
+    }
     sizes.replace(old, from, type, type == ValueType.STRING ? n : SizeHistogram.NONE);
   }
 
@@ -412,7 +399,7 @@ public final class Partition {
       insert(entry, layout, n, expireAt, fieldsExpireAt, access, bytes);
       return;
     }
-    int oldBytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
+    int oldBytes = entry.recordBytes();
     boolean releases = !keep && (entry.isLinked() || entry.isObject());
     if (entry.flags() == flags && Arena.blockBytes(bytes) == Arena.blockBytes(oldBytes)) {
       if (releases) {
@@ -454,9 +441,7 @@ public final class Partition {
       return false;
     }
     arena.shrink(
-        entry.address,
-        Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength),
-        Entry.recordBytes(entry.flags(), entry.keyLength, n));
+        entry.address, entry.recordBytes(), Entry.recordBytes(entry.flags(), entry.keyLength, n));
     entry.reshape(typeAndEncoding, n);
     return true;
   }
@@ -548,20 +533,28 @@ public final class Partition {
 
   /** Sets when the entry's key expires; {@link #NEVER} removes the expiry. */
   public void setExpiry(Entry entry, long expireAt) {
-    store(entry, entry.type(), entry.encoding(), entry.valueLength, expireAt, entry.access(), true);
+    storeLike(entry, entry, expireAt, entry.fieldsExpireAt(), entry.access(), true);
+  }
+
+  /** Stores a record with the layout of another one, or of itself. */
+  private void storeLike(
+      Entry to, Entry from, long expireAt, long fieldsAt, int access, boolean keep) {
+    byte[] contentType = from.contentType();
+    store(
+        to,
+        from.type(),
+        from.encoding(),
+        from.valueLength,
+        expireAt,
+        fieldsAt,
+        access,
+        keep,
+        contentType);
   }
 
   /** Sets when to check an entry's hash for expired fields; {@link #NEVER}: none will expire. */
   public void setFieldsExpiry(Entry entry, long at) {
-    store(
-        entry,
-        entry.type(),
-        entry.encoding(),
-        entry.valueLength,
-        entry.expireAt(),
-        at,
-        entry.access(),
-        true);
+    storeLike(entry, entry, entry.expireAt(), at, entry.access(), true);
   }
 
   int epochs() {
@@ -624,7 +617,7 @@ public final class Partition {
     if (keys.size(local) == 0) {
       linkedSlots.clear(local);
     }
-    arena.free(entry.address, Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength));
+    arena.free(entry.address, entry.recordBytes());
     entry.absent();
     if (--size == 0) {
       reset();
@@ -683,7 +676,7 @@ public final class Partition {
 
   /** Moves a record out of a chunk that is being evacuated. For snapshots that is no change. */
   void relocateRecord(Entry entry, DefragStep step) {
-    int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, entry.valueLength);
+    int bytes = entry.recordBytes();
     long old = entry.element();
     long moved = KeyIndex.element(entry.hash, arena.relocate(entry.address, bytes, step));
     if (moved == old) {
@@ -900,11 +893,6 @@ public final class Partition {
         });
   }
 
-  /** The earliest time at which a key can expire; {@link #NEVER} when none will. */
-  public long soonestExpiry() {
-    return expiries.soonest();
-  }
-
   static int slotsOf(int shards) {
     return Slots.COUNT / shards;
   }
@@ -923,8 +911,7 @@ public final class Partition {
       byte[] value = from.chunk;
       int offset = from.valueOffset;
       int n = from.valueLength;
-      long fieldsAt = from.fieldsExpireAt();
-      store(to, from.type(), from.encoding(), n, from.expireAt(), fieldsAt, access, false);
+      storeLike(to, from, from.expireAt(), from.fieldsExpireAt(), access, false);
       System.arraycopy(value, offset, to.chunk, to.valueOffset, n);
       to.setAccess(access);
       if (!to.isString()) {
@@ -943,7 +930,16 @@ public final class Partition {
     try {
       int n = value.rootBytes();
       long fieldsAt = from.fieldsExpireAt();
-      store(to, from.type(), Encoding.LINKED, n, from.expireAt(), fieldsAt, access, false);
+      store(
+          to,
+          from.type(),
+          Encoding.LINKED,
+          n,
+          from.expireAt(),
+          fieldsAt,
+          access,
+          false,
+          Bytes.EMPTY);
     } catch (StoreFullException full) {
       value.freeBuilt(built);
       throw full;
@@ -972,15 +968,7 @@ public final class Partition {
     }
     byte[] root = Bytes.copy(from.chunk, from.valueOffset, from.valueLength);
     int own = OverflowBlocks.ownArena(root, 0);
-    store(
-        to,
-        from.type(),
-        Encoding.LINKED,
-        root.length,
-        from.expireAt(),
-        from.fieldsExpireAt(),
-        from.access(),
-        false);
+    storeLike(to, from, from.expireAt(), from.fieldsExpireAt(), from.access(), false);
     fromPartition.sizes.change(
         from.type(), SizeHistogram.sizeOf(fromPartition, from), SizeHistogram.NONE);
     Bytes.putShort(from.chunk, from.valueOffset, 0); // an empty packed value

@@ -5,6 +5,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** A range of hash slots of all databases, under one lock. */
@@ -27,6 +28,8 @@ public final class Shard extends ShardLock {
 
   @SuppressWarnings("UnusedVariable") // accessed through MEMORY
   private long memory;
+
+  private final AtomicInteger partitionCount = new AtomicInteger();
 
   /** The bits of the current snapshots. */
   private int listening;
@@ -81,6 +84,7 @@ public final class Shard extends ShardLock {
       assert isHeld();
       partition = new Partition(this, slots, seed);
       partitions[database] = partition;
+      partitionCount.incrementAndGet();
     }
     return partition;
   }
@@ -91,6 +95,7 @@ public final class Shard extends ShardLock {
     Partition partition = partitions[database];
     if (partition != null) {
       partitions[database] = null;
+      partitionCount.decrementAndGet();
       partition.drop();
       freeAfter(partition, partition.readers() & listening);
     }
@@ -102,6 +107,10 @@ public final class Shard extends ShardLock {
     } else {
       dropped.add(new Dropped(partition, readers));
     }
+  }
+
+  int partitionCount() {
+    return partitionCount.get();
   }
 
   TypeRegistry types() {

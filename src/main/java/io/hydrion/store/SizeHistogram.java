@@ -28,7 +28,7 @@ final class SizeHistogram {
       case PACKED -> Bytes.getShort(entry.chunk, entry.valueOffset);
 
       case HANDLE -> NONE;
-      case RAW, INT, EDITED -> entry.valueLength;
+      case RAW, TYPED, INT, EDITED -> entry.valueLength;
     };
   }
 

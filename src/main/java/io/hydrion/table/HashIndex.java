@@ -5,18 +5,16 @@ import io.hydrion.util.SeededHash;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds rows by the hash of a column's value. It may return rows that have a different value or
- * were deleted, since callers check the rows anyway. Guarded by its table's lock.
+ * were deleted, since callers check the rows anyway. Guarded by its own monitor.
  */
 final class HashIndex {
   /*
    * Each partition is a separate chained hash table, which keeps each resize short. Long chains are
-   * harmless, because they consist of the requested rows. Deleted rows are purged when a partition
-   * is full.
+   * harmless, because they consist of the requested rows.
    */
   private static final int PARTS = 64;
 
@@ -36,9 +34,9 @@ final class HashIndex {
 
     private int[] heads = new int[FIRST];
 
-    void add(int hash, long row, LongPredicate isLive) {
+    void add(int hash, long row) {
       if (size == rows.length) {
-        makeRoom(isLive);
+        grow();
       }
       rows[size] = row;
       hashes[size] = hash;
@@ -51,23 +49,11 @@ final class HashIndex {
       heads[head] = entry + 1;
     }
 
-    private void makeRoom(LongPredicate isLive) {
-      int left = 0;
-      for (int i = 0; i < size; i++) {
-        if (isLive.test(rows[i])) {
-          rows[left] = rows[i];
-          hashes[left++] = hashes[i];
-        }
-      }
-      size = left;
-      if (size > rows.length / 2) {
-        rows = Arrays.copyOf(rows, 2 * rows.length);
-        hashes = Arrays.copyOf(hashes, rows.length);
-        next = new int[rows.length];
-        heads = new int[rows.length];
-      } else {
-        Arrays.fill(heads, 0);
-      }
+    private void grow() {
+      rows = Arrays.copyOf(rows, 2 * rows.length);
+      hashes = Arrays.copyOf(hashes, rows.length);
+      next = new int[rows.length];
+      heads = new int[rows.length];
       for (int i = 0; i < size; i++) {
         link(i);
       }
@@ -83,7 +69,7 @@ final class HashIndex {
   }
 
   /** Adds some rows of a vector, whose numbers begin with {@code firstRow}. */
-  void add(Vector values, int from, int n, long firstRow, LongPredicate isLive) {
+  void add(Vector values, int from, int n, long firstRow) {
     for (int i = from; i < from + n; i++) {
       if (!values.isNull(i)) {
         long hash = hash(values, i);
@@ -93,7 +79,7 @@ final class HashIndex {
           part = new Part();
           parts[at] = part;
         }
-        part.add((int) hash, firstRow + i - from, isLive);
+        part.add((int) hash, firstRow + i - from);
       }
     }
   }

@@ -1,14 +1,12 @@
 package io.hydrion.table;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.Heap;
 import io.hydrion.table.data.Casts;
-import io.hydrion.table.data.Casts.OnError;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
-import io.hydrion.table.data.ValueText;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.encoding.OpenSegment;
 import io.hydrion.table.encoding.Segment;
@@ -18,578 +16,493 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.UnaryOperator;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rows in typed columns. Thread-safe: writers take the table's lock, readers take a {@link
- * #snapshot} and need no lock while they work on it.
+ * The contents of a table after one of a series of changes. Rows, including deleted ones, are
+ * numbered from 0 in insertion order, so replaying the same changes yields the same numbers.
+ * Immutable to readers.
  */
 public final class Table {
   /*
-   * Rows are appended to the open group; when that is full it is closed, and encoded later by
-   * maintain(). A delete marks the row; an update marks it and appends a new one. Each group
-   * reserves RowGroup.ROWS row numbers, so the groups may be filled in any order.
+   * Versions share their append-only structures: the unencoded tail rows and the indexes. The first
+   * Successor of a version appends to them in place, beyond the part that the version sees. Any
+   * later Successor, including one after a failure, starts with copies.
    */
 
-  /** Groups with fewer live rows are dissolved: their rows are appended again. */
-  private static final int SPARSE = RowGroup.ROWS / 4;
+  /** Row groups smaller than this are merged. */
+  private static final int SMALL = RowGroup.ROWS / 4;
 
-  private final ReentrantLock lock = new ReentrantLock();
+  /** Insertions of fewer rows take much more room than their rows need. */
+  private static final int FEW = 256;
 
-  @GuardedBy("lock")
-  private Schema schema;
+  /** An estimate for the objects around the values of one column in one group. */
+  private static final int SEGMENT_BYTES = 160;
 
-  /** The closed groups in the order of their numbers. */
-  @GuardedBy("lock")
-  private List<RowGroup> closed = List.of();
+  private static final int UNCHECKED_MAX = 1 << 20;
 
-  @GuardedBy("lock")
-  private List<ColumnBuilder> open;
+  /** The most that a row takes in an index that has just grown, in bytes. */
+  public static final int INDEXED_ROW_BYTES = 40;
 
-  @GuardedBy("lock")
-  private long openFirst;
+  private final Schema schema;
+  private final List<RowGroup> closed;
+  private final Tail tail;
+  private final int tailSize;
+  private final Map<Integer, HashIndex> indexes;
+  private final boolean isPinned;
+  private final long rows;
+  private final long loose;
+  private final TableSnapshot snapshot;
+  private final AtomicBoolean continued = new AtomicBoolean();
 
-  @GuardedBy("lock")
-  private long[] openDeleted = RowGroup.NONE_DELETED;
-
-  @GuardedBy("lock")
-  private int openLive;
-
-  @GuardedBy("lock")
-  private long nextGroup = RowGroup.ROWS;
-
-  @GuardedBy("lock")
-  private final Map<Integer, HashIndex> indexes = new HashMap<>();
-
-  /** The cached snapshot, or null if the table has changed since it was taken. */
-  private volatile @Nullable TableSnapshot current;
-
-  private final @Nullable TableVersion origin;
-
-  public Table(Schema schema) {
-    this.origin = null;
-    this.schema = schema;
-    this.open = builders(schema);
+  private Table(Successor from) {
+    schema = from.schema;
+    closed = List.copyOf(from.closed);
+    tail = from.tail;
+    tailSize = tail.size();
+    indexes = Map.copyOf(from.indexes);
+    isPinned = from.isPinned;
+    rows = from.tail.first + tailSize;
+    loose = from.loose;
+    List<RowGroup> groups = new ArrayList<>(closed);
+    RowGroup last = tail.view(schema);
+    if (last.live() > 0) {
+      groups.add(last);
+    }
+    snapshot = new TableSnapshot(schema, List.copyOf(groups));
   }
 
-  /** Creates a table from a version. It shares that version's indexes until it is modified. */
-  Table(TableVersion version) {
-    schema = version.schema();
-    open = List.of();
-    closed = version.snapshot().groups();
-    nextGroup = closed.isEmpty() ? 0 : closed.getLast().firstRow() + RowGroup.ROWS;
-    open(schema);
-    current = version.snapshot();
-    origin = version;
-  }
+  /** The last rows, which are not encoded yet, and how many of them are deleted. */
+  private static final class Tail {
+    final long first;
+    final List<ColumnBuilder> columns = new ArrayList<>();
+    private long[] deleted = RowGroup.NONE_DELETED;
+    private int gone;
 
-  /** A table that holds the rows of a snapshot. */
-  public static Table of(TableSnapshot snapshot) {
-    Table table = new Table(snapshot.schema());
-    table.adopt(snapshot.groups());
-    return table;
-  }
-
-  /** Adds whole groups unchanged. Their rows must match the current schema. */
-  public void adopt(List<RowGroup> groups) {
-    lock.lock();
-    try {
-      List<RowGroup> renumbered = new ArrayList<>(closed);
-      for (RowGroup group : groups) {
-        renumbered.add(group.withFirstRow(nextGroup));
-        nextGroup += RowGroup.ROWS;
+    Tail(Schema schema, long first) {
+      this.first = first;
+      for (Column column : schema.columns()) {
+        columns.add(new ColumnBuilder(column.type(), MemoryTracker.unlimited()));
       }
-      closed = List.copyOf(renumbered);
-      if (open.getFirst().size() == 0) {
-        open(schema); // after them, to preserve insertion order
+    }
+
+    /** Copies the rows of a view into new arrays. */
+    Tail(Schema schema, RowGroup view) {
+      this(schema, view.firstRow());
+      for (int i = 0; i < columns.size(); i++) {
+        columns.get(i).append(((OpenSegment) view.segments().get(i)).values());
       }
-      current = null;
-    } finally {
-      lock.unlock();
+      deleted = view.deleted();
+      gone = view.size() - view.live();
+    }
+
+    int size() {
+      return columns.getFirst().size();
+    }
+
+    RowGroup view(Schema schema) {
+      int size = size();
+      List<Segment> segments = new ArrayList<>();
+      for (ColumnBuilder column : columns) {
+        segments.add(new OpenSegment(column.view(), column.memoryBytes()));
+      }
+      if (gone > 0) {
+        deleted = Arrays.copyOf(deleted, (size + 63) / 64);
+      }
+      List<Integer> ids = schema.columns().stream().map(Column::id).toList();
+      return new RowGroup(first, size, schema.version(), ids, segments, deleted, size - gone);
+    }
+
+    void delete(Schema schema, int[] rows) {
+      RowGroup left = view(schema).delete(rows, rows.length);
+      deleted = left.deleted();
+      gone = left.size() - left.live();
     }
   }
 
-  private static List<ColumnBuilder> builders(Schema schema) {
-    List<ColumnBuilder> builders = new ArrayList<>();
-    for (Column column : schema.columns()) {
-      builders.add(new ColumnBuilder(column.type(), MemoryTracker.unlimited()));
-    }
-    return builders;
+  /** A table without rows. */
+  public static Table empty(Schema schema) {
+    return new Successor(schema).finish();
   }
 
   public Schema schema() {
-    return snapshot().schema();
+    return snapshot.schema();
   }
 
-  /** As {@link TableVersion#isPinned}. */
-  public boolean isPinned() {
-    return origin != null && origin.isPinned();
-  }
-
-  /** The table's current contents. Waits for a writer only when the table has just changed. */
   public TableSnapshot snapshot() {
-    TableSnapshot known = current;
-    if (known != null) {
-      return known;
-    }
-    lock.lock();
-    try {
-      return locked();
-    } finally {
-      lock.unlock();
-    }
+    return snapshot;
   }
 
-  @GuardedBy("lock")
-  private TableSnapshot locked() {
-    TableSnapshot known = current;
-    if (known == null) {
-      List<RowGroup> groups = new ArrayList<>(closed);
-      if (openLive > 0) {
-        groups.add(openGroup());
-      }
-      known = new TableSnapshot(schema, List.copyOf(groups));
-      current = known;
-    }
-    return known;
+  /** The number that the next row will get. */
+  public long nextRow() {
+    return rows;
   }
 
-  @GuardedBy("lock")
-  private RowGroup openGroup() {
-    int size = open.getFirst().size();
-    List<Segment> segments = new ArrayList<>();
-    for (ColumnBuilder column : open) {
-      segments.add(new OpenSegment(column.view(), column.memoryBytes()));
-    }
-    int words = (size + 63) / 64;
-    if (openDeleted.length > 0 && openDeleted.length < words) {
-      openDeleted = Arrays.copyOf(openDeleted, words);
-    }
-    List<Integer> ids = schema.columns().stream().map(Column::id).toList();
-    return new RowGroup(openFirst, size, schema.version(), ids, segments, openDeleted, openLive);
-  }
-
-  /** Appends rows, all or none; they must match the current schema. */
-  public void insert(Rows rows) {
-    change((now, changes) -> changes.insert(rows));
-  }
-
-  /** Collects the effects of a change. They are applied only after the change returns. */
-  public static final class Changes {
-    private record Deleted(RowGroup group, int[] rows) {}
-
-    private final List<Deleted> deleted = new ArrayList<>();
-    private final List<Rows> inserted = new ArrayList<>();
-
-    /** Deletes rows of a group of the snapshot that the change was given. */
-    public void delete(RowGroup group, int[] rows) {
-      deleted.add(new Deleted(group, rows));
-    }
-
-    public void insert(Rows rows) {
-      inserted.add(rows);
-    }
-  }
-
-  /** Computes changes from the table's contents. */
-  @FunctionalInterface
-  public interface Change {
-    void decide(TableSnapshot now, Changes changes);
-  }
-
-  /**
-   * Changes the table atomically: no other writer runs between the snapshot and the changes, and no
-   * reader sees a partial result. Readers continue while the change is computed.
-   */
-  public void change(Change change) {
-    lock.lock();
-    try {
-      Changes changes = new Changes();
-      change.decide(locked(), changes);
-      for (Rows rows : changes.inserted) {
-        if (rows.schema().version() != schema.version()) {
-          throw new TableException(
-              TableException.Reason.SCHEMA_CHANGED, "the table's schema has changed meanwhile");
-        }
-        rows.check();
-      }
-      for (Changes.Deleted deleted : changes.deleted) {
-        delete(deleted.group.firstRow(), deleted.rows);
-      }
-      for (Rows rows : changes.inserted) {
-        append(rows);
-      }
-      current = null;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  @GuardedBy("lock")
-  private void delete(long firstRow, int[] rows) {
-    if (firstRow == openFirst) {
-      RowGroup left = openGroup().delete(rows, rows.length);
-      openDeleted = left.deleted();
-      openLive = left.live();
-    } else {
-      RowGroup group = closed.get(find(firstRow));
-      RowGroup left = group.delete(rows, rows.length);
-      replace(group, left.live() == 0 ? null : left);
-    }
-  }
-
-  @GuardedBy("lock")
-  private void replace(RowGroup old, @Nullable RowGroup by) {
-    List<RowGroup> groups = new ArrayList<>(closed);
-    int at = find(old.firstRow());
-    if (by == null) {
-      groups.remove(at);
-    } else {
-      groups.set(at, by);
-    }
-    closed = List.copyOf(groups);
-  }
-
-  /** The index of the closed group that covers a row number, or a negative number. */
-  @GuardedBy("lock")
-  private int find(long row) {
-    int low = 0;
-    int high = closed.size() - 1;
-    while (low <= high) {
-      int middle = (low + high) >>> 1;
-      long first = closed.get(middle).firstRow();
-      if (row < first) {
-        high = middle - 1;
-      } else if (row >= first + closed.get(middle).size()) {
-        low = middle + 1;
-      } else {
-        return middle;
-      }
-    }
-    return -low - 1;
-  }
-
-  @GuardedBy("lock")
-  private void append(Rows rows) {
-    List<Vector> values = new ArrayList<>();
-    for (int i = 0; i < schema.columns().size(); i++) {
-      values.add(rows.column(i).view());
-    }
-    append(values, rows.size());
-  }
-
-  @GuardedBy("lock")
-  private void append(List<Vector> values, int n) {
-    for (int from = 0; from < n; ) {
-      int size = open.getFirst().size();
-      if (size == RowGroup.ROWS) {
-        close();
-        open(schema);
-        size = 0;
-      }
-      int part = Math.min(n - from, RowGroup.ROWS - size);
-      for (int i = 0; i < values.size(); i++) {
-        open.get(i).append(values.get(i), from, part);
-      }
-      openLive += part;
-      for (Map.Entry<Integer, HashIndex> index : indexes.entrySet()) {
-        for (int i = 0; i < schema.columns().size(); i++) {
-          if (schema.columns().get(i).id() == index.getKey()) {
-            index.getValue().add(values.get(i), from, part, openFirst + size, this::isLive);
-          }
-        }
-      }
-      from += part;
-    }
-  }
-
-  /** Called by indexes, which are only used under the lock. */
-  @SuppressWarnings("GuardedBy")
-  private boolean isLive(long row) {
-    assert lock.isHeldByCurrentThread();
-    if (row >= openFirst && row < openFirst + RowGroup.ROWS) {
-      int at = (int) (row - openFirst);
-      return at >>> 6 >= openDeleted.length || (openDeleted[at >>> 6] >>> at & 1) == 0;
-    }
-    int group = find(row);
-    return group >= 0 && !closed.get(group).isDeleted((int) (row - closed.get(group).firstRow()));
-  }
-
-  /** Closes the open group. The caller must then open a new one. */
-  @GuardedBy("lock")
-  private void close() {
-    if (openLive > 0) {
-      List<RowGroup> groups = new ArrayList<>(closed);
-      groups.add(-find(openFirst) - 1, openGroup());
-      closed = List.copyOf(groups);
-    }
-  }
-
-  @GuardedBy("lock")
-  private void open(Schema next) {
-    schema = next;
-    open = builders(next);
-    openFirst = nextGroup;
-    openDeleted = RowGroup.NONE_DELETED;
-    openLive = 0;
-    nextGroup += RowGroup.ROWS;
-  }
-
-  /**
-   * Encodes a closed group, or dissolves one that has few rows left. Most of the work is done
-   * without the lock.
-   *
-   * @return whether there may be more to do
-   */
-  public boolean maintain() {
-    List<RowGroup> groups = snapshot().groups();
-    for (int i = 0; i < groups.size(); i++) {
-      RowGroup group = groups.get(i);
-      // The last one may be the open group.
-      boolean mayGrow = i == groups.size() - 1 && group.size() < RowGroup.ROWS;
-      if (!mayGrow && group.segments().getFirst() instanceof OpenSegment) {
-        return replace(group.encoded(schema()));
-      }
-      if (group.live() < SPARSE && dissolve(group.firstRow())) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private boolean replace(RowGroup encoded) {
-    lock.lock();
-    try {
-      if (encoded.firstRow() == openFirst) {
-        close();
-        open(schema);
-      }
-      int at = find(encoded.firstRow());
-      if (at >= 0) {
-        RowGroup now = closed.get(at);
-        replace(now, encoded.withDeleted(now.deleted(), now.live()));
-        current = null;
-      }
-      return true;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  private boolean dissolve(long firstRow) {
-    lock.lock();
-    try {
-      int at = find(firstRow);
-      if (at < 0 || firstRow == openFirst || closed.get(at).live() >= SPARSE) {
-        return false;
-      }
-      RowGroup group = closed.get(at);
-      replace(group, null);
-      copy(group);
-      current = null;
-      return true;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  @GuardedBy("lock")
-  private void copy(RowGroup group) {
-    Scratch scratch = new Scratch();
-    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
-      Scratch.Mark mark = scratch.mark();
-      int[] rows = scratch.ints();
-      int size = Math.min(Scratch.ROWS, group.size() - from);
-      int n = group.live(from, size, rows);
-      List<Vector> values = new ArrayList<>();
-      for (Column column : n == 0 ? List.<Column>of() : schema.columns()) {
-        values.add(group.read(column, from, size, scratch).gather(rows, n, false, scratch));
-      }
-      append(values, n);
-      scratch.release(mark);
-    }
-  }
-
-  /**
-   * Adds a column.
-   *
-   * @param initial the value for existing rows, as text, or null for NULL
-   */
-  public void addColumn(String name, Type type, boolean nullable, byte @Nullable [] initial) {
-    ColumnBuilder value = new ColumnBuilder(type, MemoryTracker.unlimited());
-    if (initial == null) {
-      value.appendNull();
-    } else {
-      ValueText.append(value, initial, 0, initial.length);
-    }
-    alter(old -> old.add(name, type, nullable, value.view().get(0)));
-  }
-
-  public void dropColumn(String name) {
-    alter(old -> old.drop(name));
-  }
-
-  public void renameColumn(String name, String to) {
-    alter(old -> old.rename(name, to));
-  }
-
-  /** Changes a column's type; fails when an existing value can't be converted. */
-  public void retypeColumn(String name, Type type) {
-    alter(old -> old.retype(name, type));
-  }
-
-  private void alter(UnaryOperator<Schema> change) {
-    lock.lock();
-    try {
-      Schema next = change.apply(schema);
-      List<Integer> indexed = new ArrayList<>();
-      for (Column column : next.columns()) {
-        for (Column old : schema.columns()) {
-          if (old.id() == column.id() && !Casts.isLossless(old.type(), column.type())) {
-            forEachBatch(
-                old,
-                (values, row) -> Casts.cast(values, column.type(), OnError.FAIL, new Scratch()));
-          }
-        }
-        if (indexes.containsKey(column.id())) {
-          indexed.add(column.id());
-        }
-      }
-      close();
-      open(next);
-      indexes.keySet().retainAll(indexed);
-      for (Column column : next.columns()) {
-        if (!column.retyped().isEmpty() && column.retyped().getLast().until() == next.version()) {
-          if (indexes.containsKey(column.id())) {
-            indexes.put(column.id(), index(column));
-          }
-        }
-      }
-      current = null;
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  /** Creates a hash index on a column. All later changes keep it up to date. */
-  public void createIndex(String column) {
-    lock.lock();
-    try {
-      Column indexed = schema.column(column);
-      if (!indexes.containsKey(indexed.id())) {
-        indexes.put(indexed.id(), index(indexed));
-      }
-    } finally {
-      lock.unlock();
-    }
-  }
-
-  public void dropIndex(String column) {
-    lock.lock();
-    try {
-      indexes.remove(schema.column(column).id());
-    } finally {
-      lock.unlock();
-    }
+  /** The ids of the columns that have an index. */
+  public Set<Integer> indexed() {
+    return indexes.keySet();
   }
 
   /** The names of the columns that have an index. */
   public List<String> indexedColumns() {
-    lock.lock();
-    try {
-      List<String> names = new ArrayList<>();
+    return schema.columns().stream()
+        .filter(column -> indexes.containsKey(column.id()))
+        .map(Column::name)
+        .toList();
+  }
+
+  /** Whether the table should be kept and queried on a GPU regardless of its size. */
+  public boolean isPinned() {
+    return isPinned;
+  }
+
+  /** A table of these row groups. */
+  public static Table of(TableSnapshot snapshot) {
+    Successor table = new Successor(snapshot.schema());
+    snapshot.groups().forEach(table::append);
+    return table.finish();
+  }
+
+  /**
+   * The next version, which has these rows too.
+   *
+   * @throws TableException if a value does not fit its column
+   */
+  public Table with(Rows added) {
+    added.check();
+    Successor next = next();
+    for (int from = 0; from < added.size(); from += RowGroup.ROWS) {
+      int size = Math.min(RowGroup.ROWS, added.size() - from);
+      List<Segment> segments = new ArrayList<>();
       for (Column column : schema.columns()) {
-        if (indexes.containsKey(column.id())) {
-          names.add(column.name());
-        }
+        ColumnBuilder part = new ColumnBuilder(column.type(), MemoryTracker.unlimited());
+        part.append(added.column(segments.size()).view(), from, size);
+        segments.add(new OpenSegment(part.view(), 0).encoded(column.hasDictionary()));
       }
-      return names;
-    } finally {
-      lock.unlock();
+      next.insert(size, segments);
     }
+    return next.finish();
   }
 
-  @GuardedBy("lock")
-  private HashIndex index(Column column) {
-    HashIndex index = new HashIndex();
-    forEachBatch(column, (values, row) -> index.add(values, 0, values.size(), row, this::isLive));
-    return index;
+  /**
+   * Whether the table would be much smaller if it were rewritten: most of its rows are deleted or
+   * were inserted a few at a time.
+   */
+  public boolean isLoose() {
+    return rows - snapshot.rows() + loose > Math.max(FEW, rows / 2);
   }
 
-  private interface BatchConsumer {
-    /** Receives the values of consecutive live rows. */
-    void accept(Vector values, long firstRow);
+  /**
+   * A snapshot of only the rows that an index returns for values of a column, possibly including
+   * false positives. Null if the column has no index.
+   */
+  public @Nullable TableSnapshot find(Column column, Vector values) {
+    HashIndex index = indexes.get(column.id());
+    if (index == null) {
+      return null;
+    }
+    LongArrayList found = new LongArrayList();
+    synchronized (index) {
+      index.find(values, found);
+    }
+    return snapshot.only(found);
   }
 
-  /** Reads a whole column, one run of live rows at a time. */
-  @GuardedBy("lock")
-  private void forEachBatch(Column column, BatchConsumer consumer) {
+  /** The memory of the rows and indexes, in bytes. */
+  public long memoryBytes() {
+    long overhead = (long) SEGMENT_BYTES * (schema.columns().size() + 1);
+    long bytes = 2 * overhead;
+    for (RowGroup group : snapshot.groups()) {
+      bytes += overhead + group.memoryBytes();
+    }
+    for (HashIndex index : indexes.values()) {
+      bytes += index.memoryBytes();
+    }
+    return bytes;
+  }
+
+  /** Fails when an existing value can't be converted to a column's new type. */
+  public void checkRetype(String name, Schema next, Runnable check) {
+    Column old = schema.column(name);
+    Column column =
+        next.columns().stream().filter(one -> one.id() == old.id()).findFirst().orElseThrow();
+    if (Casts.isLossless(old.type(), column.type())) {
+      return;
+    }
     Scratch scratch = new Scratch();
-    for (RowGroup group : locked().groups()) {
+    for (RowGroup group : snapshot.groups()) {
       for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+        check.run();
         Scratch.Mark mark = scratch.mark();
-        int size = Math.min(Scratch.ROWS, group.size() - from);
-        int[] rows = scratch.ints();
-        int n = group.live(from, size, rows);
-        Vector values = n == 0 ? null : group.read(column, from, size, scratch);
-        for (int i = 0; values != null && i < n; ) {
-          int end = i + 1;
-          while (end < n && rows[end] == rows[end - 1] + 1) {
-            end++;
-          }
-          int[] stretch = Arrays.copyOfRange(rows, i, end);
-          consumer.accept(
-              values.gather(stretch, end - i, false, scratch), group.firstRow() + from + rows[i]);
-          i = end;
+        int n = Math.min(Scratch.ROWS, group.size() - from);
+        int[] places = scratch.ints();
+        int live = group.live(from, n, places);
+        if (live > 0) {
+          Vector values = group.read(old, from, n, scratch).gather(places, live, false, scratch);
+          Vector unused = Casts.cast(values, column.type(), Casts.OnError.FAIL, scratch);
         }
         scratch.release(mark);
       }
     }
   }
 
-  /**
-   * A snapshot of only the rows that an index returns for the given values, possibly including
-   * false positives. Null if the column has no index.
-   *
-   * @param values of the column's type
-   */
-  public @Nullable TableSnapshot find(Column column, Vector values) {
-    lock.lock();
-    try {
-      if (origin != null && current == origin.snapshot()) {
-        return origin.find(column, values);
-      }
-      HashIndex index = indexes.get(column.id());
-      if (index == null) {
-        return null;
-      }
-      LongArrayList rows = new LongArrayList();
-      index.find(values, rows);
-      return locked().only(rows);
-    } finally {
-      lock.unlock();
-    }
+  /** Begins the next version. */
+  public Successor next() {
+    return new Successor(this);
   }
 
-  /** The memory used by the column and index arrays. */
-  public long memoryBytes() {
-    lock.lock();
-    try {
-      long bytes = 0;
-      for (RowGroup group : closed) {
-        bytes += group.memoryBytes();
+  /** Builds a version by applying changes to the previous one. Not thread-safe. */
+  public static final class Successor {
+    private final Scratch scratch = new Scratch();
+    private Schema schema;
+    private final List<RowGroup> closed;
+    private Tail tail;
+    private final Map<Integer, HashIndex> indexes;
+    private boolean isPinned;
+    private long loose;
+    private long reserved;
+
+    private Successor(Schema schema) {
+      this.schema = schema;
+      closed = new ArrayList<>();
+      tail = new Tail(schema, 0);
+      indexes = new HashMap<>();
+    }
+
+    private Successor(Table before) {
+      schema = before.schema;
+      closed = new ArrayList<>(before.closed);
+      isPinned = before.isPinned;
+      loose = before.loose;
+      if (!before.continued.getAndSet(true)) {
+        tail = before.tail;
+        indexes = new HashMap<>(before.indexes);
+        return;
       }
-      for (ColumnBuilder column : open) {
-        bytes += column.memoryBytes();
+      indexes = new HashMap<>();
+      List<RowGroup> groups = before.snapshot.groups();
+      boolean isOpen = groups.size() > closed.size();
+      tail =
+          isOpen
+              ? new Tail(schema, groups.getLast())
+              : new Tail(schema, before.tail.first + before.tailSize);
+      before.indexes.keySet().forEach(id -> indexes.put(id, index(id)));
+    }
+
+    public Schema schema() {
+      return schema;
+    }
+
+    /** The count of rows ever inserted, which is also the next row number. */
+    public long rows() {
+      return tail.first + tail.size();
+    }
+
+    /**
+     * Changes the columns, or which of them have an index.
+     *
+     * @throws TableException if the schema cannot be derived from the previous one
+     */
+    public void define(Schema next, Set<Integer> indexed) {
+      if (!next.equals(schema)) {
+        next.checkFollows(schema);
+        close();
+        for (Column column : next.columns()) {
+          if (!column.typeIn(schema.version()).equals(column.type())) {
+            indexes.remove(column.id());
+          }
+        }
+        schema = next;
+        tail = new Tail(next, tail.first);
       }
-      for (HashIndex index : indexes.values()) {
-        bytes += index.memoryBytes();
+      indexes.keySet().retainAll(indexed);
+      for (int id : indexed) {
+        if (!indexes.containsKey(id)) {
+          indexes.put(id, index(id));
+        }
       }
-      return bytes + 8L * openDeleted.length;
-    } finally {
-      lock.unlock();
+    }
+
+    public void pin(boolean pinned) {
+      isPinned = pinned;
+    }
+
+    private HashIndex index(int id) {
+      HashIndex index = new HashIndex();
+      closed.forEach(group -> add(group, 0, id, index));
+      add(tail.view(schema), 0, id, index);
+      return index;
+    }
+
+    private void add(RowGroup group, int first, int id, HashIndex index) {
+      Column column =
+          schema.columns().stream()
+              .filter(one -> one.id() == id)
+              .findFirst()
+              .orElseThrow(() -> TableException.format("an index has no column"));
+      for (int from = first / Scratch.ROWS * Scratch.ROWS;
+          from < group.size();
+          from += Scratch.ROWS) {
+        Scratch.Mark mark = scratch.mark();
+        int n = Math.min(Scratch.ROWS, group.size() - from);
+        int skipped = Math.max(0, first - from);
+        reserve((long) INDEXED_ROW_BYTES * (n - skipped));
+        Vector values = group.read(column, from, n, scratch);
+        synchronized (index) {
+          index.add(values, skipped, n - skipped, group.firstRow() + from + skipped);
+        }
+        scratch.release(mark);
+      }
+    }
+
+    /**
+     * Inserts rows.
+     *
+     * @param segments one per column, in schema order
+     */
+    public void insert(int size, List<Segment> segments) {
+      loose += size < FEW ? size : 0;
+      if (size >= SMALL) {
+        List<Integer> ids = schema.columns().stream().map(Column::id).toList();
+        append(new RowGroup(0, size, schema.version(), ids, segments, RowGroup.NONE_DELETED, size));
+        return;
+      }
+      if (tail.size() + size > RowGroup.ROWS) {
+        close();
+      }
+      int before = tail.size();
+      for (int from = 0; from < size; from += Scratch.ROWS) {
+        int n = Math.min(Scratch.ROWS, size - from);
+        for (int i = 0; i < segments.size(); i++) {
+          Scratch.Mark mark = scratch.mark();
+          Vector values = segments.get(i).read(from, n, scratch);
+          reserve(2 * plainBytes(values));
+          tail.columns.get(i).append(values);
+          scratch.release(mark);
+        }
+      }
+      if (!indexes.isEmpty()) {
+        RowGroup view = tail.view(schema);
+        indexes.forEach((id, index) -> add(view, before, id, index));
+      }
+    }
+
+    private static long plainBytes(Vector values) {
+      long bytes = (long) Long.BYTES * values.size();
+      for (int i = 0; i < values.size() && values.type().storage() == Type.Storage.BYTES; i++) {
+        bytes += values.isNull(i) ? 0 : values.pool().length(values.entry(i));
+      }
+      return bytes;
+    }
+
+    /** Adds an encoded group, whose rows get the next numbers. */
+    public void append(RowGroup rows) {
+      close();
+      RowGroup group = rows.withFirstRow(tail.first);
+      reserve(group.memoryBytes());
+      closed.add(group);
+      indexes.forEach((id, index) -> add(group, 0, id, index));
+      tail = new Tail(schema, group.firstRow() + group.size());
+    }
+
+    /** Leaves out the numbers of rows that have been deleted. */
+    public void skipTo(long row) {
+      TableException.checkFormat(
+          row >= rows() && row < Long.MAX_VALUE / 2, "rows are out of order");
+      close();
+      tail = new Tail(schema, row);
+    }
+
+    /** A few encoded bytes can stand for many rows or long strings, so the heap is asked first. */
+    private void reserve(long bytes) {
+      reserved += bytes;
+      if (reserved >= UNCHECKED_MAX) {
+        if (!Heap.hasReserveFor(reserved)) {
+          throw new TableException(
+              TableException.Reason.MEMORY, "no room on the heap for the table");
+        }
+        reserved = 0;
+      }
+    }
+
+    /** Moves the tail rows to the encoded groups. */
+    private void close() {
+      RowGroup last = tail.view(schema);
+      if (last.live() > 0) {
+        closed.add(last.encoded(schema));
+      }
+      tail = new Tail(schema, last.firstRow() + last.size());
+    }
+
+    /**
+     * Deletes rows by their numbers, which must be ascending.
+     *
+     * @throws TableException for rows that do not exist
+     */
+    public void delete(long[] rows, int n) {
+      int at = 0;
+      while (at < n && rows[at] < tail.first) {
+        int place = find(rows[at]);
+        if (place < 0) {
+          throw noRow(rows[at]);
+        }
+        RowGroup group = closed.get(place);
+        int start = at;
+        while (at < n && rows[at] < group.firstRow() + group.size()) {
+          at++;
+        }
+        RowGroup left = group.delete(places(rows, start, at, group.firstRow()), at - start);
+        if (left.live() == 0) {
+          closed.remove(place);
+        } else {
+          closed.set(place, left);
+        }
+      }
+      if (at < n) {
+        if (rows[n - 1] >= tail.first + tail.size()) {
+          throw noRow(rows[n - 1]);
+        }
+        tail.delete(schema, places(rows, at, n, tail.first));
+      }
+      if (closed.isEmpty() && tail.gone == tail.size()) {
+        close();
+        indexes.replaceAll((id, index) -> new HashIndex());
+      }
+    }
+
+    private static TableException noRow(long row) {
+      return TableException.format("there is no row %d to delete", row);
+    }
+
+    private static int[] places(long[] rows, int from, int to, long first) {
+      int[] places = new int[to - from];
+      for (int i = 0; i < places.length; i++) {
+        places[i] = (int) (rows[from + i] - first);
+      }
+      return places;
+    }
+
+    private int find(long row) {
+      int low = 0;
+      int high = closed.size() - 1;
+      while (low <= high) {
+        int middle = (low + high) >>> 1;
+        RowGroup group = closed.get(middle);
+        if (row < group.firstRow()) {
+          high = middle - 1;
+        } else if (row >= group.firstRow() + group.size()) {
+          low = middle + 1;
+        } else {
+          return middle;
+        }
+      }
+      return -1;
+    }
+
+    public Table finish() {
+      return new Table(this);
     }
   }
 }

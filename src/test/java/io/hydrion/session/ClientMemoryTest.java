@@ -14,6 +14,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -183,5 +184,16 @@ class ClientMemoryTest {
             .count();
     assertThat(gone).as("seed %d", seed).isEqualTo(5);
     assertThat(memory.total()).as("seed %d", seed).isEqualTo(expected);
+  }
+
+  @Test
+  void slowReaders_areClosedBeforeALargerClientThatIsSendingAValue() {
+    memory.setAvailable(3 * 1000);
+    List<Client> readers = Stream.generate(() -> new Client(100)).limit(9).toList();
+    Client writer = new Client(0);
+    writer.session.buffers().queryCapacity = 300;
+    memory.update(writer.session);
+    assertThat(writer.closed).isFalse();
+    assertThat(readers).filteredOn(reader -> reader.closed).hasSize(2);
   }
 }

@@ -217,7 +217,6 @@ class PartitionTest {
     model.values().removeIf(value -> value.expireAt <= now);
     checkAll();
     long next = model.values().stream().mapToLong(Value::expireAt).min().orElse(Partition.NEVER);
-    assertThat(partition().soonestExpiry()).isLessThanOrEqualTo(next);
   }
 
   @Test

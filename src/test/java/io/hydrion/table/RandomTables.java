@@ -40,12 +40,12 @@ public final class RandomTables {
   }
 
   /** Appends rows to a table. */
-  public void fill(Table table, int n) {
-    fill(table, new ArrayList<>(), n);
+  public Table fill(Table table, int n) {
+    return fill(table, new ArrayList<>(), n);
   }
 
   /** Appends rows to a table and to what the interpreter sees. */
-  public void fill(Table table, List<List<Object>> model, int n) {
+  public Table fill(Table table, List<List<Object>> model, int n) {
     Schema schema = table.schema();
     Rows rows = new Rows(schema);
     int[] shapes = random.ints(schema.columns().size(), 0, 5).toArray();
@@ -63,7 +63,7 @@ public final class RandomTables {
       }
       model.add(seen);
     }
-    table.insert(rows);
+    return table.with(rows);
   }
 
   /** A number whose distribution is one of several: constant, few, skewed, runs, many. */

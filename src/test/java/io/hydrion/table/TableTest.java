@@ -12,9 +12,7 @@ import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Function;
-import io.hydrion.table.plan.AggregateCall;
 import io.hydrion.table.plan.Plan;
-import io.hydrion.table.plan.Plan.Aggregate;
 import io.hydrion.table.plan.Plan.Filter;
 import io.hydrion.table.plan.Plan.Scan;
 import io.hydrion.table.plan.PlanTest;
@@ -23,6 +21,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 public class TableTest {
@@ -38,12 +40,12 @@ public class TableTest {
   }
 
   private static Table numbers(int n) {
-    Table table = new Table(SCHEMA);
+    Table table = Table.empty(SCHEMA);
     Rows rows = new Rows(SCHEMA);
     for (long i = 0; i < n; i++) {
       rows.add(i, Bytes.of("n" + i));
     }
-    table.insert(rows);
+    table = table.with(rows);
     return table;
   }
 
@@ -57,10 +59,10 @@ public class TableTest {
     Random random = new Random(seed);
     for (int run = 0; run < 8; run++) {
       Table table = numbers(0);
-      table.createIndex("id");
+      table = define(table, table.schema(), "id");
       List<List<Object>> model = new ArrayList<>();
       for (int step = 0; step < 60; step++) {
-        change(table, model, random);
+        table = change(table, model, random);
         if (random.nextInt(5) == 0) {
           long key = random.nextInt(300);
           Plan found = new Filter(new Scan("t", table), equal(table, "id", key));
@@ -74,7 +76,7 @@ public class TableTest {
     }
   }
 
-  private static void change(Table table, List<List<Object>> model, Random random) {
+  private static Table change(Table table, List<List<Object>> model, Random random) {
     long key = random.nextInt(300);
     switch (random.nextInt(8)) {
       case 0, 1, 2, 3 -> {
@@ -89,40 +91,42 @@ public class TableTest {
           row.add(Interpreter.value(name));
           model.add(row);
         }
-        table.insert(rows);
+        table = table.with(rows);
       }
       case 4 -> {
-        long deleted = TableUpdates.delete(table, equal(table, "id", key), Query.unlimited());
-        assertThat(deleted).isEqualTo(model.stream().filter(r -> r.get(0).equals(key)).count());
+        table = change(table, equal(table, "id", key), null);
         model.removeIf(row -> row.get(0).equals(key));
       }
       case 5 -> {
         Expression below =
             Expressions.compare(
                 Comparison.LESS, new Scan("t", table).column("id"), Expressions.literal(key));
-        TableUpdates.delete(table, below, Query.unlimited());
+        table = change(table, below, null);
         model.removeIf(row -> (Long) row.get(0) < key);
       }
       case 6 -> {
         Expression next =
             Expressions.call(
                 Function.ADD, new Scan("t", table).column("id"), Expressions.literal(1));
-        TableUpdates.update(table, equal(table, "id", key), Map.of("id", next), Query.unlimited());
+        table = change(table, equal(table, "id", key), Map.of("id", next));
         model.forEach(row -> row.set(0, row.get(0).equals(key) ? (Object) (key + 1) : row.get(0)));
       }
-      default -> table.maintain();
+      default ->
+          table.with(
+              new Rows(SCHEMA).add(key, null)); // a successor that is abandoned must leave no trace
     }
+    return table;
   }
 
   @Test
   void insert_ofAValueThatDoesNotFit_changesNothing() {
     Schema schema = Schema.builder().column("a", Type.I32).build();
-    Table table = new Table(schema);
+    Table table = Table.empty(schema);
     Rows rows = new Rows(schema).add(1L).add(1L << 40);
-    assertThatThrownBy(() -> table.insert(rows))
+    assertThatThrownBy(() -> table.with(rows))
         .isInstanceOf(TableException.class)
         .hasMessageContaining("out of range for I32");
-    assertThatThrownBy(() -> table.insert(new Rows(schema).add((Object) null)))
+    assertThatThrownBy(() -> table.with(new Rows(schema).add((Object) null)))
         .hasMessageContaining("can't be NULL");
     assertThat(table.snapshot().rows()).isZero();
   }
@@ -130,106 +134,65 @@ public class TableTest {
   @Test
   void alteredTable_readsOldRowsThroughTheChanges() {
     Table table = numbers(3);
-    table.addColumn("size", Type.I32, false, Bytes.of("5"));
-    table.renameColumn("name", "label");
-    table.insert(new Rows(table.schema()).add(3L, Bytes.of("new"), 6L));
-    table.retypeColumn("size", Type.decimal(6, 1));
-    table.retypeColumn("id", Type.TEXT);
+    table = define(table, table.schema().add("size", Type.I32, false, 5L));
+    table = define(table, table.schema().rename("name", "label"));
+    table = table.with(new Rows(table.schema()).add(3L, Bytes.of("new"), 6L));
+    table = define(table, table.schema().retype("size", Type.decimal(6, 1)));
+    table = define(table, table.schema().retype("id", Type.TEXT));
     assertThat(all(table))
         .containsExactly(
             List.of("0", "n0", 50L),
             List.of("1", "n1", 50L),
             List.of("2", "n2", 50L),
             List.of("3", "new", 60L));
-    table.dropColumn("label");
+    table = define(table, table.schema().drop("label"));
     assertThat(table.schema().version()).isEqualTo(6);
     assertThat(all(table)).contains(List.of("1", 50L));
   }
 
   @Test
-  void retype_thatAValueDoesNotAllow_isRefused() {
-    Table table = numbers(3);
-    assertThatThrownBy(() -> table.retypeColumn("name", Type.I64))
+  void retype_isRefusedForAValue_unlessItsRowIsDeleted() {
+    Table table = numbers(3).with(new Rows(SCHEMA).add(9L, Bytes.of("77")));
+    Schema next = SCHEMA.retype("name", Type.I64);
+    assertThatThrownBy(() -> table.checkRetype("name", next, () -> {}))
         .hasMessage("'n0' is not a valid I64");
-    TableUpdates.delete(table, Expressions.TRUE, Query.unlimited());
-    table.retypeColumn("name", Type.I64);
-    assertThat(table.schema().column("name").type()).isEqualTo(Type.I64);
+    Table rest = change(table, Expressions.not(equal(table, "id", 9)), null);
+    rest.checkRetype("name", next, () -> {});
+    assertThat(all(define(rest, next))).containsExactly(List.of(9L, 77L));
   }
 
   @Test
-  void retype_passesOverDeletedRows() {
-    Table table = numbers(3);
-    table.insert(new Rows(SCHEMA).add(9L, Bytes.of("77")));
-    Expression old =
-        Expressions.compare(
-            Comparison.LESS, new Scan("t", table).column("id"), Expressions.literal(5));
-    TableUpdates.delete(table, old, Query.unlimited());
-    table.retypeColumn("name", Type.I64);
-    assertThat(all(table)).containsExactly(List.of(9L, 77L));
+  void oldVersions_stayAsTheyWere() {
+    Table first = define(numbers(3), SCHEMA, "id");
+    List<List<Object>> before = all(first);
+    Table second = first.with(new Rows(SCHEMA).add(1L, null));
+    assertThat(all(change(second, equal(second, "id", 1), null))).hasSize(2);
+    assertThat(all(second)).hasSize(4);
+    assertThat(all(first)).isEqualTo(before);
   }
 
-  @Test
-  void planOfAnOldSchema_isRefused() {
-    Table table = numbers(3);
-    Plan plan = new Scan("t", table);
-    table.dropColumn("name");
-    assertThatThrownBy(() -> CpuEngine.execute(plan, Query.unlimited()))
-        .extracting(e -> ((TableException) e).reason())
-        .isEqualTo(TableException.Reason.SCHEMA_CHANGED);
+  /** The next version, with this schema and these indexes. */
+  public static Table define(Table table, Schema schema, String... indexed) {
+    Table.Successor next = table.next();
+    next.define(
+        schema,
+        Stream.of(indexed).map(name -> schema.column(name).id()).collect(Collectors.toSet()));
+    return next.finish();
   }
 
-  @Test
-  void deletedRows_giveTheirMemoryBack() {
-    Table table = numbers(5 * RowGroup.ROWS);
-    while (table.maintain()) {}
-    long full = table.memoryBytes();
-    Expression most =
-        Expressions.compare(
-            Comparison.GREATER, new Scan("t", table).column("id"), Expressions.literal(100));
-    TableUpdates.delete(table, most, Query.unlimited());
-    while (table.maintain()) {}
-    assertThat(table.memoryBytes()).isLessThan(full / 20);
-    assertThat(all(table)).hasSize(101);
+  /** The next version, in which some rows are updated or, without values, deleted. */
+  public static Table change(
+      Table table, Expression condition, @Nullable Map<String, Expression> values) {
+    TableUpdates.Change change = TableUpdates.preview(table, condition, values, Query.unlimited());
+    Table.Successor next = table.next();
+    next.delete(change.deleted(), change.deleted().length);
+    return next.finish().with(change.inserted());
   }
 
-  /** Sums of pairs that are moved about: a query that saw half of a change would notice. */
-  @Test
-  void queries_seeWholeChangesOnly() throws InterruptedException {
-    Schema schema = Schema.builder().column("a", Type.I64).column("b", Type.I64).build();
-    Table table = new Table(schema);
-    table.insert(new Rows(schema).add(1L, -1L));
-    Thread writer =
-        Thread.ofPlatform()
-            .start(
-                () -> {
-                  Random random = new Random(1);
-                  for (int i = 0; i < 500; i++) {
-                    long n = 2 + random.nextInt(1000);
-                    Rows rows = new Rows(schema);
-                    for (int row = 0; row < 50; row++) {
-                      rows.add(n, 0L).add(0L, -n);
-                    }
-                    table.insert(rows);
-                    if (i % 100 == 0) {
-                      TableUpdates.delete(
-                          table, Expressions.not(equal(table, "a", 1)), Query.unlimited());
-                      table.maintain();
-                    }
-                  }
-                });
-    Scan scan = new Scan("t", table);
-    Plan sums =
-        new Aggregate(
-            scan,
-            List.of(),
-            List.of(
-                AggregateCall.of(AggregateCall.Kind.SUM, scan.column("a")),
-                AggregateCall.of(AggregateCall.Kind.SUM, scan.column("b"))),
-            List.of("a", "b"));
-    do {
-      List<Object> row = PlanTest.rows(CpuEngine.execute(sums, Query.unlimited())).getFirst();
-      assertThat((Long) row.get(0) + (Long) row.get(1)).isZero();
-    } while (writer.isAlive());
-    writer.join();
+  /** The rows that a reader passes on. */
+  public static List<List<Object>> all(Schema schema, Consumer<Consumer<Rows>> reader) {
+    List<List<Object>> all = new ArrayList<>();
+    reader.accept(rows -> all.addAll(all(Table.empty(schema).with(rows))));
+    return all;
   }
 }

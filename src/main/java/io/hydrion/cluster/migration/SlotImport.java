@@ -76,10 +76,6 @@ final class SlotImport {
     return server.context().clock().monotonicMillis();
   }
 
-  String from() {
-    return from;
-  }
-
   BitSet slots() {
     return slots;
   }

@@ -8,7 +8,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Entry;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
@@ -79,9 +78,7 @@ public final class ArrayAggregation {
     if (error != null) {
       throw new CommandError(error);
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     ArrayRange range =
         new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     for (boolean more = range.first(); more; more = range.next()) {

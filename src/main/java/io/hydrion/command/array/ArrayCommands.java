@@ -25,12 +25,12 @@ public final class ArrayCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Counts the elements of an array.")
-              .run(ArrayCommands::count),
+              .run((request, out) -> out.integer(request.db().array(request.readKey(1)).size())),
           row("ARDEL", -3, "array", "8.8.0", WRITE | FAST, "key index:integer [index:integer ...]")
               .keys(1, 1, 1, "RW DELETE")
               .complexity("O(N), N = indexes given")
               .summary("Removes the elements at given indexes of an array.")
-              .run(ArrayCommands::remove),
+              .run((request, out) -> removeAll(request, out, "ardel", false)),
           row(
                   "ARDELRANGE",
                   -4,
@@ -112,16 +112,8 @@ public final class ArrayCommands {
 
   private ArrayCommands() {}
 
-  private static void count(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    out.integer(request.db().array(entry).size());
-  }
-
   private static void span(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     out.unsigned(array.span());
   }
 
@@ -135,17 +127,13 @@ public final class ArrayCommands {
   }
 
   private static void get(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     ArrayIndex.check(request, 2);
     reply(out, array, ArrayIndex.get(request, 2));
   }
 
   private static void getMany(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     ArrayIndex.checkAll(request, 2, 1);
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
@@ -155,9 +143,7 @@ public final class ArrayCommands {
 
   private static void getRange(Request request, RespWriter out) {
     ArrayIndex.checkAll(request, 2, 1);
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     long start = ArrayIndex.get(request, 2);
     long end = ArrayIndex.get(request, 3);
     boolean forward = Long.compareUnsigned(start, end) <= 0;
@@ -189,9 +175,7 @@ public final class ArrayCommands {
     } else if (request.argc() != 4) {
       throw new CommandError(Errors.wrongArity("arscan"));
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     ArrayRange range =
         new ArrayRange(array, ArrayIndex.get(request, 2), ArrayIndex.get(request, 3));
     long n = range.count(most);
@@ -221,8 +205,7 @@ public final class ArrayCommands {
     if (Long.compareUnsigned(index, -1 - n) > 0) {
       throw new CommandError("ERR array index overflow");
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     ArrayValue array = request.db().array(entry);
     MemoryCheck.forArguments(request);
     long added = 0;
@@ -254,8 +237,7 @@ public final class ArrayCommands {
       throw new CommandError(Errors.wrongArity("armset"));
     }
     ArrayIndex.checkAll(request, 2, 2);
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     ArrayValue array = request.db().array(entry);
     MemoryCheck.forArguments(request);
     long added = 0;
@@ -271,10 +253,6 @@ public final class ArrayCommands {
     out.integer(added);
   }
 
-  private static void remove(Request request, RespWriter out) {
-    removeAll(request, out, "ardel", false);
-  }
-
   private static void removeRanges(Request request, RespWriter out) {
     if (request.argc() % 2 != 0) {
       out.error(Errors.wrongArity("ardelrange"));
@@ -285,8 +263,7 @@ public final class ArrayCommands {
 
   private static void removeAll(Request request, RespWriter out, String event, boolean areRanges) {
     ArrayIndex.checkAll(request, 2, 1);
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     ArrayValue array = request.db().array(entry);
     long removed = 0;
     for (int i = 2; i < request.argc(); i += areRanges ? 2 : 1) {

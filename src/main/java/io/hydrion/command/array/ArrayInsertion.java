@@ -54,9 +54,7 @@ public final class ArrayInsertion {
   private ArrayInsertion() {}
 
   private static void next(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     if (array.nextIndex() == -1) {
       out.nil();
     } else {
@@ -79,8 +77,7 @@ public final class ArrayInsertion {
   }
 
   private static void insert(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     ArrayValue array = request.db().array(entry);
     long first = array.nextIndex();
     int n = request.argc() - 2;
@@ -107,8 +104,7 @@ public final class ArrayInsertion {
     if (size <= 0) {
       throw new CommandError("ERR size must be positive");
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     ArrayValue array = request.db().array(entry);
     MemoryCheck.forArguments(request);
     int done = resize(request.db(), entry, array, size) ? 1 : 0;
@@ -185,9 +181,7 @@ public final class ArrayInsertion {
       throw new CommandError(
           request.argc() == 4 ? Errors.SYNTAX : Errors.wrongArity("arlastitems"));
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     replyLast(array, Math.min(request.longAt(2), array.size()), newestFirst, out);
   }
 

@@ -10,7 +10,6 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.store.Entry;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
@@ -71,9 +70,7 @@ public final class ArraySearch {
     if (error != null) {
       throw new CommandError(error);
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ArrayValue array = request.db().array(entry);
+    ArrayValue array = request.db().array(request.readKey(1));
     LongArrayList found = find(array);
     out.array(found.size());
     for (int i = 0; i < found.size(); i++) {

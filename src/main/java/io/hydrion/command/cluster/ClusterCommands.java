@@ -38,7 +38,6 @@ public final class ClusterCommands {
   private static final int PORT_MAX = 65_535;
   private static final int BUS_PORT_DISTANCE = 10_000;
 
-  private final Settings settings;
   private final Replication replication;
   private final Supplier<@Nullable Cluster> currentCluster;
   private final Supplier<@Nullable SlotMigrations> migrations;
@@ -54,7 +53,7 @@ public final class ClusterCommands {
       Replication replication,
       Supplier<@Nullable Cluster> currentCluster,
       Supplier<@Nullable SlotMigrations> migrations) {
-    this.settings = settings;
+
     this.replication = replication;
     this.currentCluster = currentCluster;
     this.migrations = migrations;
@@ -109,7 +108,6 @@ public final class ClusterCommands {
   private CommandDefinition cluster() {
     CommandDefinition container =
         row("CLUSTER", -2, "cluster", "3.0.0", 0, "")
-            .complexity("by subcommand")
             .summary("Shows and changes the cluster.")
             .container();
     addReports(container);
@@ -135,11 +133,7 @@ public final class ClusterCommands {
         .complexity("O(N), N = keys asked for")
         .summary("Lists keys of this node in a slot.")
         .run(onNode(ClusterCommands::getKeysInSlot));
-    container
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(onNode((cluster, request, out) -> ClusterReport.help(out)));
+    container.help("5.0.0").run(onNode((cluster, request, out) -> ClusterReport.help(out)));
     report(
             container,
             "INFO",

@@ -92,7 +92,6 @@ public final class AclCommands {
   public List<CommandDefinition> table() {
     CommandDefinition acl =
         row("ACL", -2, "server", "6.0.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages users and what they may do.")
             .container();
     describing(acl);
@@ -119,10 +118,7 @@ public final class AclCommands {
         .history("6.2.0", "shows channels")
         .history("7.0.0", "shows selectors, and keys and channels as rules")
         .run(this::show);
-    acl.sub("HELP", 2, "6.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run((request, out) -> Help.reply(out, "ACL", HELP));
+    acl.help("6.0.0").run(Help.of("ACL", HELP));
     acl.sub("LIST", 2, "6.0.0", SECRET, "")
         .complexity("O(N), N = users")
         .summary("Shows all users as lines of a configuration file.")

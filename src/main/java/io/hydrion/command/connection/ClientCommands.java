@@ -27,6 +27,67 @@ import java.util.stream.IntStream;
 
 /** CLIENT: manages connections. */
 public final class ClientCommands {
+  private static final String HELP =
+      """
+      ACKS (DEFAULT|ASYNC|IN-SYNC)
+          Decides whether replies wait for the replicas of a cluster.
+      CAPA <capability> [<capability> ...]
+          Says what this client can do. REDIRECT: it follows redirections.
+      GETREDIR
+          Returns the ID of the client that receives the invalidation messages.
+      GETNAME
+          Returns this connection's name.
+      ID
+          Returns this connection's ID.
+      IMPORT-SOURCE (ON|OFF)
+          Shows expired keys to this connection, which copies keys in import-mode.
+      INFO
+          Describes this connection.
+      KILL <ip:port>
+          Closes the connection from that address.
+      KILL <option> <value> [<option> <value> [...]]
+          Closes the connections that pass all filters:
+          * ADDR (<ip:port>|<unixsocket>:0)
+            by the client's address
+          * LADDR (<ip:port>|<unixsocket>:0)
+            by the server's address
+          * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)
+            by type of client
+          * USER <username>
+            by user
+          * SKIPME (YES|NO)
+            whether to spare this connection (default: yes)
+          * ID <client-id>
+            by ID
+          * MAXAGE <seconds>
+            connected for at least this long
+          * IDLE <seconds>, NAME <name>, FLAGS <flags>, LIB-NAME <name>, LIB-VER <version>,
+            DB <db>, CAPA <capabilities>, IP <ip>
+            by what CLIENT LIST shows
+          * NOT-ID, NOT-TYPE, NOT-ADDR, ...
+            the opposite of a filter
+      LIST [options ...]
+          Lists the connections that pass the same filters.
+      UNPAUSE
+          Ends a pause.
+      PAUSE <timeout> [WRITE|ALL]
+          Suspends all commands, or only writes, for <timeout> milliseconds.
+      REPLY (ON|OFF|SKIP)
+          Turns this connection's replies on or off, or skips one.
+      SETNAME <name>
+          Names this connection <name>.
+      UNBLOCK <clientid> [TIMEOUT|ERROR]
+          Unblocks a client that waits in a blocking command.
+      TRACKINGINFO
+          Shows the client-side caching settings of this connection.
+      NO-EVICT (ON|OFF)
+          Exempts this connection from eviction for client memory, or not.
+      NO-TOUCH (ON|OFF)
+          Stops this connection's commands from updating LRU and LFU data, or not.
+      SETINFO <option> <value>
+          Records the client library: LIB-NAME or LIB-VER.
+      """;
+
   private final ServerContext context;
   private final ClientLifecycle clients;
   private final Pause pause;
@@ -51,7 +112,6 @@ public final class ClientCommands {
   private CommandDefinition client() {
     CommandDefinition container =
         row("CLIENT", -2, "connection", "2.4.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages client connections.")
             .container();
     own(container);
@@ -86,17 +146,13 @@ public final class ClientCommands {
         .complexity("O(1)")
         .summary(
             "Returns the ID of the client that receives this connection's invalidation messages.")
-        .run(ClientCommands::getRedirection);
-    container
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(ClientCommands::help);
+        .run((request, out) -> out.integer(-1));
+    container.help("5.0.0").run(Help.of("CLIENT", HELP));
     container
         .sub("ID", 2, "5.0.0", NOSCRIPT | LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Returns the ID of this connection.")
-        .run(ClientCommands::id);
+        .run((request, out) -> out.integer(request.session().id()));
     container
         .sub("IMPORT-SOURCE", 3, "8.1.0", NOSCRIPT | LOADING | STALE, "enabled=<ON | OFF>")
         .complexity("O(1)")
@@ -249,79 +305,6 @@ public final class ClientCommands {
     } else {
       out.bulk(name);
     }
-  }
-
-  private static void getRedirection(Request request, RespWriter out) {
-    out.integer(-1);
-  }
-
-  private static void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "CLIENT",
-        """
-        ACKS (DEFAULT|ASYNC|IN-SYNC)
-            Decides whether replies wait for the replicas of a cluster.
-        CAPA <capability> [<capability> ...]
-            Says what this client can do. REDIRECT: it follows redirections.
-        GETREDIR
-            Returns the ID of the client that receives the invalidation messages.
-        GETNAME
-            Returns this connection's name.
-        ID
-            Returns this connection's ID.
-        IMPORT-SOURCE (ON|OFF)
-            Shows expired keys to this connection, which copies keys in import-mode.
-        INFO
-            Describes this connection.
-        KILL <ip:port>
-            Closes the connection from that address.
-        KILL <option> <value> [<option> <value> [...]]
-            Closes the connections that pass all filters:
-            * ADDR (<ip:port>|<unixsocket>:0)
-              by the client's address
-            * LADDR (<ip:port>|<unixsocket>:0)
-              by the server's address
-            * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)
-              by type of client
-            * USER <username>
-              by user
-            * SKIPME (YES|NO)
-              whether to spare this connection (default: yes)
-            * ID <client-id>
-              by ID
-            * MAXAGE <seconds>
-              connected for at least this long
-            * IDLE <seconds>, NAME <name>, FLAGS <flags>, LIB-NAME <name>, LIB-VER <version>,
-              DB <db>, CAPA <capabilities>, IP <ip>
-              by what CLIENT LIST shows
-            * NOT-ID, NOT-TYPE, NOT-ADDR, ...
-              the opposite of a filter
-        LIST [options ...]
-            Lists the connections that pass the same filters.
-        UNPAUSE
-            Ends a pause.
-        PAUSE <timeout> [WRITE|ALL]
-            Suspends all commands, or only writes, for <timeout> milliseconds.
-        REPLY (ON|OFF|SKIP)
-            Turns this connection's replies on or off, or skips one.
-        SETNAME <name>
-            Names this connection <name>.
-        UNBLOCK <clientid> [TIMEOUT|ERROR]
-            Unblocks a client that waits in a blocking command.
-        TRACKINGINFO
-            Shows the client-side caching settings of this connection.
-        NO-EVICT (ON|OFF)
-            Exempts this connection from eviction for client memory, or not.
-        NO-TOUCH (ON|OFF)
-            Stops this connection's commands from updating LRU and LFU data, or not.
-        SETINFO <option> <value>
-            Records the client library: LIB-NAME or LIB-VER.
-        """);
-  }
-
-  private static void id(Request request, RespWriter out) {
-    out.integer(request.session().id());
   }
 
   private static void importSource(Request request, RespWriter out) {

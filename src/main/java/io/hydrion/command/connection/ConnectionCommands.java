@@ -64,7 +64,7 @@ public final class ConnectionCommands {
         row("ECHO", 2, "connection", "1.0.0", LOADING | STALE | FAST, "message")
             .complexity("O(1)")
             .summary("Sends the message back.")
-            .run(ConnectionCommands::echo),
+            .run((request, out) -> out.bulk(request.bytes(), request.offset(1), request.length(1))),
         row(
                 "HELLO",
                 -1,
@@ -153,10 +153,6 @@ public final class ConnectionCommands {
       request.session().login(user);
     }
     return user != null;
-  }
-
-  private static void echo(Request request, RespWriter out) {
-    out.bulk(request.bytes(), request.offset(1), request.length(1));
   }
 
   private void hello(Request request, RespWriter out) {

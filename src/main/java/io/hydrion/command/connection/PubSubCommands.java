@@ -18,6 +18,20 @@ import org.jspecify.annotations.Nullable;
 
 /** Publish/subscribe: channels, patterns of channels, shard channels. */
 public final class PubSubCommands {
+  private static final String HELP =
+      """
+      CHANNELS [<pattern>]
+          Lists the channels that have subscribers and match a glob pattern (default: '*').
+      NUMPAT
+          Counts the patterns that clients have subscribed to.
+      NUMSUB [<channel> ...]
+          Counts the subscribers of the given channels, without those of patterns.
+      SHARDCHANNELS [<pattern>]
+          Lists the shard channels with subscribers that match a glob pattern (default: '*').
+      SHARDNUMSUB [<shardchannel> ...]
+          Counts the subscribers of the given shard channels.
+      """;
+
   private final PubSub pubSub;
   private final Supplier<@Nullable Cluster> currentCluster;
 
@@ -44,7 +58,7 @@ public final class PubSubCommands {
                 "pattern=<pattern> [...]")
             .complexity("O(N), N = patterns this client has")
             .summary("Subscribes to channels that match patterns.")
-            .run(this::psubscribe),
+            .run((request, out) -> subscribe(request, PubSub.Kind.PATTERN, out)),
         row(
                 "PUBLISH",
                 3,
@@ -64,7 +78,7 @@ public final class PubSubCommands {
                 "[pattern [pattern ...]]")
             .complexity("O(N+M), N = patterns this client has, M = patterns of all clients")
             .summary("Unsubscribes from patterns.")
-            .run(this::punsubscribe),
+            .run((request, out) -> unsubscribe(request, PubSub.Kind.PATTERN, out)),
         row(
                 "SPUBLISH",
                 3,
@@ -75,7 +89,7 @@ public final class PubSubCommands {
             .keys(1, 1, 1, "NOT_KEY")
             .complexity("O(N), N = subscribers of the shard channel")
             .summary("Publishes a message to a shard channel.")
-            .run(this::spublish),
+            .run((request, out) -> publish(request, PubSub.Kind.SHARD_CHANNEL, out)),
         row(
                 "SSUBSCRIBE",
                 -2,
@@ -107,7 +121,7 @@ public final class PubSubCommands {
             .keys(1, -1, 1, "NOT_KEY")
             .complexity("O(N), N = shard channels left")
             .summary("Unsubscribes from shard channels.")
-            .run(this::sunsubscribe),
+            .run((request, out) -> unsubscribe(request, PubSub.Kind.SHARD_CHANNEL, out)),
         row(
                 "UNSUBSCRIBE",
                 -1,
@@ -124,7 +138,6 @@ public final class PubSubCommands {
   private CommandDefinition pubsub() {
     CommandDefinition container =
         row("PUBSUB", -2, "pubsub", "2.8.0", 0, "")
-            .complexity("by subcommand")
             .summary("Shows active subscriptions.")
             .container();
     container
@@ -132,16 +145,12 @@ public final class PubSubCommands {
         .complexity("O(N), N = channels in use")
         .summary("Lists the channels that have subscribers.")
         .run(this::channels);
-    container
-        .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(this::help);
+    container.help("6.2.0").run(Help.of("PUBSUB", HELP));
     container
         .sub("NUMPAT", 2, "2.8.0", PUBSUB | LOADING | STALE, "")
         .complexity("O(1)")
         .summary("Counts the distinct patterns that clients have subscribed to.")
-        .run(this::numPat);
+        .run((request, out) -> out.integer(pubSub.size(PubSub.Kind.PATTERN)));
     container
         .sub("NUMSUB", -2, "2.8.0", PUBSUB | LOADING | STALE, "[channel [channel ...]]")
         .complexity("O(N), N = channels asked for")
@@ -151,7 +160,7 @@ public final class PubSubCommands {
         .sub("SHARDCHANNELS", -2, "7.0.0", PUBSUB | LOADING | STALE, "[pattern]")
         .complexity("O(N), N = shard channels in use")
         .summary("Lists the shard channels that have subscribers.")
-        .run(this::shardChannels);
+        .run((request, out) -> channels(request, PubSub.Kind.SHARD_CHANNEL, out));
     container
         .sub(
             "SHARDNUMSUB",
@@ -161,12 +170,8 @@ public final class PubSubCommands {
             "[shardchannel [shardchannel ...]]")
         .complexity("O(N), N = shard channels asked for")
         .summary("Counts the subscribers of shard channels.")
-        .run(this::shardNumSub);
+        .run((request, out) -> numSub(request, PubSub.Kind.SHARD_CHANNEL, out));
     return container;
-  }
-
-  private void psubscribe(Request request, RespWriter out) {
-    subscribe(request, PubSub.Kind.PATTERN, out);
   }
 
   private void publish(Request request, RespWriter out) {
@@ -188,14 +193,6 @@ public final class PubSubCommands {
         .replyFirst(() -> out.integer(request.publish(kind, request.copy(1), request.copy(2))));
   }
 
-  private void punsubscribe(Request request, RespWriter out) {
-    unsubscribe(request, PubSub.Kind.PATTERN, out);
-  }
-
-  private void spublish(Request request, RespWriter out) {
-    publish(request, PubSub.Kind.SHARD_CHANNEL, out);
-  }
-
   private void ssubscribe(Request request, RespWriter out) {
     if (request.session().isInTransaction()) {
       throw new CommandError("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
@@ -211,10 +208,6 @@ public final class PubSubCommands {
     for (int i = 1; i < request.argc(); i++) {
       pubSub.subscribe(request.session(), kind, request.copy(i), out);
     }
-  }
-
-  private void sunsubscribe(Request request, RespWriter out) {
-    unsubscribe(request, PubSub.Kind.SHARD_CHANNEL, out);
   }
 
   private void unsubscribe(Request request, RespWriter out) {
@@ -246,28 +239,6 @@ public final class PubSubCommands {
     found.forEach(out::bulk);
   }
 
-  private void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "PUBSUB",
-        """
-        CHANNELS [<pattern>]
-            Lists the channels that have subscribers and match a glob pattern (default: '*').
-        NUMPAT
-            Counts the patterns that clients have subscribed to.
-        NUMSUB [<channel> ...]
-            Counts the subscribers of the given channels, without those of patterns.
-        SHARDCHANNELS [<pattern>]
-            Lists the shard channels with subscribers that match a glob pattern (default: '*').
-        SHARDNUMSUB [<shardchannel> ...]
-            Counts the subscribers of the given shard channels.
-        """);
-  }
-
-  private void numPat(Request request, RespWriter out) {
-    out.integer(pubSub.size(PubSub.Kind.PATTERN));
-  }
-
   private void numSub(Request request, RespWriter out) {
     numSub(request, PubSub.Kind.CHANNEL, out);
   }
@@ -279,13 +250,5 @@ public final class PubSubCommands {
       out.bulk(channel);
       out.integer(pubSub.subscribers(kind, channel));
     }
-  }
-
-  private void shardChannels(Request request, RespWriter out) {
-    channels(request, PubSub.Kind.SHARD_CHANNEL, out);
-  }
-
-  private void shardNumSub(Request request, RespWriter out) {
-    numSub(request, PubSub.Kind.SHARD_CHANNEL, out);
   }
 }

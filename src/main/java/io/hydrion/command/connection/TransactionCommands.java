@@ -40,7 +40,7 @@ public final class TransactionCommands {
                 "")
             .complexity("the sum of the queued commands")
             .summary("Runs the queued commands as a transaction.")
-            .run(this::exec),
+            .run((request, out) -> transactions.exec(request, out)),
         row(
                 "MULTI",
                 1,
@@ -80,10 +80,6 @@ public final class TransactionCommands {
     }
     transactions.discard(request.session());
     out.ok();
-  }
-
-  private void exec(Request request, RespWriter out) {
-    transactions.exec(request, out);
   }
 
   private void multi(Request request, RespWriter out) {

@@ -69,7 +69,7 @@ public final class GeoCommands {
               .history("6.2.0", "COUNT knows ANY")
               .history("7.0.0", "units in upper case")
               .deprecated("6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with `BYRADIUS`")
-              .run(GeoCommands::georadius),
+              .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.POINT)),
           row(
                   "GEORADIUS_RO",
                   -6,
@@ -83,7 +83,7 @@ public final class GeoCommands {
               .summary("Finds members of a geospatial index within a radius of a point.")
               .history("6.2.0", "COUNT knows ANY")
               .deprecated("6.2.0", "`GEOSEARCH` with `BYRADIUS`")
-              .run(GeoCommands::georadiusRo),
+              .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.POINT_ONLY_READ)),
           row(
                   "GEORADIUSBYMEMBER",
                   -5,
@@ -103,7 +103,7 @@ public final class GeoCommands {
               .history("7.0.0", "units in upper case")
               .deprecated(
                   "6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE` with `FROMMEMBER` and `BYRADIUS`")
-              .run(GeoCommands::georadiusbymember),
+              .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.MEMBER)),
           row(
                   "GEORADIUSBYMEMBER_RO",
                   -5,
@@ -116,7 +116,7 @@ public final class GeoCommands {
               .complexity("O(N+log(M)), N = places near the circle, M = places in it")
               .summary("Finds members of a geospatial index within a radius of another member.")
               .deprecated("6.2.0", "`GEOSEARCH` with `FROMMEMBER` and `BYRADIUS`")
-              .run(GeoCommands::georadiusbymemberRo),
+              .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.MEMBER_ONLY_READ)),
           row(
                   "GEOSEARCH",
                   -7,
@@ -134,7 +134,7 @@ public final class GeoCommands {
               .summary("Finds members of a geospatial index within a circle, a box or a polygon.")
               .history("7.0.0", "units in upper case")
               .history("9.0.0", "option BYPOLYGON, of Valkey")
-              .run(GeoCommands::geosearch),
+              .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.SEARCH)),
           row(
                   "GEOSEARCHSTORE",
                   -8,
@@ -155,7 +155,7 @@ public final class GeoCommands {
                       + " stores them.")
               .history("7.0.0", "units in upper case")
               .history("9.0.0", "option BYPOLYGON, of Valkey")
-              .run(GeoCommands::geosearchstore));
+              .run((request, out) -> GeoSearch.run(request, out, GeoSearch.Form.SEARCH_STORE)));
 
   private GeoCommands() {}
 
@@ -257,9 +257,7 @@ public final class GeoCommands {
   }
 
   private static void geohash(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (find(request, set, i)) {
@@ -271,9 +269,7 @@ public final class GeoCommands {
   }
 
   private static void geopos(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       if (find(request, set, i)) {
@@ -282,29 +278,5 @@ public final class GeoCommands {
         out.nilArray();
       }
     }
-  }
-
-  private static void georadius(Request request, RespWriter out) {
-    GeoSearch.run(request, out, GeoSearch.Form.POINT);
-  }
-
-  private static void georadiusRo(Request request, RespWriter out) {
-    GeoSearch.run(request, out, GeoSearch.Form.POINT_ONLY_READ);
-  }
-
-  private static void georadiusbymember(Request request, RespWriter out) {
-    GeoSearch.run(request, out, GeoSearch.Form.MEMBER);
-  }
-
-  private static void georadiusbymemberRo(Request request, RespWriter out) {
-    GeoSearch.run(request, out, GeoSearch.Form.MEMBER_ONLY_READ);
-  }
-
-  private static void geosearch(Request request, RespWriter out) {
-    GeoSearch.run(request, out, GeoSearch.Form.SEARCH);
-  }
-
-  private static void geosearchstore(Request request, RespWriter out) {
-    GeoSearch.run(request, out, GeoSearch.Form.SEARCH_STORE);
   }
 }

@@ -412,8 +412,7 @@ final class GeoSearch {
     SortedSetValue set = draft.sortedSet();
     set.build(
         hits.count(), hits.longest(), hits.memberBytes(), hits.source(storesDistances ? unit : 0));
-    Entry target = request.key(storeAt);
-    request.db().write(target);
+    Entry target = request.writeKey(storeAt);
     String event = isSearch() ? "geosearchstore" : "georadiusstore";
     request.db().storeDraft(target, draft, Partition.NEVER, event, hits.count());
     out.integer(hits.count());

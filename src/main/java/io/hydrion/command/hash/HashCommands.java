@@ -46,7 +46,7 @@ public final class HashCommands {
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = fields of the hash")
               .summary("Returns all fields of a hash with their values.")
-              .run(HashCommands::getAll),
+              .run((request, out) -> list(request, out, true, true)),
           row("HINCRBY", 4, "hash", "2.0.0", WRITE | DENYOOM | FAST, "key field increment")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
@@ -70,7 +70,7 @@ public final class HashCommands {
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = fields of the hash")
               .summary("Lists the fields of a hash.")
-              .run(HashCommands::keys),
+              .run((request, out) -> list(request, out, true, false)),
           row("HLEN", 2, "hash", "2.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
@@ -146,7 +146,7 @@ public final class HashCommands {
               .tips("nondeterministic_output_order")
               .complexity("O(N), N = fields of the hash")
               .summary("Returns all values of a hash.")
-              .run(HashCommands::values));
+              .run((request, out) -> list(request, out, false, true)));
 
   private HashCommands() {}
 
@@ -207,10 +207,6 @@ public final class HashCommands {
     return true;
   }
 
-  private static void getAll(Request request, RespWriter out) {
-    list(request, out, true, true);
-  }
-
   private static void list(Request request, RespWriter out, boolean fields, boolean values) {
     Entry entry = request.key(1);
     if (!request.db().read(entry)) {
@@ -243,8 +239,7 @@ public final class HashCommands {
     if (!request.isLong(3)) {
       throw new CommandError(Errors.NOT_INTEGER);
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     HashValue hash = request.db().hash(entry);
     long value = 0;
     long expireAt = Partition.NEVER;
@@ -274,8 +269,7 @@ public final class HashCommands {
     if (!increment.finite()) {
       throw new CommandError("ERR value is NaN or Infinity");
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     HashValue hash = request.db().hash(entry);
     LongDouble value = LongDouble.ZERO;
     long expireAt = Partition.NEVER;
@@ -301,10 +295,6 @@ public final class HashCommands {
       effect.word("FIELDS").number(1).argument(request, 2).bytes(text);
     }
     out.bulk(text);
-  }
-
-  private static void keys(Request request, RespWriter out) {
-    list(request, out, true, false);
   }
 
   /** Expired fields count until they are removed, as in Redis. */
@@ -371,8 +361,7 @@ public final class HashCommands {
     if (request.argc() % 2 != 0) {
       throw new CommandError(Errors.wrongArity(request.command().name()));
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     HashValue hash = request.db().hash(entry);
     int added = 0;
     int written = 0;
@@ -401,8 +390,7 @@ public final class HashCommands {
   }
 
   private static void setIfMissing(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     HashValue hash = request.db().hash(entry);
     if (findLive(request, hash, 2)) {
       out.integer(0);
@@ -423,9 +411,5 @@ public final class HashCommands {
     HashValue hash = request.db().hash(entry);
     out.integer(findLive(request, hash, 2) ? hash.valueLength() : 0);
     request.db().expiredFields(entry, hash);
-  }
-
-  private static void values(Request request, RespWriter out) {
-    list(request, out, false, true);
   }
 }

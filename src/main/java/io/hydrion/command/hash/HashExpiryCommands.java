@@ -44,7 +44,7 @@ public final class HashExpiryCommands {
               .complexity("O(N), N = fields given")
               .summary("Sets the Unix time in seconds at which hash fields expire.")
               .event("hexpire")
-              .run(HashExpiryCommands::expireAt),
+              .run((request, out) -> expire(request, out, FieldOptions.Unit.EXAT)),
           row(
                   "HEXPIRETIME",
                   -5,
@@ -55,7 +55,7 @@ public final class HashExpiryCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = fields given")
               .summary("Returns the Unix times in seconds at which hash fields expire.")
-              .run(HashExpiryCommands::expireTime),
+              .run((request, out) -> replyTimes(request, out, 0, 1000)),
           row(
                   "HGETDEL",
                   -5,
@@ -105,7 +105,7 @@ public final class HashExpiryCommands {
               .complexity("O(N), N = fields given")
               .summary("Sets the time to live of hash fields in milliseconds.")
               .event("hexpire")
-              .run(HashExpiryCommands::expireMillis),
+              .run((request, out) -> expire(request, out, FieldOptions.Unit.PX)),
           row(
                   "HPEXPIREAT",
                   -6,
@@ -118,7 +118,7 @@ public final class HashExpiryCommands {
               .complexity("O(N), N = fields given")
               .summary("Sets the Unix time in milliseconds at which hash fields expire.")
               .event("hexpire")
-              .run(HashExpiryCommands::expireAtMillis),
+              .run((request, out) -> expire(request, out, FieldOptions.Unit.PXAT)),
           row(
                   "HPEXPIRETIME",
                   -5,
@@ -129,7 +129,7 @@ public final class HashExpiryCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(N), N = fields given")
               .summary("Returns the Unix times in milliseconds at which hash fields expire.")
-              .run(HashExpiryCommands::expireTimeMillis),
+              .run((request, out) -> replyTimes(request, out, 0, 1)),
           row(
                   "HPTTL",
                   -5,
@@ -141,7 +141,7 @@ public final class HashExpiryCommands {
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields given")
               .summary("Returns the remaining time to live of hash fields in milliseconds.")
-              .run(HashExpiryCommands::ttlMillis),
+              .run((request, out) -> replyTimes(request, out, request.now(), 1)),
           row(
                   "HSETEX",
                   -6,
@@ -168,7 +168,7 @@ public final class HashExpiryCommands {
               .tips("nondeterministic_output")
               .complexity("O(N), N = fields given")
               .summary("Returns the remaining time to live of hash fields in seconds.")
-              .run(HashExpiryCommands::ttl));
+              .run((request, out) -> replyTimes(request, out, request.now(), 1000)));
 
   /** The replies for a field. */
   private static final int FIELD_MISSING = -2;
@@ -184,18 +184,6 @@ public final class HashExpiryCommands {
 
   private static void expire(Request request, RespWriter out) {
     expire(request, out, FieldOptions.Unit.EX);
-  }
-
-  private static void expireAt(Request request, RespWriter out) {
-    expire(request, out, FieldOptions.Unit.EXAT);
-  }
-
-  private static void expireMillis(Request request, RespWriter out) {
-    expire(request, out, FieldOptions.Unit.PX);
-  }
-
-  private static void expireAtMillis(Request request, RespWriter out) {
-    expire(request, out, FieldOptions.Unit.PXAT);
   }
 
   private static void expire(Request request, RespWriter out, FieldOptions.Unit unit) {
@@ -298,22 +286,6 @@ public final class HashExpiryCommands {
     }
     hash.setExpiry(request.bytes(), request.offset(i), request.length(i), at);
     return DONE;
-  }
-
-  private static void expireTime(Request request, RespWriter out) {
-    replyTimes(request, out, 0, 1000);
-  }
-
-  private static void expireTimeMillis(Request request, RespWriter out) {
-    replyTimes(request, out, 0, 1);
-  }
-
-  private static void ttl(Request request, RespWriter out) {
-    replyTimes(request, out, request.now(), 1000);
-  }
-
-  private static void ttlMillis(Request request, RespWriter out) {
-    replyTimes(request, out, request.now(), 1);
   }
 
   /**

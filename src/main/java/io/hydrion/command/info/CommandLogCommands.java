@@ -15,6 +15,29 @@ import java.util.List;
 
 /** COMMANDLOG, and SLOWLOG for the one of its logs that Redis has too. */
 public final class CommandLogCommands {
+  private static final String HELP =
+      """
+      GET <count> <type>
+          Returns the newest <count> entries (-1: all) of a log. An entry contains:
+          id, time, duration in microseconds or size in bytes, arguments, client address,
+          client name
+      LEN <type>
+          Counts the entries of a log.
+      RESET <type>
+          Clears a log. The types are slow, large-request and large-reply.
+      """;
+
+  private static final String SLOWLOG_HELP =
+      """
+      GET [<count>]
+          Returns the newest <count> entries (default: 10; -1: all). An entry contains:
+          id, time, duration in microseconds, arguments, client address, client name
+      LEN
+          Counts the entries.
+      RESET
+          Clears the log.
+      """;
+
   private static final int SLOWLOG_DEFAULT = 10;
 
   private final Telemetry telemetry;
@@ -31,7 +54,6 @@ public final class CommandLogCommands {
   private CommandDefinition commandlog() {
     CommandDefinition container =
         row("COMMANDLOG", -2, "server", "8.1.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages the logs of slow commands, large requests and large replies.")
             .container();
     container
@@ -40,11 +62,7 @@ public final class CommandLogCommands {
         .complexity("O(N), N = entries returned")
         .summary("Returns the newest entries of a log.")
         .run(this::get);
-    container
-        .sub("HELP", 2, "8.1.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(CommandLogCommands::help);
+    container.help("8.1.0").run(Help.of("COMMANDLOG", HELP));
     container
         .sub("LEN", 3, "8.1.0", ADMIN | LOADING | STALE, "type")
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
@@ -62,10 +80,7 @@ public final class CommandLogCommands {
 
   private CommandDefinition slowlog() {
     CommandDefinition container =
-        row("SLOWLOG", -2, "server", "2.2.12", 0, "")
-            .complexity("by subcommand")
-            .summary("Manages the slow log.")
-            .container();
+        row("SLOWLOG", -2, "server", "2.2.12", 0, "").summary("Manages the slow log.").container();
     container
         .sub("GET", -2, "2.2.12", ADMIN | LOADING | STALE, "[count]")
         .tips("request_policy:all_nodes", "nondeterministic_output")
@@ -73,11 +88,7 @@ public final class CommandLogCommands {
         .summary("Returns the newest entries of the slow log.")
         .history("4.0.0", "address and name of the client in each entry")
         .run(this::slowlogGet);
-    container
-        .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(CommandLogCommands::slowlogHelp);
+    container.help("6.2.0").run(Help.of("SLOWLOG", SLOWLOG_HELP));
     container
         .sub("LEN", 2, "2.2.12", ADMIN | LOADING | STALE, "")
         .tips("request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output")
@@ -135,22 +146,6 @@ public final class CommandLogCommands {
     }
   }
 
-  private static void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "COMMANDLOG",
-        """
-        GET <count> <type>
-            Returns the newest <count> entries (-1: all) of a log. An entry contains:
-            id, time, duration in microseconds or size in bytes, arguments, client address,
-            client name
-        LEN <type>
-            Counts the entries of a log.
-        RESET <type>
-            Clears a log. The types are slow, large-request and large-reply.
-        """);
-  }
-
   private void length(Request request, RespWriter out) {
     CommandLog log = log(request, 2);
     out.integer(log.size());
@@ -178,20 +173,5 @@ public final class CommandLogCommands {
       requireCount(request);
       reply(log(Kind.SLOW).newest(request.longAt(2)), out);
     }
-  }
-
-  private static void slowlogHelp(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "SLOWLOG",
-        """
-        GET [<count>]
-            Returns the newest <count> entries (default: 10; -1: all). An entry contains:
-            id, time, duration in microseconds, arguments, client address, client name
-        LEN
-            Counts the entries.
-        RESET
-            Clears the log.
-        """);
   }
 }

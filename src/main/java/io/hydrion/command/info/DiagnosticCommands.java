@@ -22,6 +22,36 @@ import java.util.Map;
 
 /** Diagnostics: LATENCY, MEMORY and MONITOR. */
 public final class DiagnosticCommands {
+  private static final String LATENCY_HELP =
+      """
+      DOCTOR
+          Reports on the recorded latency spikes.
+      GRAPH <event>
+          Draws a graph of an event's latency spikes.
+      HISTORY <event>
+          Returns the latency spikes of an event with their times.
+      LATEST
+          Returns the latest latency spike of each event.
+      RESET [<event> ...]
+          Deletes the latency spikes of the given events, or of all.
+      HISTOGRAM [COMMAND ...]
+          Returns latency histograms of the given commands, or of all.
+      """;
+
+  private static final String MEMORY_HELP =
+      """
+      DOCTOR
+          Reports memory problems.
+      MALLOC-STATS
+          Returns the statistics of the allocator.
+      PURGE
+          Returns unused memory to the operating system.
+      STATS
+          Returns memory use by purpose.
+      USAGE <key> [SAMPLES <count>]
+          Estimates the bytes of a key and its value from <count> samples (default: 5; 0: all).
+      """;
+
   private final InfoSources sources;
 
   public DiagnosticCommands(InfoSources sources) {
@@ -45,7 +75,6 @@ public final class DiagnosticCommands {
     };
     CommandDefinition container =
         row("LATENCY", -2, "server", "2.8.13", 0, "")
-            .complexity("by subcommand")
             .summary("Shows latency spikes and histograms.")
             .container();
     container
@@ -62,11 +91,7 @@ public final class DiagnosticCommands {
         .complexity("O(1)")
         .summary("Draws a graph of an event's latency spikes.")
         .run(this::latencyGraph);
-    container
-        .sub("HELP", 2, "2.8.13", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(DiagnosticCommands::latencyHelp);
+    container.help("2.8.13").run(Help.of("LATENCY", LATENCY_HELP));
     container
         .sub("HISTOGRAM", -2, "7.0.0", flags, "[command [command ...]]")
         .tips(tips)
@@ -99,21 +124,14 @@ public final class DiagnosticCommands {
       "nondeterministic_output", "request_policy:all_shards", "response_policy:special"
     };
     CommandDefinition container =
-        row("MEMORY", -2, "server", "4.0.0", 0, "")
-            .complexity("by subcommand")
-            .summary("Diagnoses memory use.")
-            .container();
+        row("MEMORY", -2, "server", "4.0.0", 0, "").summary("Diagnoses memory use.").container();
     container
         .sub("DOCTOR", 2, "4.0.0", 0, "")
         .tips(tips)
         .complexity("O(1)")
         .summary("Reports memory problems in plain words.")
         .run((request, out) -> out.verbatim("txt", Bytes.utf8(MemoryReport.doctor(sources))));
-    container
-        .sub("HELP", 2, "4.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(DiagnosticCommands::memoryHelp);
+    container.help("4.0.0").run(Help.of("MEMORY", MEMORY_HELP));
     container
         .sub("MALLOC-STATS", 2, "4.0.0", 0, "")
         .tips(tips)
@@ -149,26 +167,6 @@ public final class DiagnosticCommands {
     }
     long now = request.clock().millis() / 1000;
     out.verbatim("txt", Bytes.utf8(LatencyReport.graph(request.text(2), series, now)));
-  }
-
-  private static void latencyHelp(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "LATENCY",
-        """
-        DOCTOR
-            Reports on the recorded latency spikes.
-        GRAPH <event>
-            Draws a graph of an event's latency spikes.
-        HISTORY <event>
-            Returns the latency spikes of an event with their times.
-        LATEST
-            Returns the latest latency spike of each event.
-        RESET [<event> ...]
-            Deletes the latency spikes of the given events, or of all.
-        HISTOGRAM [COMMAND ...]
-            Returns latency histograms of the given commands, or of all.
-        """);
   }
 
   private void latencyHistogram(Request request, RespWriter out) {
@@ -247,24 +245,6 @@ public final class DiagnosticCommands {
       forgotten += latency.reset(request.text(i)) ? 1 : 0;
     }
     out.integer(forgotten);
-  }
-
-  private static void memoryHelp(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "MEMORY",
-        """
-        DOCTOR
-            Reports memory problems.
-        MALLOC-STATS
-            Returns the statistics of the allocator.
-        PURGE
-            Returns unused memory to the operating system.
-        STATS
-            Returns memory use by purpose.
-        USAGE <key> [SAMPLES <count>]
-            Estimates the bytes of a key and its value from <count> samples (default: 5; 0: all).
-        """);
   }
 
   /** Replies at once; the memory goes back within seconds. */

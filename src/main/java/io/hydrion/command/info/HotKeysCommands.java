@@ -17,6 +17,21 @@ import java.util.List;
 
 /** HOTKEYS: the keys that cost the most CPU time and network traffic. */
 public final class HotKeysCommands {
+  private static final String HELP =
+      """
+      GET
+          Returns the keys that cost the most, and totals.
+      RESET
+          Drops the results; tracking must have been stopped.
+      START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>]
+          Starts tracking keys by CPU time, network traffic or both. Options are:
+          * COUNT: how many keys to return for each metric, 10 by default.
+          * DURATION: stops by itself after so many seconds.
+          * SAMPLE: tracks one command in so many, chosen at random.
+      STOP
+          Stops tracking and keeps the results.
+      """;
+
   private static final int METRICS_MAX = 2;
   private static final int COUNT_DEFAULT = 10;
   private static final int COUNT_MAX = 64;
@@ -32,7 +47,6 @@ public final class HotKeysCommands {
   public List<CommandDefinition> table() {
     CommandDefinition container =
         row("HOTKEYS", -2, "server", "8.6.0", 0, "")
-            .complexity("by subcommand")
             .summary("Finds the keys that cost the most.")
             .container();
     container
@@ -40,11 +54,7 @@ public final class HotKeysCommands {
         .complexity("O(K), K = keys returned")
         .summary("Returns the keys that cost the most, and totals.")
         .run(this::get);
-    container
-        .sub("HELP", 2, "8.6.1", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(HotKeysCommands::help);
+    container.help("8.6.1").run(Help.of("HOTKEYS", HELP));
     container
         .sub("RESET", 2, "8.6.0", ADMIN | NOSCRIPT, "")
         .complexity("O(1)")
@@ -203,24 +213,5 @@ public final class HotKeysCommands {
       out.bulk(heavy.key());
       out.integer(heavy.sum() / unit);
     }
-  }
-
-  private static void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "HOTKEYS",
-        """
-        GET
-            Returns the keys that cost the most, and totals.
-        RESET
-            Drops the results; tracking must have been stopped.
-        START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>]
-            Starts tracking keys by CPU time, network traffic or both. Options are:
-            * COUNT: how many keys to return for each metric, 10 by default.
-            * DURATION: stops by itself after so many seconds.
-            * SAMPLE: tracks one command in so many, chosen at random.
-        STOP
-            Stops tracking and keeps the results.
-        """);
   }
 }

@@ -531,7 +531,7 @@ public final class InfoSections {
   private void debug() {
     AppendLog log = sources.persistence().durability().log();
     out.field("eventloop_duration_aof_sum", log == null ? 0 : log.writingNanos() / 1000);
-    out.field("eventloop_duration_cron_sum", sources.expiry().nanos() / 1000);
+    out.field("eventloop_duration_cron_sum", sources.cronNanos().getAsLong() / 1000);
     out.field("eventloop_duration_max", totals.cycleNanosMax() / 1000);
     out.field("eventloop_cmd_per_cycle_max", totals.cycleCommandsMax());
   }

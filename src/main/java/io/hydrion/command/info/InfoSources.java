@@ -9,6 +9,7 @@ import io.hydrion.metrics.InstantaneousMetrics;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
+import java.util.function.LongSupplier;
 
 /**
  * The parts of a server that INFO and MEMORY report on.
@@ -23,6 +24,7 @@ public record InfoSources(
     Eviction eviction,
     Reclaimer reclaimer,
     ActiveExpiry expiry,
+    LongSupplier cronNanos,
     Scripts scripts,
     Persistence persistence,
     Replication replication) {

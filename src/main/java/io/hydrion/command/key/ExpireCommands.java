@@ -42,12 +42,12 @@ public final class ExpireCommands {
               .summary("Sets the Unix time in seconds at which a key expires.")
               .history("7.0.0", "options NX, XX, GT and LT")
               .event("expire")
-              .run(ExpireCommands::expireAt),
+              .run((request, out) -> expire(request, out, 1000, 0)),
           row("EXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Returns the Unix time in seconds at which a key expires.")
-              .run(ExpireCommands::expireTime),
+              .run((request, out) -> out.integer(seconds(expiry(request)))),
           row("PERSIST", 2, "generic", "2.2.0", WRITE | FAST, "key")
               .keys(1, 1, 1, "RW UPDATE")
               .complexity("O(1)")
@@ -65,7 +65,7 @@ public final class ExpireCommands {
               .summary("Sets a key's time to live in milliseconds.")
               .history("7.0.0", "options NX, XX, GT and LT")
               .event("expire")
-              .run(ExpireCommands::expireMillis),
+              .run((request, out) -> expire(request, out, 1, request.now())),
           row(
                   "PEXPIREAT",
                   -3,
@@ -78,26 +78,26 @@ public final class ExpireCommands {
               .summary("Sets the Unix time in milliseconds at which a key expires.")
               .history("7.0.0", "options NX, XX, GT and LT")
               .event("expire")
-              .run(ExpireCommands::expireAtMillis),
+              .run((request, out) -> expire(request, out, 1, 0)),
           row("PEXPIRETIME", 2, "generic", "7.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Returns the Unix time in milliseconds at which a key expires.")
-              .run(ExpireCommands::expireTimeMillis),
+              .run((request, out) -> out.integer(expiry(request))),
           row("PTTL", 2, "generic", "2.6.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(1)")
               .summary("Returns a key's remaining time to live in milliseconds.")
               .history("2.8.0", "-2 for a missing key")
-              .run(ExpireCommands::ttlMillis),
+              .run((request, out) -> out.integer(left(request))),
           row("TTL", 2, "generic", "1.0.0", READONLY | FAST, "key")
               .keys(1, 1, 1, "RO ACCESS")
               .tips("nondeterministic_output")
               .complexity("O(1)")
               .summary("Returns a key's remaining time to live in seconds.")
               .history("2.8.0", "-2 for a missing key")
-              .run(ExpireCommands::ttl));
+              .run((request, out) -> out.integer(seconds(left(request)))));
 
   private static final int NX = 1;
   private static final int XX = 2;
@@ -114,18 +114,6 @@ public final class ExpireCommands {
 
   private static void expire(Request request, RespWriter out) {
     expire(request, out, 1000, request.now());
-  }
-
-  private static void expireAt(Request request, RespWriter out) {
-    expire(request, out, 1000, 0);
-  }
-
-  private static void expireMillis(Request request, RespWriter out) {
-    expire(request, out, 1, request.now());
-  }
-
-  private static void expireAtMillis(Request request, RespWriter out) {
-    expire(request, out, 1, 0);
   }
 
   /**
@@ -196,10 +184,6 @@ public final class ExpireCommands {
         && !((options & LT) != 0 && at >= entry.expireAt());
   }
 
-  private static void expireTime(Request request, RespWriter out) {
-    out.integer(seconds(expiry(request)));
-  }
-
   private static void persist(Request request, RespWriter out) {
     Entry entry = request.key(1);
     boolean persists = request.db().write(entry) && entry.hasExpiry();
@@ -207,18 +191,6 @@ public final class ExpireCommands {
       request.db().persist(entry);
     }
     out.integer(persists ? 1 : 0);
-  }
-
-  private static void expireTimeMillis(Request request, RespWriter out) {
-    out.integer(expiry(request));
-  }
-
-  private static void ttlMillis(Request request, RespWriter out) {
-    out.integer(left(request));
-  }
-
-  private static void ttl(Request request, RespWriter out) {
-    out.integer(seconds(left(request)));
   }
 
   private static long left(Request request) {

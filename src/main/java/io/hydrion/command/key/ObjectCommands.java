@@ -51,7 +51,6 @@ public final class ObjectCommands {
   private static CommandDefinition object() {
     CommandDefinition command =
         row("OBJECT", -2, "generic", "2.2.3", 0, "")
-            .complexity("by subcommand")
             .summary("Shows how values are stored and used.")
             .container();
     command
@@ -68,11 +67,7 @@ public final class ObjectCommands {
         .complexity("O(1)")
         .summary("Returns the LFU counter of a key.")
         .run(ObjectCommands::frequency);
-    command
-        .sub("HELP", 2, "6.2.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(ObjectCommands::help);
+    command.help("6.2.0").run(ObjectCommands::help);
     command
         .sub("IDLETIME", 3, "2.2.3", READONLY, "key")
         .keys(2, 2, 1, "RO")
@@ -103,7 +98,7 @@ public final class ObjectCommands {
   public static String encodingOf(Request request, Entry entry) {
     return switch (entry.encoding()) {
       case INT -> "int";
-      case RAW -> entry.valueLength() <= EMBEDDED_MAX ? "embstr" : "raw";
+      case RAW, TYPED -> entry.valueLength() <= EMBEDDED_MAX ? "embstr" : "raw";
       case EDITED, HANDLE -> "raw";
       case INTEGERS -> "intset";
       case PACKED, LINKED -> encodingOfCollection(request, entry);

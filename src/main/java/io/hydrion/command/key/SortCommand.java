@@ -1,6 +1,5 @@
 package io.hydrion.command.key;
 
-import io.hydrion.store.ValueType;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -15,6 +14,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.ValueType;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.store.set.SetValue;
@@ -69,7 +69,7 @@ public final class SortCommand {
               .acl("set", "sortedset", "list", "dangerous")
               .complexity("O(N+M*log(M)), N = elements, M = elements returned; O(N) unsorted")
               .summary("Sorts a list, set or sorted set.")
-              .run(SortCommand::sortRo));
+              .run((request, out) -> new SortCommand(request, out).run(false)));
 
   /*
    * The elements are copied before any lookup, since a lookup may remove an expired key, which can
@@ -155,10 +155,6 @@ public final class SortCommand {
 
   private static void sort(Request request, RespWriter out) {
     new SortCommand(request, out).run(true);
-  }
-
-  private static void sortRo(Request request, RespWriter out) {
-    new SortCommand(request, out).run(false);
   }
 
   private void run(boolean mayStore) {

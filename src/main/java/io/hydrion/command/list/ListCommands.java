@@ -32,13 +32,13 @@ public final class ListCommands {
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Counts the elements of a list.")
-              .run(ListCommands::llen),
+              .run((request, out) -> out.integer(request.db().list(request.readKey(1)).size())),
           row("LPOP", -2, "list", "1.0.0", WRITE | FAST, "key [count]^6.2.0")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .complexity("O(N), N = elements returned")
               .summary("Removes and returns elements at the head of a list.")
               .history("6.2.0", "a count")
-              .run(ListCommands::lpop),
+              .run((request, out) -> pop(request, out, true)),
           row(
                   "LPOS",
                   -3,
@@ -55,14 +55,14 @@ public final class ListCommands {
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the head of a list.")
               .history("2.4.0", "takes several elements")
-              .run(ListCommands::lpush),
+              .run((request, out) -> push(request, out, true, false)),
           row("LPUSHX", -3, "list", "2.2.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the head of a list if it exists.")
               .history("4.0.0", "takes several elements")
               .event("lpush")
-              .run(ListCommands::lpushx),
+              .run((request, out) -> push(request, out, true, true)),
           row("LRANGE", 4, "list", "1.0.0", READONLY, "key start stop")
               .keys(1, 1, 1, "RO ACCESS")
               .complexity(
@@ -89,20 +89,20 @@ public final class ListCommands {
               .complexity("O(N), N = elements returned")
               .summary("Removes and returns elements at the tail of a list.")
               .history("6.2.0", "a count")
-              .run(ListCommands::rpop),
+              .run((request, out) -> pop(request, out, false)),
           row("RPUSH", -3, "list", "1.0.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the tail of a list.")
               .history("2.4.0", "takes several elements")
-              .run(ListCommands::rpush),
+              .run((request, out) -> push(request, out, false, false)),
           row("RPUSHX", -3, "list", "2.2.0", WRITE | DENYOOM | FAST, "key element [element ...]")
               .keys(1, 1, 1, "RW INSERT")
               .complexity("O(N), N = elements given")
               .summary("Adds elements to the tail of a list if it exists.")
               .history("4.0.0", "takes several elements")
               .event("rpush")
-              .run(ListCommands::rpushx));
+              .run((request, out) -> push(request, out, false, true)));
 
   private static final String RANK_ZERO =
       "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use"
@@ -159,16 +159,6 @@ public final class ListCommands {
       }
     } while (list.next());
     out.integer(-1);
-  }
-
-  private static void llen(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    out.integer(request.db().list(entry).size());
-  }
-
-  private static void lpop(Request request, RespWriter out) {
-    pop(request, out, true);
   }
 
   private static void pop(Request request, RespWriter out, boolean front) {
@@ -307,14 +297,6 @@ public final class ListCommands {
     return matches;
   }
 
-  private static void lpush(Request request, RespWriter out) {
-    push(request, out, true, false);
-  }
-
-  private static void lpushx(Request request, RespWriter out) {
-    push(request, out, true, true);
-  }
-
   private static void push(Request request, RespWriter out, boolean front, boolean ifThere) {
     Entry entry = request.key(1);
     if (!request.db().write(entry) && ifThere) {
@@ -352,9 +334,7 @@ public final class ListCommands {
     if (!request.isLong(2) || !request.isLong(3)) {
       throw new CommandError(Errors.NOT_INTEGER);
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    ListValue list = request.db().list(entry);
+    ListValue list = request.db().list(request.readKey(1));
     long size = list.size();
     long start = start(request.longAt(2), size);
     long n = Math.max(0, end(request.longAt(3), size) - start);
@@ -443,17 +423,5 @@ public final class ListCommands {
     }
     request.db().changedElements(entry, list, "ltrim", size - list.size());
     out.ok();
-  }
-
-  private static void rpop(Request request, RespWriter out) {
-    pop(request, out, false);
-  }
-
-  private static void rpush(Request request, RespWriter out) {
-    push(request, out, false, false);
-  }
-
-  private static void rpushx(Request request, RespWriter out) {
-    push(request, out, false, true);
   }
 }

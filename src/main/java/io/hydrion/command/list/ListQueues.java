@@ -56,7 +56,7 @@ public final class ListQueues {
                   "Removes and returns the first element of the first non-empty list, and waits if"
                       + " all are empty.")
               .history("6.0.0", "the timeout may have a fraction")
-              .run(ListQueues::blpop),
+              .run((request, out) -> popOrWait(request, out, true)),
           row("BRPOP", -3, "list", "2.0.0", WRITE | BLOCKING, "key [key ...] timeout:double")
               .keys(1, -2, 1, "RW ACCESS DELETE")
               .complexity("O(N), N = keys")
@@ -64,7 +64,7 @@ public final class ListQueues {
                   "Removes and returns the last element of the first non-empty list, and waits if"
                       + " all are empty.")
               .history("6.0.0", "the timeout may have a fraction")
-              .run(ListQueues::brpop),
+              .run((request, out) -> popOrWait(request, out, false)),
           row(
                   "BRPOPLPUSH",
                   4,
@@ -80,7 +80,7 @@ public final class ListQueues {
                       + " none.")
               .history("6.0.0", "the timeout may have a fraction")
               .deprecated("6.2.0", "`BLMOVE` from `RIGHT` to `LEFT`")
-              .run(ListQueues::brpoplpush),
+              .run((request, out) -> moveOrWait(request, out, false, true)),
           row(
                   "LMOVE",
                   5,
@@ -110,7 +110,7 @@ public final class ListQueues {
               .complexity("O(1)")
               .summary("Moves the last element of a list to the head of another.")
               .deprecated("6.2.0", "`LMOVE` from `RIGHT` to `LEFT`")
-              .run(ListQueues::rpoplpush));
+              .run((request, out) -> moveNow(request, out, false, true)));
 
   private ListQueues() {}
 
@@ -200,14 +200,6 @@ public final class ListQueues {
     return false;
   }
 
-  private static void blpop(Request request, RespWriter out) {
-    popOrWait(request, out, true);
-  }
-
-  private static void brpop(Request request, RespWriter out) {
-    popOrWait(request, out, false);
-  }
-
   private static void popOrWait(Request request, RespWriter out, boolean front) {
     int last = request.argc() - 2;
     long timeoutMillis = BlockingOptions.seconds(request, request.argc() - 1);
@@ -223,10 +215,6 @@ public final class ListQueues {
       }
     }
     block(request, out, 1, last, timeoutMillis);
-  }
-
-  private static void brpoplpush(Request request, RespWriter out) {
-    moveOrWait(request, out, false, true);
   }
 
   private static void lmove(Request request, RespWriter out) {
@@ -304,9 +292,5 @@ public final class ListQueues {
     if (!popAny(request, out, options, 2)) {
       out.nilArray();
     }
-  }
-
-  private static void rpoplpush(Request request, RespWriter out) {
-    moveNow(request, out, false, true);
   }
 }

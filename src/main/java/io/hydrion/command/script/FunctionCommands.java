@@ -92,7 +92,6 @@ public final class FunctionCommands {
   private CommandDefinition function() {
     CommandDefinition command =
         row("FUNCTION", -2, "scripting", "7.0.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages function libraries.")
             .container();
     changes(command, "DELETE", 3, 0, "library-name")
@@ -106,11 +105,7 @@ public final class FunctionCommands {
     changes(command, "FLUSH", -2, 0, "[ASYNC | SYNC]")
         .summary("Deletes all libraries.")
         .run(this::flush);
-    command
-        .sub("HELP", 2, "7.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run((request, out) -> Help.reply(out, "FUNCTION", HELP));
+    command.help("7.0.0").run(Help.of("FUNCTION", HELP));
     command
         .sub("KILL", 2, "7.0.0", NOSCRIPT | ALLOW_BUSY, "")
         .tips("request_policy:all_shards", "response_policy:one_succeeded")

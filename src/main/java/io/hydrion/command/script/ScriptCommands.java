@@ -76,7 +76,6 @@ public final class ScriptCommands {
   private CommandDefinition script() {
     CommandDefinition command =
         row("SCRIPT", -2, "scripting", "2.6.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages the script cache.")
             .container();
     command
@@ -104,11 +103,7 @@ public final class ScriptCommands {
         .complexity("O(N), N = scripts")
         .summary("Clears the script cache.")
         .run(this::flush);
-    command
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run((request, out) -> Help.reply(out, "SCRIPT", HELP));
+    command.help("5.0.0").run(Help.of("SCRIPT", HELP));
     command
         .sub("KILL", 2, "2.6.0", NOSCRIPT | ALLOW_BUSY, "")
         .tips("request_policy:all_shards", "response_policy:one_succeeded")

@@ -23,6 +23,24 @@ import org.jspecify.annotations.Nullable;
 
 /** COMMAND: documentation and metadata of commands, all taken from their rows. */
 public final class CommandCommands {
+  private static final String HELP =
+      """
+      (no subcommand)
+          Describes all commands.
+      COUNT
+          Counts the commands.
+      LIST
+          Lists the command names.
+      INFO [<command-name> ...]
+          Describes the given commands, or all, in machine-readable form.
+      DOCS [<command-name> ...]
+          Returns the documentation of the given commands, or of all.
+      GETKEYS <full-command>
+          Finds the keys among the arguments of a command.
+      GETKEYSANDFLAGS <full-command>
+          Finds the keys among the arguments of a command, and how it accesses them.
+      """;
+
   public static final List<CommandDefinition> TABLE = List.of(command());
 
   private CommandCommands() {}
@@ -60,12 +78,7 @@ public final class CommandCommands {
         .complexity("O(N), N = arguments")
         .summary("Finds the keys among the arguments of a command and how it accesses them.")
         .run(CommandCommands::getKeysAndFlags);
-    container
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .acl("connection")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(CommandCommands::help);
+    container.help("5.0.0").acl("connection").run(Help.of("COMMAND", HELP));
     container
         .sub("INFO", -2, "2.8.13", LOADING | STALE, "[command-name [command-name ...]]")
         .acl("connection")
@@ -213,28 +226,6 @@ public final class CommandCommands {
       }
     }
     return false;
-  }
-
-  private static void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "COMMAND",
-        """
-        (no subcommand)
-            Describes all commands.
-        COUNT
-            Counts the commands.
-        LIST
-            Lists the command names.
-        INFO [<command-name> ...]
-            Describes the given commands, or all, in machine-readable form.
-        DOCS [<command-name> ...]
-            Returns the documentation of the given commands, or of all.
-        GETKEYS <full-command>
-            Finds the keys among the arguments of a command.
-        GETKEYSANDFLAGS <full-command>
-            Finds the keys among the arguments of a command, and how it accesses them.
-        """);
   }
 
   private static void info(Request request, RespWriter out) {

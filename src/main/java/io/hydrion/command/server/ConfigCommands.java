@@ -20,6 +20,18 @@ import org.jspecify.annotations.Nullable;
 
 /** CONFIG: the configuration at runtime. */
 public final class ConfigCommands {
+  private static final String HELP =
+      """
+      GET <pattern>
+          Returns the parameters that match a glob pattern.
+      SET <directive> <value>
+          Changes a parameter.
+      RESETSTAT
+          Resets the statistics of INFO.
+      REWRITE
+          Writes the current configuration to the configuration file.
+      """;
+
   private final Runnable resetStatistics;
   private final Supplier<@Nullable Cluster> currentCluster;
   private final Supplier<@Nullable SharedState> sharedState;
@@ -41,7 +53,6 @@ public final class ConfigCommands {
   private CommandDefinition config() {
     CommandDefinition container =
         row("CONFIG", -2, "server", "2.0.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages the configuration.")
             .container();
     container
@@ -50,11 +61,7 @@ public final class ConfigCommands {
         .summary("Returns the parameters that match the given patterns.")
         .history("7.0.0", "takes several patterns")
         .run(ConfigCommands::get);
-    container
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(ConfigCommands::help);
+    container.help("5.0.0").run(Help.of("CONFIG", HELP));
     container
         .sub("RESETSTAT", 2, "2.0.0", ADMIN | NOSCRIPT | LOADING | STALE, "")
         .tips("request_policy:all_nodes", "response_policy:all_succeeded")
@@ -94,22 +101,6 @@ public final class ConfigCommands {
     List<String> found = request.settings().get(arguments(request));
     out.map(found.size() / 2);
     found.forEach(text -> out.bulk(ConfigText.toByteString(text)));
-  }
-
-  private static void help(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "CONFIG",
-        """
-        GET <pattern>
-            Returns the parameters that match a glob pattern.
-        SET <directive> <value>
-            Changes a parameter.
-        RESETSTAT
-            Resets the statistics of INFO.
-        REWRITE
-            Writes the current configuration to the configuration file.
-        """);
   }
 
   private void resetStat(Request request, RespWriter out) {

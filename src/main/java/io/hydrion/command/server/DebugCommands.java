@@ -65,7 +65,6 @@ public final class DebugCommands {
   public List<CommandDefinition> table() {
     return List.of(
         row("DEBUG", -2, "server", "1.0.0", ADMIN | NOSCRIPT | LOADING | STALE | PROTECTED, "")
-            .complexity("by subcommand")
             .summary("Provides tools for testing the server.")
             .syscmd()
             .run(this::debug));

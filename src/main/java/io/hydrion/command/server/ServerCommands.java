@@ -18,6 +18,12 @@ import java.util.List;
 
 /** Commands about the server as a whole, such as DBSIZE, FLUSHALL and TIME. */
 public final class ServerCommands {
+  private static final String MODULE_HELP =
+      """
+      LIST
+          Lists the loaded modules.
+      """;
+
   private final RdbSaver rdbSaver;
 
   public ServerCommands(RdbSaver rdbSaver) {
@@ -69,15 +75,8 @@ public final class ServerCommands {
 
   private static CommandDefinition module() {
     CommandDefinition command =
-        row("MODULE", -2, "server", "4.0.0", 0, "")
-            .complexity("by subcommand")
-            .summary("Lists loaded modules.")
-            .container();
-    command
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(ServerCommands::moduleHelp);
+        row("MODULE", -2, "server", "4.0.0", 0, "").summary("Lists loaded modules.").container();
+    command.help("5.0.0").run(Help.of("MODULE", MODULE_HELP));
     command
         .sub("LIST", 2, "4.0.0", ADMIN | NOSCRIPT, "")
         .tips("nondeterministic_output_order")
@@ -85,16 +84,6 @@ public final class ServerCommands {
         .summary("Lists loaded modules, of which there are none.")
         .run((request, out) -> out.array(0));
     return command;
-  }
-
-  private static void moduleHelp(Request request, RespWriter out) {
-    Help.reply(
-        out,
-        "MODULE",
-        """
-        LIST
-            Lists the loaded modules.
-        """);
   }
 
   private static void size(Request request, RespWriter out) {

@@ -40,7 +40,7 @@ public final class SetCommands {
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Counts the members of a set.")
-              .run(SetCommands::count),
+              .run((request, out) -> out.integer(request.db().set(request.readKey(1)).size())),
           row("SISMEMBER", 3, "set", "1.0.0", READONLY | FAST, "key member")
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
@@ -113,8 +113,7 @@ public final class SetCommands {
   /** Members that have been added are kept and logged even if there is no room for the rest. */
   private static void add(Request request, RespWriter out) {
     Database db = request.db();
-    Entry entry = request.key(1);
-    db.write(entry);
+    Entry entry = request.writeKey(1);
     SetValue set = db.set(entry);
     MemoryCheck.forArguments(request);
     long added = 0;
@@ -130,16 +129,8 @@ public final class SetCommands {
     out.integer(added);
   }
 
-  private static void count(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    out.integer(request.db().set(entry).size());
-  }
-
   private static void isMember(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SetValue set = request.db().set(entry);
+    SetValue set = request.db().set(request.readKey(1));
     out.integer(contains(set, request, 2) ? 1 : 0);
   }
 
@@ -148,9 +139,7 @@ public final class SetCommands {
   }
 
   private static void members(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SetValue set = request.db().set(entry);
+    SetValue set = request.db().set(request.readKey(1));
     replyAll(set, out);
   }
 
@@ -161,9 +150,7 @@ public final class SetCommands {
   }
 
   private static void areMembers(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SetValue set = request.db().set(entry);
+    SetValue set = request.db().set(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       out.integer(contains(set, request, i) ? 1 : 0);
@@ -369,8 +356,7 @@ public final class SetCommands {
 
   /** Removed members are logged in any case. */
   private static void remove(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     SetValue set = request.db().set(entry);
     long removed = 0;
     try {

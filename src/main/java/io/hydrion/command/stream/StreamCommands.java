@@ -50,7 +50,7 @@ public final class StreamCommands {
               .keys(1, 1, 1, "RO")
               .complexity("O(1)")
               .summary("Counts the entries of a stream.")
-              .run(StreamCommands::length),
+              .run((request, out) -> out.integer(request.db().stream(request.readKey(1)).size())),
           row(
                   "XRANGE",
                   -4,
@@ -74,7 +74,7 @@ public final class StreamCommands {
               .complexity("O(N), N = entries returned")
               .summary("Returns the entries within a range of IDs, newest first.")
               .history("6.2.0", "a bound may be left out of its range")
-              .run(StreamCommands::reverseRange),
+              .run((request, out) -> range(request, out, 3, 2, true)),
           row(
                   "XSETID",
                   -3,
@@ -204,18 +204,8 @@ public final class StreamCommands {
     out.integer(deleted);
   }
 
-  private static void length(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    out.integer(request.db().stream(entry).size());
-  }
-
   private static void range(Request request, RespWriter out) {
     range(request, out, 2, 3, false);
-  }
-
-  private static void reverseRange(Request request, RespWriter out) {
-    range(request, out, 3, 2, true);
   }
 
   private static void range(

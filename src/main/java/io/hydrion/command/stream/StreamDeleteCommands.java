@@ -100,8 +100,7 @@ public final class StreamDeleteCommands {
   private static void acknowledgeAndDelete(Request request, RespWriter out) {
     DeleteOptions options = new DeleteOptions();
     options.parse(request, 3);
-    Entry entry = request.key(1);
-    request.db().read(entry);
+    Entry entry = request.readKey(1);
     StreamValue stream = request.db().stream(entry);
     out.array(options.count());
     StreamId id = new StreamId();
@@ -140,8 +139,7 @@ public final class StreamDeleteCommands {
   private static void delete(Request request, RespWriter out) {
     DeleteOptions options = new DeleteOptions();
     options.parse(request, 2);
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     StreamValue stream = request.db().stream(entry);
     out.array(options.count());
     StreamId id = new StreamId();

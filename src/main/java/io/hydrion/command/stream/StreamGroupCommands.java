@@ -44,7 +44,6 @@ public final class StreamGroupCommands {
   private static CommandDefinition group() {
     CommandDefinition command =
         row("XGROUP", -2, "stream", "5.0.0", 0, "")
-            .complexity("by subcommand")
             .summary("Manages the consumer groups of a stream.")
             .container();
     command
@@ -81,11 +80,7 @@ public final class StreamGroupCommands {
         .summary("Deletes a consumer group.")
         .event("xgroup-destroy")
         .run(StreamGroupCommands::destroy);
-    command
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(StreamGroupCommands::help);
+    command.help("5.0.0").run(StreamGroupCommands::help);
     command
         .sub("SETID", -5, "5.0.0", WRITE, "key group id=<id | new_id=$> [ENTRIESREAD entries-read]")
         .keys(2, 2, 1, "RW UPDATE")

@@ -38,7 +38,6 @@ public final class StreamInfoCommands {
   private static CommandDefinition info() {
     CommandDefinition command =
         row("XINFO", -2, "stream", "5.0.0", 0, "")
-            .complexity("by subcommand")
             .summary("Describes streams, consumer groups and consumers.")
             .container();
     command
@@ -55,11 +54,7 @@ public final class StreamInfoCommands {
         .summary("Lists the consumer groups of a stream.")
         .history("7.0.0", "fields entries-read and lag")
         .run(StreamInfoCommands::groups);
-    command
-        .sub("HELP", 2, "5.0.0", LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(StreamInfoCommands::help);
+    command.help("5.0.0").run(StreamInfoCommands::help);
     command
         .sub("STREAM", -3, "5.0.0", READONLY, "key full=[FULL [COUNT count]]")
         .keys(2, 2, 1, "RO ACCESS")

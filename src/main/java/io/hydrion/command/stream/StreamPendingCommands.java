@@ -85,8 +85,7 @@ public final class StreamPendingCommands {
   }
 
   private static void acknowledge(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
+    Entry entry = request.readKey(1);
     StreamValue stream = request.db().stream(entry);
     ConsumerGroup group = group(request, stream);
     if (group == null) {
@@ -113,8 +112,7 @@ public final class StreamPendingCommands {
 
   private static void autoClaim(Request request, RespWriter out) {
     MemoryCheck.forGrowth(request);
-    Entry entry = request.key(1);
-    request.db().read(entry);
+    Entry entry = request.readKey(1);
     if (!request.isLong(4)) {
       throw new CommandError("ERR Invalid min-idle-time argument for XAUTOCLAIM");
     }
@@ -196,8 +194,7 @@ public final class StreamPendingCommands {
 
   private static void claim(Request request, RespWriter out) {
     MemoryCheck.forGrowth(request);
-    Entry entry = request.key(1);
-    request.db().read(entry);
+    Entry entry = request.readKey(1);
     StreamValue stream = request.db().stream(entry);
     ConsumerGroup group = group(request, stream);
     if (group == null) {
@@ -264,9 +261,7 @@ public final class StreamPendingCommands {
       start.parseStart(request, range);
       end.parseEnd(request, range + 1);
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    StreamValue stream = request.db().stream(entry);
+    StreamValue stream = request.db().stream(request.readKey(1));
     ConsumerGroup group = group(request, stream);
     if (group == null) {
       throw StreamReplies.noGroup(request, 1, 2, "");

@@ -44,7 +44,7 @@ public final class StreamReadCommands {
               .summary(
                   "Returns the entries of streams after the given IDs, and can wait for new ones.")
               .history("8.10.0", "options MAXCOUNT and MAXSIZE")
-              .run(StreamReadCommands::read),
+              .run((request, out) -> new StreamReadCommands(request, out, false).run()),
           row(
                   "XREADGROUP",
                   -7,
@@ -109,10 +109,6 @@ public final class StreamReadCommands {
     if (minIdle >= 0) {
       claimed = new LongArrayList[streams];
     }
-  }
-
-  private static void read(Request request, RespWriter out) {
-    new StreamReadCommands(request, out, false).run();
   }
 
   private static void readGroup(Request request, RespWriter out) {

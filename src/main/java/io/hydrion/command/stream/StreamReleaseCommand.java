@@ -57,8 +57,7 @@ public final class StreamReleaseCommand {
   }
 
   private void run(RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     StreamValue stream = request.db().stream(entry);
     ConsumerGroup group = stream.group(request.bytes(), request.offset(2), request.length(2));
     if (group == null) {

@@ -323,8 +323,7 @@ public final class BitmapCommands {
         last = Math.max(last, operation.last());
       }
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     Database.require(entry, ValueType.STRING);
     if (isBeyondRecord(last)) {
       throw new CommandError(Errors.STRING_TOO_LONG);
@@ -569,8 +568,7 @@ public final class BitmapCommands {
     if (!request.isLong(3) || (request.longAt(3) & ~1) != 0) {
       throw new CommandError(BAD_BIT);
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     Database.require(entry, ValueType.STRING);
     if (isBeyondRecord(offset)) {
       throw new CommandError(Errors.STRING_TOO_LONG);

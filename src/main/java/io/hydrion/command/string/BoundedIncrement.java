@@ -69,8 +69,7 @@ public final class BoundedIncrement {
     if (time != 0) {
       deadline = ExpireOptions.deadline(request, time, unit);
     }
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     Database.require(entry, ValueType.STRING);
     byte[] sum = byFloat == 0 ? addInteger(entry) : addFloat(entry);
     if (sum != null) {

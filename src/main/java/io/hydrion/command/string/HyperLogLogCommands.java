@@ -43,7 +43,6 @@ public final class HyperLogLogCommands {
               .run(HyperLogLogCommands::pfcount),
           row("PFDEBUG", 3, "hyperloglog", "2.8.9", WRITE | DENYOOM | ADMIN, "subcommand key")
               .keys(2, 2, 1, "RW ACCESS")
-              .complexity("by subcommand")
               .summary("Provides tools for testing HyperLogLogs.")
               .syscmd()
               .run(HyperLogLogCommands::pfdebug),

@@ -38,7 +38,7 @@ public final class StringCommands {
               .complexity("O(1)")
               .summary("Subtracts one from a number.")
               .event("incrby")
-              .run(StringCommands::decr),
+              .run((request, out) -> add(request, out, -1)),
           row("DECRBY", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key decrement")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
@@ -49,7 +49,7 @@ public final class StringCommands {
               .keys(1, 1, 1, "RO ACCESS")
               .complexity("O(1)")
               .summary("Reads a string.")
-              .run(StringCommands::get),
+              .run((request, out) -> replyValue(request, out, request.key(1))),
           row("GETDEL", 2, "string", "6.2.0", WRITE | FAST, "key")
               .keys(1, 1, 1, "RW ACCESS DELETE")
               .complexity("O(1)")
@@ -85,7 +85,7 @@ public final class StringCommands {
               .complexity("O(1)")
               .summary("Adds one to a number.")
               .event("incrby")
-              .run(StringCommands::incr),
+              .run((request, out) -> add(request, out, 1)),
           row("INCRBY", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key increment")
               .keys(1, 1, 1, "RW ACCESS UPDATE")
               .complexity("O(1)")
@@ -132,7 +132,7 @@ public final class StringCommands {
               .summary("Sets a string with a time to live in milliseconds.")
               .event("set")
               .deprecated("2.6.12", "`SET` with the `PX` argument")
-              .run(StringCommands::psetex),
+              .run((request, out) -> setUntil(request, out, ExpireOptions.MILLIS)),
           row(
                   "SET",
                   -3,
@@ -161,7 +161,7 @@ public final class StringCommands {
               .summary("Sets a string with a time to live in seconds.")
               .event("set")
               .deprecated("2.6.12", "`SET` with the `EX` argument")
-              .run(StringCommands::setex),
+              .run((request, out) -> setUntil(request, out, ExpireOptions.SECONDS)),
           row("SETNX", 3, "string", "1.0.0", WRITE | DENYOOM | FAST, "key value")
               .keys(1, 1, 1, "OW INSERT")
               .complexity("O(1)")
@@ -207,10 +207,6 @@ public final class StringCommands {
     out.integer(length + more);
   }
 
-  private static void decr(Request request, RespWriter out) {
-    add(request, out, -1);
-  }
-
   private static void decrby(Request request, RespWriter out) {
     if (!request.isLong(2)) {
       out.error(Errors.NOT_INTEGER);
@@ -238,10 +234,6 @@ public final class StringCommands {
     }
     request.db().setInteger(entry, sum);
     out.integer(sum);
-  }
-
-  private static void get(Request request, RespWriter out) {
-    replyValue(request, out, request.key(1));
   }
 
   /** Replies with the string at a key, or nil. Returns false when it has another type. */
@@ -324,10 +316,6 @@ public final class StringCommands {
     request.effect(3).word("SET").arguments(request, 1, 3);
   }
 
-  private static void incr(Request request, RespWriter out) {
-    add(request, out, 1);
-  }
-
   private static void incrby(Request request, RespWriter out) {
     if (request.isLong(2)) {
       add(request, out, request.longAt(2));
@@ -382,8 +370,7 @@ public final class StringCommands {
   private static void setAll(Request request) {
     MemoryCheck.forArguments(request);
     for (int i = 1; i < request.argc(); i += 2) {
-      Entry entry = request.key(i);
-      request.db().write(entry);
+      Entry entry = request.writeKey(i);
       request
           .db()
           .setString(
@@ -409,14 +396,9 @@ public final class StringCommands {
     out.integer(1);
   }
 
-  private static void psetex(Request request, RespWriter out) {
-    setUntil(request, out, ExpireOptions.MILLIS);
-  }
-
   private static void set(Request request, RespWriter out) {
     if (request.argc() == 3) {
-      Entry entry = request.key(1);
-      request.db().write(entry);
+      Entry entry = request.writeKey(1);
       request
           .db()
           .setString(entry, request.bytes(), request.offset(2), request.length(2), Partition.NEVER);
@@ -530,14 +512,9 @@ public final class StringCommands {
     }
   }
 
-  private static void setex(Request request, RespWriter out) {
-    setUntil(request, out, ExpireOptions.SECONDS);
-  }
-
   private static void setUntil(Request request, RespWriter out, int unit) {
     long deadline = ExpireOptions.deadline(request, 2, unit);
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     put(request, entry, 3, deadline);
     out.ok();
   }

@@ -299,9 +299,7 @@ public final class SortedSetCommands {
   }
 
   private static void size(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    out.integer(request.db().sortedSet(entry).size());
+    out.integer(request.db().sortedSet(request.readKey(1)).size());
   }
 
   private static void increment(Request request, RespWriter out) {
@@ -309,9 +307,7 @@ public final class SortedSetCommands {
   }
 
   private static void scores(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     out.array(request.argc() - 2);
     for (int i = 2; i < request.argc(); i++) {
       replyScore(request, i, set, out);
@@ -427,9 +423,7 @@ public final class SortedSetCommands {
     if (withScore && !request.is(3, "withscore")) {
       throw new CommandError(Errors.SYNTAX);
     }
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     if (!set.find(request.bytes(), request.offset(2), request.length(2))) {
       if (withScore) {
         out.nilArray();
@@ -449,8 +443,7 @@ public final class SortedSetCommands {
   }
 
   private static void remove(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     SortedSetValue set = request.db().sortedSet(entry);
     long removed = 0;
     for (int i = 2; i < request.argc() && !set.isEmpty(); i++) {
@@ -474,9 +467,7 @@ public final class SortedSetCommands {
   }
 
   private static void score(Request request, RespWriter out) {
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     replyScore(request, 2, set, out);
   }
 }

@@ -132,9 +132,7 @@ public final class SortedSetRanges {
   private static void count(Request request, By by, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 1, by, Direction.FORWARD);
     range.readBounds();
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     range.resolve(set);
     out.integer(range.count());
   }
@@ -143,9 +141,7 @@ public final class SortedSetRanges {
     ScoreRange range = new ScoreRange(request, 1, by, direction);
     range.readOptions(true);
     range.readBounds();
-    Entry entry = request.key(1);
-    request.db().read(entry);
-    SortedSetValue set = request.db().sortedSet(entry);
+    SortedSetValue set = request.db().sortedSet(request.readKey(1));
     range.resolve(set);
     long left = range.count();
     SortedSetCommands.replyHead(left, range.withScores(), out);
@@ -163,8 +159,7 @@ public final class SortedSetRanges {
     ScoreRange range = new ScoreRange(request, 2, null, Direction.ANY);
     range.readOptions(false);
     range.readBounds();
-    Entry source = request.key(2);
-    request.db().read(source);
+    Entry source = request.readKey(2);
     SortedSetValue set = request.db().sortedSet(source);
     range.resolve(set);
     ValueDraft draft = request.db().draft();
@@ -248,8 +243,7 @@ public final class SortedSetRanges {
   private static void remove(Request request, By by, RespWriter out) {
     ScoreRange range = new ScoreRange(request, 1, by, Direction.FORWARD);
     range.readBounds();
-    Entry entry = request.key(1);
-    request.db().write(entry);
+    Entry entry = request.writeKey(1);
     SortedSetValue set = request.db().sortedSet(entry);
     range.resolve(set);
     if (range.count() > 0) {

@@ -2,30 +2,23 @@ package io.hydrion.config.value;
 
 /** Which keys are evicted when memory is full. */
 public enum MaxmemoryPolicy {
-  VOLATILE_LRU("volatile-lru", false, true, false),
-  VOLATILE_LFU("volatile-lfu", false, false, true),
-  VOLATILE_RANDOM("volatile-random", false, false, false),
-  VOLATILE_TTL("volatile-ttl", false, false, false),
-  ALLKEYS_LRU("allkeys-lru", true, true, false),
-  ALLKEYS_LFU("allkeys-lfu", true, false, true),
-  ALLKEYS_RANDOM("allkeys-random", true, false, false),
-  NOEVICTION("noeviction", false, false, false);
+  VOLATILE_LRU(false, true, false),
+  VOLATILE_LFU(false, false, true),
+  VOLATILE_RANDOM(false, false, false),
+  VOLATILE_TTL(false, false, false),
+  ALLKEYS_LRU(true, true, false),
+  ALLKEYS_LFU(true, false, true),
+  ALLKEYS_RANDOM(true, false, false),
+  NOEVICTION(false, false, false);
 
-  private final String text;
   private final boolean allKeys;
   private final boolean lru;
   private final boolean lfu;
 
-  MaxmemoryPolicy(String text, boolean allKeys, boolean lru, boolean lfu) {
-    this.text = text;
+  MaxmemoryPolicy(boolean allKeys, boolean lru, boolean lfu) {
     this.allKeys = allKeys;
     this.lru = lru;
     this.lfu = lfu;
-  }
-
-  /** The name in redis.conf and INFO. */
-  public String text() {
-    return text;
   }
 
   /** Whether keys without an expiry may be evicted too. */

@@ -141,15 +141,6 @@ public final class EventIndex {
     return recent.end();
   }
 
-  /** How many bytes the index takes in memory for events that are in files. */
-  public long filterBytes() {
-    long bytes = 0;
-    for (IndexPart part : parts) {
-      bytes += part instanceof IndexFile file ? file.memory() : 0;
-    }
-    return bytes;
-  }
-
   // ---- looking up
 
   /** A stream's next version, which is the number of events it has had. */

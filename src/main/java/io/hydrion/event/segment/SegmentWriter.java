@@ -113,11 +113,6 @@ public final class SegmentWriter {
     return segment;
   }
 
-  /** The offset at which the next event will be written. */
-  int offset() {
-    return (int) size;
-  }
-
   // ---- writing
 
   /**

@@ -133,7 +133,6 @@ public final class EventCommands {
   private CommandDefinition snapshot() {
     CommandDefinition container =
         row("EVENT.SNAPSHOT", -2, "event", SINCE, 0, "")
-            .complexity("by subcommand")
             .summary("Keeps what an application has made of a stream's events.")
             .container();
     container
@@ -142,11 +141,7 @@ public final class EventCommands {
         .complexity("O(1)")
         .summary("Deletes the snapshot of a stream.")
         .run(this::deleteSnapshot);
-    container
-        .sub("HELP", 2, SINCE, LOADING | STALE, "")
-        .complexity("O(1)")
-        .summary("Lists the subcommands.")
-        .run(this::help);
+    container.help(SINCE).run(this::help);
     container
         .sub("LOAD", 3, SINCE, READONLY | ALONE, "stream:key")
         .keys(2, 2, 1, "RO ACCESS")

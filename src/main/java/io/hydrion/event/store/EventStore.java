@@ -379,11 +379,6 @@ public final class EventStore implements Closeable {
     return report;
   }
 
-  /** How many bytes of memory the index takes for events that it has in files. */
-  long indexBytes() {
-    return index.filterBytes();
-  }
-
   /** Does what the appending thread would do now; for a store without one. */
   boolean runOnce() {
     return appender.runOnce();

@@ -204,7 +204,7 @@ public final class DirectAccess {
     if (eviction.isWithinLimit() && !isLarge && !reclaimer.needsAssistance()) {
       return;
     }
-    Worker worker = executor.spareWorkers().take();
+    Worker worker = executor.workers().take();
     try {
       reclaimer.assist(worker, bytes);
       if (!eviction.makeRoom(worker, bytes)
@@ -212,7 +212,7 @@ public final class DirectAccess {
         throw new StoreFullException("used memory is above maxmemory");
       }
     } finally {
-      executor.spareWorkers().release(worker);
+      executor.workers().release(worker);
     }
   }
 

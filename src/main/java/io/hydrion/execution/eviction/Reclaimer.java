@@ -263,7 +263,8 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public void makeRoomNested(Worker worker, long bytes) {
     long keys = context.keyspace().memory();
-    long wanted = budget.heapExcess() + bytes;
+    // As outside of transactions: what the command lacks, if more room than that cannot be had.
+    long wanted = budget.heapExcess() + (bytes < keys / 2 ? bytes : worker.lackingBytes);
     if (wanted < keys - keys / 4) {
       eviction.evictNested(worker, wanted + LARGE_BYTES);
     }

@@ -15,44 +15,32 @@ import org.jspecify.annotations.Nullable;
 final class AccessNodes {
   private AccessNodes() {}
 
-  static final class Constant extends ExpressionNode {
-    private final @Nullable Object value;
-
-    Constant(@Nullable Object value) {
-      this.value = value;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      return value;
-    }
+  static ExpressionNode constant(@Nullable Object value) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        return value;
+      }
+    };
   }
 
-  static final class Local extends ExpressionNode {
-    private final int slot;
-
-    Local(int slot) {
-      this.slot = slot;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      return slots[slot];
-    }
+  static ExpressionNode local(int slot) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        return slots[slot];
+      }
+    };
   }
 
   /** A local variable that inner functions use too. */
-  static final class Captured extends ExpressionNode {
-    private final int slot;
-
-    Captured(int slot) {
-      this.slot = slot;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      return cell(slots, slot).value;
-    }
+  static ExpressionNode captured(int slot) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        return cell(slots, slot).value;
+      }
+    };
   }
 
   static Cell cell(@Nullable Object[] slots, int slot) {
@@ -74,57 +62,35 @@ final class AccessNodes {
     }
   }
 
-  static final class Global extends ExpressionNode {
-    private final LuaString name;
-    private final Site site;
-
-    Global(LuaString name, Site site) {
-      this.name = name;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      Object value = closure.environment.get(name);
-      return value != null ? value : site.index(closure.state, closure.environment, name);
-    }
+  static ExpressionNode global(LuaString name, Site site) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        Object value = closure.environment.get(name);
+        return value != null ? value : site.index(closure.state, closure.environment, name);
+      }
+    };
   }
 
   /** {@code object.name}. */
-  static final class Field extends ExpressionNode {
-    private final ExpressionNode object;
-    private final LuaString name;
-    private final Site site;
-
-    Field(ExpressionNode object, LuaString name, Site site) {
-      this.object = object;
-      this.name = name;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      return site.get(closure.state, object.eval(slots, closure), name);
-    }
+  static ExpressionNode field(ExpressionNode object, LuaString name, Site site) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        return site.get(closure.state, object.eval(slots, closure), name);
+      }
+    };
   }
 
   /** {@code object[key]}. */
-  static final class Index extends ExpressionNode {
-    private final ExpressionNode object;
-    private final ExpressionNode key;
-    private final Site site;
-
-    Index(ExpressionNode object, ExpressionNode key, Site site) {
-      this.object = object;
-      this.key = key;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      Object o = object.eval(slots, closure);
-      return site.get(closure.state, o, key.eval(slots, closure));
-    }
+  static ExpressionNode index(ExpressionNode object, ExpressionNode key, Site site) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        Object o = object.eval(slots, closure);
+        return site.get(closure.state, o, key.eval(slots, closure));
+      }
+    };
   }
 
   /** {@code ...}. */
@@ -143,82 +109,60 @@ final class AccessNodes {
   }
 
   /** An expression that has one value only because it is in parentheses. */
-  static final class Single extends ExpressionNode {
-    private final ExpressionNode expression;
-
-    Single(ExpressionNode expression) {
-      this.expression = expression;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      return expression.eval(slots, closure);
-    }
+  static ExpressionNode single(ExpressionNode expression) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        return expression.eval(slots, closure);
+      }
+    };
   }
 
   /**
    * A long chain such as {@code a.b.c} or {@code a + b + c}, computed link by link: each finds the
    * value of the one before it in a slot, so that the stack does not grow with the chain.
    */
-  static final class Chain extends ExpressionNode {
-    private final ExpressionNode[] links;
-    private final int slot;
-
-    Chain(ExpressionNode[] links, int slot) {
-      this.links = links;
-      this.slot = slot;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      return LuaFunction.first(evalAll(slots, closure));
-    }
-
-    @Override
-    @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
-      int last = links.length - 1;
-      for (int i = 0; i < last; i++) {
-        slots[slot] = links[i].eval(slots, closure);
+  static ExpressionNode chain(ExpressionNode[] links, int slot) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        return LuaFunction.first(evalAll(slots, closure));
       }
-      return links[last].evalAll(slots, closure);
-    }
+
+      @Override
+      @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
+        int last = links.length - 1;
+        for (int i = 0; i < last; i++) {
+          slots[slot] = links[i].eval(slots, closure);
+        }
+        return links[last].evalAll(slots, closure);
+      }
+    };
   }
 
   /** Keeps a value in a slot of its own until an operation needs it. */
-  static final class Store extends ExpressionNode {
-    private final ExpressionNode value;
-    private final int slot;
-
-    Store(ExpressionNode value, int slot) {
-      this.value = value;
-      this.slot = slot;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      Object v = value.eval(slots, closure);
-      slots[slot] = v;
-      return v;
-    }
+  static ExpressionNode store(ExpressionNode value, int slot) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        Object v = value.eval(slots, closure);
+        slots[slot] = v;
+        return v;
+      }
+    };
   }
 
   /** An operation of which some operands must be evaluated first, each into its slot. */
-  static final class Delayed extends ExpressionNode {
-    private final ExpressionNode[] first;
-    private final ExpressionNode operation;
-
-    Delayed(ExpressionNode[] first, ExpressionNode operation) {
-      this.first = first;
-      this.operation = operation;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      for (ExpressionNode node : first) {
-        node.eval(slots, closure);
+  static ExpressionNode delayed(ExpressionNode[] first, ExpressionNode operation) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        for (ExpressionNode node : first) {
+          node.eval(slots, closure);
+        }
+        return operation.eval(slots, closure);
       }
-      return operation.eval(slots, closure);
-    }
+    };
   }
 
   /** The table of the running function's global variables. */
@@ -230,24 +174,20 @@ final class AccessNodes {
   }
 
   /** {@code function … end}. */
-  static final class Closure extends ExpressionNode {
-    private final Prototype prototype;
-
-    Closure(Prototype prototype) {
-      this.prototype = prototype;
-    }
-
-    @Override
-    @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
-      var sources = prototype.function.upvalues;
-      Cell[] cells = new Cell[sources.size()];
-      for (int i = 0; i < cells.length; i++) {
-        Syntax.Upvalue source = sources.get(i);
-        Syntax.Variable local = source.local();
-        cells[i] = local != null ? cell(slots, local.slot) : closure.upvalues[source.index()];
+  static ExpressionNode closure(Prototype prototype) {
+    return new ExpressionNode() {
+      @Override
+      @Nullable Object eval(@Nullable Object[] slots, LuaClosure closure) {
+        var sources = prototype.function.upvalues;
+        Cell[] cells = new Cell[sources.size()];
+        for (int i = 0; i < cells.length; i++) {
+          Syntax.Upvalue source = sources.get(i);
+          Syntax.Variable local = source.local();
+          cells[i] = local != null ? cell(slots, local.slot) : closure.upvalues[source.index()];
+        }
+        return closure.state.newClosure(prototype, cells, closure.environment);
       }
-      return closure.state.newClosure(prototype, cells, closure.environment);
-    }
+    };
   }
 
   /** {@code {…}}. */

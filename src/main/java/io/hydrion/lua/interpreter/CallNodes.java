@@ -23,110 +23,67 @@ final class CallNodes {
     abstract @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure);
   }
 
-  static final class Call0 extends Call {
-    private final ExpressionNode function;
-    private final CallSite site;
-
-    Call0(ExpressionNode function, CallSite site) {
-      this.function = function;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
-      Object f = function.eval(slots, closure);
-      return site.call(closure, f);
-    }
+  static Call call0(ExpressionNode function, CallSite site) {
+    return new Call() {
+      @Override
+      @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
+        Object f = function.eval(slots, closure);
+        return site.call(closure, f);
+      }
+    };
   }
 
-  static final class Call1 extends Call {
-    private final ExpressionNode function;
-    private final ExpressionNode first;
-    private final CallSite site;
-
-    Call1(ExpressionNode function, ExpressionNode first, CallSite site) {
-      this.function = function;
-      this.first = first;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
-      Object f = function.eval(slots, closure);
-      Object a = first.eval(slots, closure);
-      return site.call(closure, f, a);
-    }
+  static Call call1(ExpressionNode function, ExpressionNode first, CallSite site) {
+    return new Call() {
+      @Override
+      @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
+        Object f = function.eval(slots, closure);
+        Object a = first.eval(slots, closure);
+        return site.call(closure, f, a);
+      }
+    };
   }
 
-  static final class Call2 extends Call {
-    private final ExpressionNode function;
-    private final ExpressionNode first;
-    private final ExpressionNode second;
-    private final CallSite site;
-
-    Call2(ExpressionNode function, ExpressionNode first, ExpressionNode second, CallSite site) {
-      this.function = function;
-      this.first = first;
-      this.second = second;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
-      Object f = function.eval(slots, closure);
-      Object a = first.eval(slots, closure);
-      Object b = second.eval(slots, closure);
-      return site.call(closure, f, a, b);
-    }
+  static Call call2(
+      ExpressionNode function, ExpressionNode first, ExpressionNode second, CallSite site) {
+    return new Call() {
+      @Override
+      @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
+        Object f = function.eval(slots, closure);
+        Object a = first.eval(slots, closure);
+        Object b = second.eval(slots, closure);
+        return site.call(closure, f, a, b);
+      }
+    };
   }
 
-  static final class Call3 extends Call {
-    private final ExpressionNode function;
-    private final ExpressionNode first;
-    private final ExpressionNode second;
-    private final ExpressionNode third;
-    private final CallSite site;
-
-    Call3(
-        ExpressionNode function,
-        ExpressionNode first,
-        ExpressionNode second,
-        ExpressionNode third,
-        CallSite site) {
-      this.function = function;
-      this.first = first;
-      this.second = second;
-      this.third = third;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
-      Object f = function.eval(slots, closure);
-      Object a = first.eval(slots, closure);
-      Object b = second.eval(slots, closure);
-      Object c = third.eval(slots, closure);
-      return site.call(closure, f, a, b, c);
-    }
+  static Call call3(
+      ExpressionNode function,
+      ExpressionNode first,
+      ExpressionNode second,
+      ExpressionNode third,
+      CallSite site) {
+    return new Call() {
+      @Override
+      @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
+        Object f = function.eval(slots, closure);
+        Object a = first.eval(slots, closure);
+        Object b = second.eval(slots, closure);
+        Object c = third.eval(slots, closure);
+        return site.call(closure, f, a, b, c);
+      }
+    };
   }
 
   /** A call with any number of arguments. */
-  static final class CallAny extends Call {
-    private final ExpressionNode function;
-    private final ExpressionNode[] arguments;
-    private final CallSite site;
-
-    CallAny(ExpressionNode function, ExpressionNode[] arguments, CallSite site) {
-      this.function = function;
-      this.arguments = arguments;
-      this.site = site;
-    }
-
-    @Override
-    @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
-      Object f = function.eval(slots, closure);
-      return site.callAll(closure, f, evalList(arguments, slots, closure));
-    }
+  static Call callAny(ExpressionNode function, ExpressionNode[] arguments, CallSite site) {
+    return new Call() {
+      @Override
+      @Nullable Object evalAll(@Nullable Object[] slots, LuaClosure closure) {
+        Object f = function.eval(slots, closure);
+        return site.callAll(closure, f, evalList(arguments, slots, closure));
+      }
+    };
   }
 
   /** {@code object:name(…)}: the object is the first argument. */

@@ -71,27 +71,27 @@ final class InterpreterBuilder {
     return switch (statement) {
       case Syntax.LocalDeclaration s -> declaration(s);
       case Syntax.LocalFunction s -> {
-        ExpressionNode closure = new AccessNodes.Closure(s.prototype());
+        ExpressionNode closure = AccessNodes.closure(s.prototype());
         yield s.variable().captured
-            ? new StatementNodes.DeclareFunction(s.variable().slot, closure)
-            : new StatementNodes.SetLocal(s.variable().slot, closure);
+            ? StatementNodes.declareFunction(s.variable().slot, closure)
+            : StatementNodes.setLocal(s.variable().slot, closure);
       }
       case Syntax.Assignment s -> assignment(s);
-      case Syntax.CallStatement s -> new StatementNodes.Evaluate(build(s.call()));
-      case Syntax.Do s -> new StatementNodes.Do(block(s.body()));
+      case Syntax.CallStatement s -> StatementNodes.evaluate(build(s.call()));
+      case Syntax.Do s -> StatementNodes.block(block(s.body()));
       case Syntax.While s ->
-          new LoopNodes.While(build(s.condition()), block(s.body()), site(s.line()));
+          LoopNodes.whileLoop(build(s.condition()), block(s.body()), site(s.line()));
       case Syntax.Repeat s ->
-          new LoopNodes.Repeat(block(s.body()), build(s.condition()), site(s.line()));
+          LoopNodes.repeat(block(s.body()), build(s.condition()), site(s.line()));
       case Syntax.If s -> {
         StatementNode[][] blocks = new StatementNode[s.blocks().size()][];
         for (int i = 0; i < blocks.length; i++) {
           blocks[i] = block(s.blocks().get(i));
         }
-        yield new StatementNodes.If(buildAll(s.conditions()), blocks, block(s.otherwise()));
+        yield StatementNodes.ifThen(buildAll(s.conditions()), blocks, block(s.otherwise()));
       }
       case Syntax.NumericFor s ->
-          new LoopNodes.NumericFor(
+          LoopNodes.numericFor(
               s.variable(),
               build(s.start()),
               build(s.limit()),
@@ -99,7 +99,7 @@ final class InterpreterBuilder {
               block(s.body()),
               site(s.line()));
       case Syntax.GenericFor s ->
-          new LoopNodes.GenericFor(
+          LoopNodes.genericFor(
               s.variables().toArray(Variable[]::new),
               buildAll(s.values()),
               block(s.body()),
@@ -113,20 +113,19 @@ final class InterpreterBuilder {
     Variable first = s.variables().getFirst();
     if (s.variables().size() == 1 && s.values().size() <= 1) {
       ExpressionNode value =
-          s.values().isEmpty() ? new AccessNodes.Constant(null) : build(s.values().getFirst());
+          s.values().isEmpty() ? AccessNodes.constant(null) : build(s.values().getFirst());
       return first.captured
-          ? new StatementNodes.DeclareCaptured(first.slot, value)
-          : new StatementNodes.SetLocal(first.slot, value);
+          ? StatementNodes.declareCaptured(first.slot, value)
+          : StatementNodes.setLocal(first.slot, value);
     }
-    return new StatementNodes.DeclareAll(
-        s.variables().toArray(Variable[]::new), buildAll(s.values()));
+    return StatementNodes.declareAll(s.variables().toArray(Variable[]::new), buildAll(s.values()));
   }
 
   private StatementNode returned(Syntax.Return s) {
     if (s.values().size() != 1) {
-      return new StatementNodes.ReturnAll(buildAll(s.values()));
+      return StatementNodes.returnAll(buildAll(s.values()));
     }
-    return new StatementNodes.Return(
+    return StatementNodes.returnOne(
         switch (s.values().getFirst()) {
           case Syntax.Call call -> call(call, build(call.function()), true);
           case Syntax.MethodCall call -> call(call, build(call.object()), true);
@@ -137,25 +136,25 @@ final class InterpreterBuilder {
   private StatementNode assignment(Syntax.Assignment s) {
     if (s.targets().size() > 1 || s.values().size() > 1) {
       Target[] targets = s.targets().stream().map(t -> target(t, s.line())).toArray(Target[]::new);
-      return new StatementNodes.SetAll(targets, buildAll(s.values()));
+      return StatementNodes.setAll(targets, buildAll(s.values()));
     }
     Expression value = s.values().getFirst();
     return switch (s.targets().getFirst()) {
       case Syntax.Local t ->
           t.variable().captured
-              ? new StatementNodes.SetCaptured(t.variable().slot, build(value))
-              : new StatementNodes.SetLocal(t.variable().slot, build(value));
-      case Syntax.Outer t -> new StatementNodes.SetUpvalue(t.index(), build(value));
+              ? StatementNodes.setCaptured(t.variable().slot, build(value))
+              : StatementNodes.setLocal(t.variable().slot, build(value));
+      case Syntax.Outer t -> StatementNodes.setUpvalue(t.index(), build(value));
       case Syntax.Global t ->
-          new StatementNodes.SetGlobal(t.name(), build(value), site(s.line(), (Operand) null));
+          StatementNodes.setGlobal(t.name(), build(value), site(s.line(), (Operand) null));
       case Syntax.Index t -> {
         List<ExpressionNode> waiting = new ArrayList<>();
         ExpressionNode[] parts = inOrder(waiting, t.object(), t.key(), value);
         Site site = site(s.line(), Operand.of(t.object()));
-        StatementNode set = new StatementNodes.SetIndex(parts[0], parts[1], parts[2], site);
+        StatementNode set = StatementNodes.setIndex(parts[0], parts[1], parts[2], site);
         yield waiting.isEmpty()
             ? set
-            : new StatementNodes.Delayed(waiting.toArray(ExpressionNode[]::new), set);
+            : StatementNodes.delayed(waiting.toArray(ExpressionNode[]::new), set);
       }
       case Expression other -> throw new AssertionError(other);
     };
@@ -166,7 +165,7 @@ final class InterpreterBuilder {
       case Syntax.Local t -> new Target(t.variable().slot, t.variable().captured, -1, null);
       case Syntax.Outer t -> new Target(-1, false, t.index(), null);
       case Syntax.Global t -> {
-        ExpressionNode name = new AccessNodes.Constant(t.name());
+        ExpressionNode name = AccessNodes.constant(t.name());
         Site site = site(line, (Operand) null);
         yield new Target(
             -1, false, -1, new Target.Field(new AccessNodes.Environment(), name, site));
@@ -196,19 +195,19 @@ final class InterpreterBuilder {
     enter(2);
     ExpressionNode node =
         switch (e) {
-          case Syntax.Constant c -> new AccessNodes.Constant(c.value());
+          case Syntax.Constant c -> AccessNodes.constant(c.value());
           case Syntax.Varargs v -> new AccessNodes.Varargs();
           case Syntax.Local l ->
               l.variable().captured
-                  ? new AccessNodes.Captured(l.variable().slot)
-                  : new AccessNodes.Local(l.variable().slot);
+                  ? AccessNodes.captured(l.variable().slot)
+                  : AccessNodes.local(l.variable().slot);
           case Syntax.Outer o -> new AccessNodes.Upvalue(o.index());
-          case Syntax.Global g -> new AccessNodes.Global(g.name(), site(g.line(), (Operand) null));
-          case Syntax.Closure c -> new AccessNodes.Closure(c.prototype());
+          case Syntax.Global g -> AccessNodes.global(g.name(), site(g.line(), (Operand) null));
+          case Syntax.Closure c -> AccessNodes.closure(c.prototype());
           case Syntax.Unary u -> unary(u);
           case Syntax.Single s ->
               isOpen(s.expression())
-                  ? new AccessNodes.Single(build(s.expression()))
+                  ? AccessNodes.single(build(s.expression()))
                   : build(s.expression());
           case Syntax.Constructor c -> constructor(c);
           default -> buildOn(e, null);
@@ -227,8 +226,8 @@ final class InterpreterBuilder {
       case Syntax.Logical l -> {
         ExpressionNode first = left != null ? left : build(l.left());
         yield l.isAnd()
-            ? new OperatorNodes.And(first, build(l.right()))
-            : new OperatorNodes.Or(first, build(l.right()));
+            ? OperatorNodes.and(first, build(l.right()))
+            : OperatorNodes.or(first, build(l.right()));
       }
       default -> build(e);
     };
@@ -258,20 +257,20 @@ final class InterpreterBuilder {
     Collections.reverse(spine);
     ExpressionNode[] links = new ExpressionNode[spine.size() + 1];
     links[0] = build(at);
-    ExpressionNode previous = new AccessNodes.Local(slot);
+    ExpressionNode previous = AccessNodes.local(slot);
     for (int i = 0; i < spine.size(); i++) {
       links[i + 1] = buildOn(spine.get(i), previous);
     }
-    return new AccessNodes.Chain(links, slot);
+    return AccessNodes.chain(links, slot);
   }
 
   private ExpressionNode unary(Syntax.Unary u) {
     ExpressionNode operand = build(u.operand());
     Site site = site(u.line(), Operand.of(u.operand()), Operand.of(u.operand()));
     return switch (u.operator()) {
-      case NOT -> new OperatorNodes.Not(operand);
-      case MINUS -> new OperatorNodes.Minus(operand, site);
-      case LENGTH -> new OperatorNodes.Length(operand, site);
+      case NOT -> OperatorNodes.not(operand);
+      case MINUS -> OperatorNodes.minus(operand, site);
+      case LENGTH -> OperatorNodes.length(operand, site);
       default -> throw new AssertionError(u.operator());
     };
   }
@@ -279,13 +278,13 @@ final class InterpreterBuilder {
   private ExpressionNode index(Syntax.Index i, @Nullable ExpressionNode left) {
     Site site = site(i.line(), Operand.of(i.object()));
     if (i.key() instanceof Syntax.Constant c && c.value() instanceof LuaString name) {
-      return new AccessNodes.Field(left != null ? left : build(i.object()), name, site);
+      return AccessNodes.field(left != null ? left : build(i.object()), name, site);
     } else if (left != null) {
-      return new AccessNodes.Index(left, build(i.key()), site);
+      return AccessNodes.index(left, build(i.key()), site);
     }
     List<ExpressionNode> waiting = new ArrayList<>();
     ExpressionNode[] parts = inOrder(waiting, i.object(), i.key());
-    return delayed(waiting, new AccessNodes.Index(parts[0], parts[1], site));
+    return delayed(waiting, AccessNodes.index(parts[0], parts[1], site));
   }
 
   private ExpressionNode binary(Syntax.Binary b, @Nullable ExpressionNode left) {
@@ -308,22 +307,22 @@ final class InterpreterBuilder {
     return switch (b.operator()) {
       case ADD ->
           Double.isNaN(known)
-              ? new OperatorNodes.Add(x, y, site)
-              : new OperatorNodes.AddConstant(x, known, site);
+              ? OperatorNodes.add(x, y, site)
+              : OperatorNodes.addConstant(x, known, site);
       case SUB ->
           Double.isNaN(known)
-              ? new OperatorNodes.Subtract(x, y, site)
-              : new OperatorNodes.SubtractConstant(x, known, site);
-      case MUL -> new OperatorNodes.Multiply(x, y, site);
-      case DIV -> new OperatorNodes.Divide(x, y, site);
-      case MOD -> new OperatorNodes.Modulo(x, y, site);
-      case POW -> new OperatorNodes.Power(x, y, site);
-      case EQ -> new OperatorNodes.Equal(x, y, site);
-      case NE -> new OperatorNodes.Not(new OperatorNodes.Equal(x, y, site));
-      case LT -> new OperatorNodes.LessThan(x, y, site);
-      case LE -> new OperatorNodes.LessOrEqual(x, y, site);
-      case GT -> new OperatorNodes.GreaterThan(x, y, site);
-      case GE -> new OperatorNodes.GreaterOrEqual(x, y, site);
+              ? OperatorNodes.subtract(x, y, site)
+              : OperatorNodes.subtractConstant(x, known, site);
+      case MUL -> OperatorNodes.multiply(x, y, site);
+      case DIV -> OperatorNodes.divide(x, y, site);
+      case MOD -> OperatorNodes.modulo(x, y, site);
+      case POW -> OperatorNodes.power(x, y, site);
+      case EQ -> OperatorNodes.equal(x, y, site);
+      case NE -> OperatorNodes.not(OperatorNodes.equal(x, y, site));
+      case LT -> OperatorNodes.lessThan(x, y, site);
+      case LE -> OperatorNodes.lessOrEqual(x, y, site);
+      case GT -> OperatorNodes.greaterThan(x, y, site);
+      case GE -> OperatorNodes.greaterOrEqual(x, y, site);
       case CONCAT, NOT, MINUS, LENGTH -> throw new AssertionError(b);
     };
   }
@@ -337,20 +336,20 @@ final class InterpreterBuilder {
       names[i] = Operand.of(operands.get(i));
     }
     Site site = site(b.line(), names);
-    return new OperatorNodes.Concat(nodes, site);
+    return OperatorNodes.concat(nodes, site);
   }
 
   private ExpressionNode call(Syntax.Call c, ExpressionNode callee, boolean isTail) {
     CallSite site = new CallSite(function.chunk, c.line(), Operand.of(c.function()), isTail);
     ExpressionNode[] a = buildAll(c.arguments());
     if (a.length > 3 || (a.length > 0 && isOpen(c.arguments().getLast()))) {
-      return new CallNodes.CallAny(callee, a, site);
+      return CallNodes.callAny(callee, a, site);
     }
     return switch (a.length) {
-      case 0 -> new CallNodes.Call0(callee, site);
-      case 1 -> new CallNodes.Call1(callee, a[0], site);
-      case 2 -> new CallNodes.Call2(callee, a[0], a[1], site);
-      default -> new CallNodes.Call3(callee, a[0], a[1], a[2], site);
+      case 0 -> CallNodes.call0(callee, site);
+      case 1 -> CallNodes.call1(callee, a[0], site);
+      case 2 -> CallNodes.call2(callee, a[0], a[1], site);
+      default -> CallNodes.call3(callee, a[0], a[1], a[2], site);
     };
   }
 
@@ -393,8 +392,8 @@ final class InterpreterBuilder {
       nodes[i] = build(operands[i]);
       if (isLate && !Syntax.isCaptured(operands[i]) && !(operands[i] instanceof Syntax.Constant)) {
         int slot = slots++;
-        waiting.add(new AccessNodes.Store(nodes[i], slot));
-        nodes[i] = new AccessNodes.Local(slot);
+        waiting.add(AccessNodes.store(nodes[i], slot));
+        nodes[i] = AccessNodes.local(slot);
       }
     }
     return nodes;
@@ -403,6 +402,6 @@ final class InterpreterBuilder {
   private static ExpressionNode delayed(List<ExpressionNode> waiting, ExpressionNode node) {
     return waiting.isEmpty()
         ? node
-        : new AccessNodes.Delayed(waiting.toArray(ExpressionNode[]::new), node);
+        : AccessNodes.delayed(waiting.toArray(ExpressionNode[]::new), node);
   }
 }

@@ -21,11 +21,6 @@ public final class AofDirectory extends LogDirectory {
   private final boolean hasSums;
   private volatile boolean keepsHistory;
 
-  private Path current;
-  private volatile long currentSize;
-  private volatile long otherSize;
-  private volatile long baseSize;
-
   /** The replication offset at which the last increment began; once resumed, the log's end. */
   private volatile long offset;
 
@@ -39,7 +34,7 @@ public final class AofDirectory extends LogDirectory {
    * @param hasSums whether checksums are written, in commands without effect
    */
   public AofDirectory(Disk disk, Path dir, String directoryName, String name, boolean hasSums) {
-    super(disk);
+    super(disk, dir);
     files = new AofFiles(disk, dir, directoryName, name);
     this.hasSums = hasSums;
     current = files.path(files.named());
@@ -56,16 +51,6 @@ public final class AofDirectory extends LogDirectory {
   @Override
   public boolean exists() throws IOException {
     return files.exist();
-  }
-
-  @Override
-  public long size() {
-    return otherSize + currentSize;
-  }
-
-  @Override
-  public long baseSize() {
-    return baseSize;
   }
 
   @Override
@@ -211,16 +196,6 @@ public final class AofDirectory extends LogDirectory {
   @Override
   public long position() {
     return 0;
-  }
-
-  @Override
-  public Path current() {
-    return current;
-  }
-
-  @Override
-  public void currentSize(long bytes) {
-    currentSize = bytes;
   }
 
   @Override

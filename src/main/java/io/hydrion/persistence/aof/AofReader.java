@@ -199,11 +199,6 @@ final class AofReader {
     return end;
   }
 
-  /** The last timestamp read, in seconds; 0: none. */
-  long lastTimestamp() {
-    return lastTimestamp;
-  }
-
   // ---- reading
 
   /** Reads the next record; false at the end, whatever its kind. */

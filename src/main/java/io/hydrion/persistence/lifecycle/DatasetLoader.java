@@ -14,15 +14,21 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.script.Functions;
 import io.hydrion.script.Functions.Policy;
 import io.hydrion.script.InvalidScriptException;
+import io.hydrion.store.Entry;
 import io.hydrion.store.KeyListener;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.store.object.ObjectType;
+import io.hydrion.store.object.ObjectValue;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.function.BiConsumer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -118,13 +124,40 @@ public final class DatasetLoader {
   public void end(Runnable before) {
     if (!hasObjectFormat && context.settings().get(REPLICAOF).isEmpty()) {
       // Not on a replica, whose primary may be of the earlier version and append to such strings.
-      forEachPartition((shard, database, partition) -> partition.upgradeStrings());
+      forEachPartition(this::upgradeStrings);
     }
     running = false;
     context.keyspace().slabs().setLoading(false);
     context.flags().restrict(ServerFlags.KEEPS_EXPIRED, false);
     before.run();
     context.flags().restrict(ServerFlags.LOADING, false);
+  }
+
+  /** Replaces strings by the objects that {@link ObjectType.Loader#upgrade} finds in them. */
+  private void upgradeStrings(int shard, int database, Partition partition) {
+    Entry entry = new Entry();
+    Map<ByteKey, ObjectValue> found = new HashMap<>();
+    int slots = context.keyspace().shard(shard).slots();
+    for (ObjectType type : partition.types().objectTypes()) {
+      Partition.Visitor upgrade =
+          each -> {
+            ObjectValue value =
+                each.isString()
+                    ? type.loader().upgrade(each.bytes(), each.valueOffset(), each.valueLength())
+                    : null;
+            if (value != null) {
+              found.put(new ByteKey(each.copyKey()), value);
+            }
+          };
+      for (int slot = shard * slots; slot < (shard + 1) * slots; slot++) {
+        partition.forEach(slot, entry, upgrade);
+      }
+    }
+    found.forEach(
+        (key, value) -> {
+          partition.find(entry.key(key.bytes(), 0, key.bytes().length, partition.seed()));
+          partition.storeObject(entry, value, entry.expireAt(), entry.access());
+        });
   }
 
   private interface PartitionTask {

@@ -16,7 +16,13 @@ public abstract class LogDirectory {
   public final Disk disk;
   public final ReentrantLock lock = new ReentrantLock();
 
-  public LogDirectory(Disk disk) {
+  protected Path current;
+  protected volatile long currentSize;
+  protected volatile long otherSize;
+  protected volatile long baseSize;
+
+  public LogDirectory(Disk disk, Path current) {
+    this.current = current;
     this.disk = disk;
   }
 
@@ -32,10 +38,14 @@ public abstract class LogDirectory {
   public abstract LoadSummary load(LogSink sink, LoadOptions options) throws IOException;
 
   /** The size of all files that would be loaded at a start; cheap, for any thread. */
-  public abstract long size();
+  public long size() {
+    return otherSize + currentSize;
+  }
 
   /** {@link #size} just after the last rewrite, or at startup: the base for measuring growth. */
-  public abstract long baseSize();
+  public long baseSize() {
+    return baseSize;
+  }
 
   /** Where a rewrite writes its snapshot, which joins the log when it is installed. */
   public abstract Path temporarySnapshot();
@@ -129,7 +139,9 @@ public abstract class LogDirectory {
   public abstract Disk.Output resume(SnapshotWriter empty) throws IOException;
 
   /** The path of the file opened last. */
-  public abstract Path current();
+  public Path current() {
+    return current;
+  }
 
   /** Whether a file is so long that another should follow. */
   public abstract boolean isFull(long fileSize);
@@ -156,7 +168,9 @@ public abstract class LogDirectory {
   public abstract void clean();
 
   /** Updates the size of the current file. */
-  public abstract void currentSize(long bytes);
+  public void currentSize(long bytes) {
+    currentSize = bytes;
+  }
 
   /** The step failed before it changed anything that a later start would see. */
   public static final class CannotBeginException extends IOException {

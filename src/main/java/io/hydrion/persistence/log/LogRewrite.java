@@ -21,11 +21,6 @@ public final class LogRewrite {
     this.snapshot = snapshot;
   }
 
-  /** The snapshot contains everything appended up to this position, and nothing later. */
-  public long position() {
-    return cut.position;
-  }
-
   /** The file to write the snapshot to; replaces a file left by an earlier attempt. */
   public Path snapshot() {
     return snapshot;

@@ -65,6 +65,7 @@ public final class KeyspaceLoader
   private boolean isWanted;
   private long expireAt;
   private int access;
+  private byte[] contentType = Bytes.EMPTY;
   private long loaded;
   private long expired;
   private volatile long writerMemory;
@@ -195,13 +196,19 @@ public final class KeyspaceLoader
     System.arraycopy(key.bytes(), key.offset(), keyBytes, 0, keyLength);
     expireAt = expiry;
     access = bits.of(idleSeconds, frequency);
+    contentType = Bytes.EMPTY;
     isWanted = true;
     return this;
   }
 
   @Override
+  public void contentType(byte[] type) {
+    contentType = type;
+  }
+
+  @Override
   public void string(RdbString value) {
-    if (keyLength + value.length() <= StringBatch.LENGTH_MAX) {
+    if (keyLength + value.length() <= StringBatch.LENGTH_MAX && contentType.length == 0) {
       strings.add(database, keyBytes, keyLength, value, expireAt, access);
     } else {
       value().string(value);
@@ -351,6 +358,9 @@ public final class KeyspaceLoader
   @Override
   public void endKey() {
     if (isWanted) {
+      if (contentType.length > 0) {
+        value().contentType(contentType);
+      }
       loaded++;
       unlock();
       delay(delayNanos);

@@ -14,7 +14,7 @@ import java.util.BitSet;
 
 /**
  * Reads an RDB file of Redis 2.6 to 8.8 or Valkey 7.2 to 9.1 sequentially, through a window of
- * bounded size. Belongs to one thread, except for {@link #fetched}.
+ * bounded size. Belongs to one thread.
  */
 public final class RdbFileReader {
   /** How many bytes to fetch at once by default. */
@@ -46,7 +46,7 @@ public final class RdbFileReader {
   private long idleSeconds = NONE;
   private int frequency = NONE;
   private int type = NONE;
-  private volatile long fetched;
+  private byte[] contentType = Bytes.EMPTY;
 
   /**
    * @param file is not closed
@@ -71,11 +71,7 @@ public final class RdbFileReader {
    *     unsupported version or content
    */
   public void read(RdbFileSink sink) throws IOException {
-    in.onProgress(
-        bytes -> {
-          fetched = bytes;
-          sink.progress(bytes);
-        });
+    in.onProgress(sink::progress);
     try {
       readHead();
       while (readPart(sink)) {}
@@ -89,11 +85,6 @@ public final class RdbFileReader {
 
   private String place() {
     return type == NONE ? state : state + " of type " + type + " " + RdbType.name(type, version);
-  }
-
-  /** How many bytes of the file have been fetched; for any thread. */
-  public long fetched() {
-    return fetched;
   }
 
   /** How many bytes of the file have been decoded. */
@@ -226,7 +217,10 @@ public final class RdbFileReader {
         in.hold(name);
         in.string(text);
         in.release();
-        sink.auxField(name, text);
+        contentType = ContentTypes.read(name, text);
+        if (contentType.length == 0) {
+          sink.auxField(name, text);
+        }
       }
       case RdbOpcode.MODULE_AUX -> readModuleAux(sink);
       case RdbOpcode.FUNCTION_2 -> {
@@ -285,6 +279,10 @@ public final class RdbFileReader {
         isWanted
             ? sink.beginKey(database, name, expireAt, idleSeconds, frequency)
             : IgnoredValue.INSTANCE;
+    if (contentType.length > 0 && kind == RdbType.STRING) {
+      value.contentType(contentType);
+    }
+    contentType = Bytes.EMPTY;
     expireAt = Partition.NEVER;
     idleSeconds = NONE;
     frequency = NONE;

@@ -36,11 +36,11 @@ public final class RdbFileWriter {
 
   /**
    * @param file is written from its current position, and not closed
-   * @param sums whether a checksum is written (rdbchecksum)
+   * @param withChecksum whether a checksum is written (rdbchecksum)
    */
-  public RdbFileWriter(Disk.Output file, boolean sums) {
+  public RdbFileWriter(Disk.Output file, boolean withChecksum) {
     this.file = file;
-    this.hasChecksum = sums;
+    this.hasChecksum = withChecksum;
   }
 
   /**

@@ -17,7 +17,6 @@ public final class RdbKeyWriter {
   private final RdbOutput out;
   private final RdbWriter values;
   private int database = NONE;
-  private long keys;
 
   public RdbKeyWriter(RdbOutput out) {
     this.out = out;
@@ -50,6 +49,7 @@ public final class RdbKeyWriter {
       out.u8(RdbOpcode.DATABASE);
       out.length(ofDatabase);
     }
+    ContentTypes.write(out, entry.contentType());
     if (entry.hasExpiry()) {
       out.u8(RdbOpcode.EXPIRY_MS);
       out.int64(entry.expireAt());
@@ -63,12 +63,6 @@ public final class RdbKeyWriter {
       out.u8(frequency);
     }
     values.writeKeyAndValue(entry, value);
-    keys++;
-  }
-
-  /** How many keys have been written. */
-  public long keys() {
-    return keys;
   }
 
   /** The RDB version needed for everything written so far: that of the file or a lower one. */

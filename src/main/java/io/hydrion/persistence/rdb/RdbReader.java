@@ -47,13 +47,24 @@ public final class RdbReader {
   }
 
   /**
-   * Reads a type and its value; nothing may follow.
+   * Reads a type and its value; only the content type of a string may follow.
    *
    * @throws RdbFormatException when the value is invalid or empty
    */
   public void readValue() {
-    if (!readValue(in.u8())) {
+    int type = in.u8();
+    if (!readValue(type)) {
       throw new RdbFormatException("an empty value");
+    }
+    if (type == RdbType.STRING && !in.isAtEnd()) {
+      boolean isField = in.u8() == RdbOpcode.AUX;
+      in.string(first);
+      in.string(second);
+      byte[] contentType = ContentTypes.read(first, second);
+      if (!isField || contentType.length == 0) {
+        throw new RdbFormatException("unexpected data after the value");
+      }
+      sink.contentType(contentType);
     }
     if (!in.isAtEnd()) {
       throw new RdbFormatException("unexpected data after the value");

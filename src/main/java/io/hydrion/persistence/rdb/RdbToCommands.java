@@ -153,13 +153,24 @@ public final class RdbToCommands {
     private byte[] group = Bytes.EMPTY;
     private byte[] consumer = Bytes.EMPTY;
     private boolean isIdle;
+    private byte[] contentType = Bytes.EMPTY;
 
     // ---- strings and collections
 
     @Override
+    public void contentType(byte[] type) {
+      contentType = type;
+    }
+
+    @Override
     public void string(RdbString s) {
-      begin("SET", 3);
-      out.bytes(key).bytes(s);
+      if (contentType.length == 0) {
+        begin("SET", 3);
+        out.bytes(key).bytes(s);
+      } else {
+        restore(ContentTypes.payload(s.bytes(), s.offset(), s.length(), contentType));
+        contentType = Bytes.EMPTY;
+      }
     }
 
     @Override
@@ -168,6 +179,10 @@ public final class RdbToCommands {
       payload.u8(RdbType.MODULE_2);
       RdbModules.write(payload, module, saved::transferTo);
       RdbWriter.endPayload(payload, RdbWriter.VERSION);
+      restore(payload);
+    }
+
+    private void restore(RdbOutput payload) {
       begin("RESTORE", 4);
       out.bytes(key).number(0).bytes(payload.array(), 0, payload.size());
     }

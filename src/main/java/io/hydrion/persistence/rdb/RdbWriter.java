@@ -81,6 +81,7 @@ public final class RdbWriter {
   /** Writes the type and value of an entry; the shard's lock is held. */
   public void writeValue(Partition partition, Entry entry) {
     write(entry, partition.valueOf(entry));
+    ContentTypes.write(out, entry.contentType());
   }
 
   private void write(Entry entry, @Nullable Value value) {

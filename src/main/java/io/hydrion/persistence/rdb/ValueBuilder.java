@@ -212,4 +212,9 @@ public final class ValueBuilder implements ValueSink {
   public void idempotencyCounts(long added, long duplicates) {
     stream.producers().setCounts(added, duplicates);
   }
+
+  @Override
+  public void contentType(byte[] type) {
+    partition.storeTyped(entry, entry.valueLength(), type, entry.expireAt(), entry.access(), true);
+  }
 }

@@ -22,6 +22,9 @@ public interface ValueSink {
     return null;
   }
 
+  /** The media type of a string: in a file it precedes the string, in a payload it follows. */
+  default void contentType(byte[] type) {}
+
   /** The saved bytes of an object value, by its type's module name; the rest of them is skipped. */
   default void object(String module, InputStream saved) {}
 

@@ -43,10 +43,6 @@ public final class WalDirectory extends LogDirectory {
   private volatile int keep;
 
   private long position;
-  private Path current;
-  private volatile long currentSize;
-  private volatile long otherSize;
-  private volatile long baseSize;
 
   /**
    * @param keep how many checkpoints to keep, with all segments since the oldest; at least 1
@@ -56,11 +52,10 @@ public final class WalDirectory extends LogDirectory {
   }
 
   public WalDirectory(Disk disk, Path directory, int keep, long segmentBytes) {
-    super(disk);
+    super(disk, directory);
     files = new WalFiles(disk, directory);
     this.keep = Math.max(1, keep);
     this.segmentBytes = segmentBytes;
-    current = directory;
   }
 
   /** Changes how many checkpoints are kept, from the next one on. */
@@ -71,16 +66,6 @@ public final class WalDirectory extends LogDirectory {
   @Override
   public boolean exists() throws IOException {
     return files.exist();
-  }
-
-  @Override
-  public long size() {
-    return otherSize + currentSize;
-  }
-
-  @Override
-  public long baseSize() {
-    return baseSize;
   }
 
   @Override
@@ -197,16 +182,6 @@ public final class WalDirectory extends LogDirectory {
   @Override
   public long position() {
     return position;
-  }
-
-  @Override
-  public Path current() {
-    return current;
-  }
-
-  @Override
-  public void currentSize(long bytes) {
-    currentSize = bytes;
   }
 
   @Override

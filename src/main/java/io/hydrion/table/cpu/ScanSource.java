@@ -7,7 +7,6 @@ import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
@@ -32,12 +31,6 @@ final class ScanSource implements PipelineSource {
 
   ScanSource(Scan scan) {
     TableSnapshot snapshot = snapshot(scan);
-    if (snapshot.schema().version() != scan.schema().version()) {
-      throw new TableException(
-          TableException.Reason.SCHEMA_CHANGED,
-          "the schema of '%s' has changed since the query was planned",
-          scan.name());
-    }
     columns = snapshot.schema().columns();
     for (RowGroup group : snapshot.groups()) {
       if (mayMatch(group, scan.filter())) {

@@ -1,6 +1,5 @@
 package io.hydrion.table.cpu;
 
-import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
@@ -11,33 +10,14 @@ import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Rewriter;
 import io.hydrion.table.plan.Plan.Scan;
-import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Deletes and updates rows by a condition over the columns of the table's schema. Each operation
- * runs atomically on the caller's thread and blocks other writers of the table.
- */
+/** Computes what deleting or updating rows by a condition does to a table. */
 public final class TableUpdates {
   private TableUpdates() {}
-
-  /** Deletes the rows for which a condition is true, and returns their count. */
-  public static long delete(Table table, Expression condition, Query query) {
-    return change(table, condition, null, query);
-  }
-
-  /**
-   * Updates columns of the rows that match a condition, and returns the row count. All new values
-   * are computed from the old ones.
-   */
-  public static long update(
-      Table table, Expression condition, Map<String, Expression> values, Query query) {
-    return change(table, condition, values, query);
-  }
 
   /**
    * A change that has been computed but not applied.
@@ -53,55 +33,9 @@ public final class TableUpdates {
    */
   public static Change preview(
       Table table, Expression condition, @Nullable Map<String, Expression> values, Query query) {
-    Rows rows = new Rows(table.schema(), query.memory());
+    Schema schema = table.schema();
+    Rows rows = new Rows(schema, query.memory());
     LongArrayList deleted = new LongArrayList();
-    find(
-        table,
-        table.schema(),
-        condition,
-        values,
-        query,
-        rows,
-        (group, places) -> {
-          query.memory().take(8L * places.length);
-          for (int place : places) {
-            deleted.add(group.firstRow() + place);
-          }
-        });
-    return new Change(deleted.toLongArray(), rows);
-  }
-
-  private static long change(
-      Table table, Expression condition, @Nullable Map<String, Expression> values, Query query) {
-    long[] count = new long[1];
-    table.change(
-        (now, changes) -> {
-          Rows rows = new Rows(now.schema(), query.memory());
-          find(
-              table,
-              now.schema(),
-              condition,
-              values,
-              query,
-              rows,
-              (group, places) -> {
-                changes.delete(group, places);
-                count[0] += places.length;
-              });
-          changes.insert(rows);
-        });
-    return count[0];
-  }
-
-  /** Reports the positions of the matching rows in each group, and collects their replacements. */
-  private static void find(
-      Table table,
-      Schema schema,
-      Expression condition,
-      @Nullable Map<String, Expression> values,
-      Query query,
-      Rows rows,
-      BiConsumer<RowGroup, int[]> found) {
     Expressions.condition(condition);
     Scan scan = new Scan("", table, schema, Rewriter.fold(condition));
     Map<Integer, Evaluator> changed = new TreeMap<>();
@@ -116,22 +50,21 @@ public final class TableUpdates {
     ScanSource source = new ScanSource(scan);
     QueryWorker worker = new QueryWorker(query);
     for (int morsel = 0; morsel < source.morsels(); morsel++) {
-      IntArrayList places = new IntArrayList();
+      long firstRow = source.group(morsel).firstRow();
       Stage collect =
           batch -> {
             Vector at = batch.column(schema.columns().size());
+            query.memory().take((long) Long.BYTES * batch.size());
             for (int i = 0; i < batch.size(); i++) {
-              places.add((int) at.longs()[i]);
+              deleted.add(firstRow + at.longs()[i]);
             }
             if (values != null) {
               copy(batch, changed, rows);
             }
           };
       source.run(morsel, worker, CpuEngine.filter(scan.filter(), collect));
-      if (!places.isEmpty()) {
-        found.accept(source.group(morsel), places.toIntArray());
-      }
     }
+    return new Change(deleted.toLongArray(), rows);
   }
 
   private static void copy(Batch batch, Map<Integer, Evaluator> changed, Rows to) {

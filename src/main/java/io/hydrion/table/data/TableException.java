@@ -13,8 +13,6 @@ public final class TableException extends RuntimeException {
     INVALID,
     /** A value that its type can't hold, or text that can't be parsed as the type. */
     VALUE,
-    /** A schema that has changed since the query was planned. */
-    SCHEMA_CHANGED,
     /** Bytes that are not a valid table, Arrow stream or CSV. */
     FORMAT,
     /** More memory than a query or a table may use. */

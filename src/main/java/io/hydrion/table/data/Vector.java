@@ -7,35 +7,20 @@ import org.jspecify.annotations.Nullable;
  * {@code i} is {@code longs[i]}, {@code doubles[i]}, or string {@link #entry entry(i)} of the pool.
  * The value stored for a NULL row is undefined. A vector of a batch is valid until its scratch
  * arrays are released.
+ *
+ * @param nulls flags for the NULL rows, or null if there are none
  */
-public final class Vector {
+@SuppressWarnings("ArrayRecordComponent") // not compared
+public record Vector(
+    Type type,
+    int size,
+    long[] longs,
+    double[] doubles,
+    StringPool pool,
+    int @Nullable [] entries,
+    boolean @Nullable [] nulls) {
   private static final long[] NO_LONGS = {};
   private static final double[] NO_DOUBLES = {};
-
-  private final Type type;
-  private final int size;
-  private final long[] longs;
-  private final double[] doubles;
-  private final StringPool pool;
-  private final int @Nullable [] entries;
-  private final boolean @Nullable [] nulls;
-
-  private Vector(
-      Type type,
-      int size,
-      long[] longs,
-      double[] doubles,
-      StringPool pool,
-      int @Nullable [] entries,
-      boolean @Nullable [] nulls) {
-    this.type = type;
-    this.size = size;
-    this.longs = longs;
-    this.doubles = doubles;
-    this.pool = pool;
-    this.entries = entries;
-    this.nulls = nulls;
-  }
 
   public static Vector ofLongs(Type type, int size, long[] longs, boolean @Nullable [] nulls) {
     return new Vector(type, size, longs, NO_DOUBLES, StringPool.EMPTY, null, nulls);
@@ -51,38 +36,9 @@ public final class Vector {
     return new Vector(type, size, NO_LONGS, NO_DOUBLES, pool, entries, nulls);
   }
 
-  public Type type() {
-    return type;
-  }
-
-  public int size() {
-    return size;
-  }
-
-  public long[] longs() {
-    return longs;
-  }
-
-  public double[] doubles() {
-    return doubles;
-  }
-
-  public StringPool pool() {
-    return pool;
-  }
-
-  public int @Nullable [] entries() {
-    return entries;
-  }
-
   /** The index of a row's string in the pool. */
   public int entry(int row) {
     return entries == null ? row : entries[row];
-  }
-
-  /** Flags for the NULL rows, or null if there are none. */
-  public boolean @Nullable [] nulls() {
-    return nulls;
   }
 
   public boolean isNull(int row) {

@@ -109,8 +109,7 @@ record DoubleSegment(
     return Vector.ofDoubles(type, n, to, NullBits.read(nulls, from, n, scratch));
   }
 
-  @Override
-  public boolean isNull(int row) {
+  private boolean isNull(int row) {
     return NullBits.get(nulls, row);
   }
 

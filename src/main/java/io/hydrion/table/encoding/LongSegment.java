@@ -71,8 +71,7 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
     return Vector.ofLongs(type, n, to, NullBits.read(nulls, from, n, scratch));
   }
 
-  @Override
-  public boolean isNull(int row) {
+  private boolean isNull(int row) {
     return NullBits.get(nulls, row);
   }
 

@@ -8,8 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Values that are not encoded yet: a view of a column that may still be appended to. */
 public record OpenSegment(Vector values, long memoryBytes) implements Segment {
-  @Override
-  public Type type() {
+  private Type type() {
     return values.type();
   }
 
@@ -45,11 +44,6 @@ public record OpenSegment(Vector values, long memoryBytes) implements Segment {
         yield Vector.ofStrings(type(), n, values.pool(), entries, flags);
       }
     };
-  }
-
-  @Override
-  public boolean isNull(int row) {
-    return values.isNull(row);
   }
 
   @Override

@@ -2,20 +2,16 @@ package io.hydrion.table.encoding;
 
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Scratch;
-import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import org.jspecify.annotations.Nullable;
 
 /** The values of one column in one row group: immutable, and read by any number of threads. */
 public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment, StringSegment {
-  Type type();
 
   int size();
 
   /** Decodes at most {@link Scratch#ROWS} values, starting at a multiple of that number. */
   Vector read(int from, int n, Scratch scratch);
-
-  boolean isNull(int row);
 
   /** The value as returned by {@link Vector#get}. */
   @Nullable Object get(int row);

@@ -93,8 +93,7 @@ record StringSegment(
     return Vector.ofStrings(type, n, pool, entries, NullBits.read(nulls, from, n, scratch));
   }
 
-  @Override
-  public boolean isNull(int row) {
+  private boolean isNull(int row) {
     return NullBits.get(nulls, row);
   }
 

@@ -35,10 +35,6 @@ public abstract class Batch {
     return size;
   }
 
-  public final int columns() {
-    return columns.length;
-  }
-
   public final Scratch scratch() {
     return scratch;
   }

@@ -1,6 +1,6 @@
 package io.hydrion.table.format;
 
-import io.hydrion.table.TableVersion;
+import io.hydrion.table.Table;
 import io.hydrion.table.data.TableException;
 import io.hydrion.util.Bytes;
 import java.security.MessageDigest;
@@ -22,7 +22,7 @@ public final class LegacyTables {
   private LegacyTables() {}
 
   /** The table in a string; null unless all of it is one, with valid checksums. */
-  public static @Nullable TableVersion read(byte[] a, int off, int len) {
+  public static @Nullable Table read(byte[] a, int off, int len) {
     if (len < 2 * Integer.BYTES + SEAL
         || Bytes.getInt(a, off + Integer.BYTES) != TableLog.DEFINITION) {
       return null;

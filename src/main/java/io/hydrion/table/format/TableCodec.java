@@ -4,8 +4,6 @@ import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
-import io.hydrion.table.TableSnapshot;
-import io.hydrion.table.TableVersion;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -23,17 +21,12 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.zip.CRC32C;
-import java.util.zip.CheckedInputStream;
-import java.util.zip.CheckedOutputStream;
 
 /**
- * Serializes whole tables: the schema, the encoded columns of each row group, the indexed columns,
- * and a CRC-32C of it all. All numbers are little-endian.
+ * Serializes whole tables: the definition, and the encoded columns of each row group. All numbers
+ * are little-endian.
  */
 public final class TableCodec {
-  /** "HYT" and the version of the format. */
-  private static final int MAGIC = 0x01_54_59_48;
 
   private static final int SAVE_BUFFER = 4096;
   private static final int NAME_BYTES_MAX = 4 * Schema.NAME_MAX;
@@ -44,29 +37,6 @@ public final class TableCodec {
   private static final int DICTIONARY = 2;
 
   private TableCodec() {}
-
-  /** Writes the table's current contents. The table may be modified concurrently. */
-  public static void write(Table table, OutputStream to) throws IOException {
-    CheckedOutputStream sum = new CheckedOutputStream(to, new CRC32C());
-    ByteWriter out = new ByteWriter(sum);
-    TableSnapshot snapshot = table.snapshot();
-    List<String> indexed = new ArrayList<>(table.indexedColumns());
-    // One may have been renamed since.
-    indexed.retainAll(snapshot.schema().columns().stream().map(Column::name).toList());
-    out.write(MAGIC);
-    write(snapshot.schema(), out);
-    out.write(indexed.size());
-    for (String column : indexed) {
-      write(column, out);
-    }
-    out.write(snapshot.groups().size());
-    for (RowGroup group : snapshot.groups()) {
-      write(group, snapshot.schema(), out);
-    }
-    out.flush();
-    out.write(sum.getChecksum().getValue());
-    out.flush();
-  }
 
   private static void write(String text, ByteWriter out) throws IOException {
     byte[] bytes = Bytes.utf8(text);
@@ -118,44 +88,9 @@ public final class TableCodec {
   }
 
   /**
-   * Reads a table.
-   *
-   * @throws TableException if the bytes are not a table or are corrupt
-   */
-  public static Table read(InputStream from) throws IOException {
-    CheckedInputStream sum = new CheckedInputStream(from, new CRC32C());
-    ByteReader in = new ByteReader(sum);
-    if (in.readInt() != MAGIC) {
-      throw TableException.format("not a table");
-    }
-    Schema schema;
-    List<String> indexed = new ArrayList<>();
-    List<RowGroup> groups = new ArrayList<>();
-    try {
-      schema = readSchema(in);
-      for (int i = in.readInt(0, schema.columns().size()); i > 0; i--) {
-        indexed.add(readText(in));
-        schema.indexOf(indexed.getLast());
-      }
-      for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
-        groups.add(readGroup(schema, in));
-      }
-    } catch (TableException e) {
-      throw TableException.format("the table is damaged: %s", String.valueOf(e.getMessage()));
-    }
-    long expected = sum.getChecksum().getValue();
-    if (in.readLong() != expected) {
-      throw TableException.format("the table is damaged: its checksum is wrong");
-    }
-    Table table = Table.of(new TableSnapshot(schema, groups));
-    indexed.forEach(table::createIndex);
-    return table;
-  }
-
-  /**
    * Writes a version with the numbers of its rows, to which later parts of {@link TableLog} refer.
    */
-  public static void save(TableVersion table, OutputStream to) throws IOException {
+  public static void save(Table table, OutputStream to) throws IOException {
     to.write(TableLog.definition(TableLog.Definition.of(table)));
     ByteWriter out = new ByteWriter(to, SAVE_BUFFER);
     out.write(table.snapshot().groups().size());
@@ -172,9 +107,9 @@ public final class TableCodec {
    *
    * @throws TableException if the bytes are invalid, or the heap is full
    */
-  public static TableVersion load(InputStream from) throws IOException {
+  public static Table load(InputStream from) throws IOException {
     ByteReader in = new ByteReader(from);
-    TableVersion.Successor table = TableLog.begin(in);
+    Table.Successor table = TableLog.begin(in);
     for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
       table.skipTo(in.readLong());
       table.append(readGroup(table.schema(), in));

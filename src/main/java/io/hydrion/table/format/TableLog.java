@@ -4,8 +4,8 @@ import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
-import io.hydrion.table.TableVersion;
-import io.hydrion.table.TableVersion.Successor;
+import io.hydrion.table.Table;
+import io.hydrion.table.Table.Successor;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -58,14 +58,14 @@ public final class TableLog {
    * The columns of a table, and their storage options.
    *
    * @param indexed the ids of those that have an index
-   * @param isPinned as {@link TableVersion#isPinned}
+   * @param isPinned as {@link Table#isPinned}
    */
   public record Definition(Schema schema, Set<Integer> indexed, boolean isPinned) {
     public Definition(Schema schema) {
       this(schema, Set.of(), false);
     }
 
-    public static Definition of(TableVersion table) {
+    public static Definition of(Table table) {
       return new Definition(table.schema(), table.indexed(), table.isPinned());
     }
 
@@ -239,7 +239,7 @@ public final class TableLog {
    * @param check called periodically; may throw to abort
    */
   public static List<byte[]> insertions(
-      TableVersion table, long firstRow, MemoryTracker memory, Runnable check) {
+      Table table, long firstRow, MemoryTracker memory, Runnable check) {
     Schema schema = table.schema();
     List<byte[]> parts = new ArrayList<>();
     MemoryTracker buffered = MemoryTracker.of(memory);
@@ -374,7 +374,7 @@ public final class TableLog {
    * @param check called periodically; may throw to abort
    * @throws TableException if they are invalid
    */
-  public static TableVersion read(Iterable<byte[]> parts, Runnable check) {
+  public static Table read(Iterable<byte[]> parts, Runnable check) {
     Iterator<byte[]> each = parts.iterator();
     Successor table = begin(new ByteReader(new ByteArrayInputStream(each.next())));
     while (each.hasNext()) {
@@ -389,7 +389,7 @@ public final class TableLog {
     try {
       TableException.checkFormat(in.readInt() == DEFINITION, "its columns are not defined");
       Definition definition = readDefinition(in);
-      Successor table = TableVersion.empty(definition.schema).next();
+      Successor table = Table.empty(definition.schema).next();
       define(table, definition);
       return table;
     } catch (IOException e) {

@@ -169,9 +169,4 @@ record Lookup(
       return value;
     }
   }
-
-  /** The table for one of the column's layouts. */
-  long[] table(int layout) {
-    return tables.get(Math.min(layout, tables.size() - 1));
-  }
 }

@@ -38,7 +38,7 @@ public final class TableAccess {
         switch (e.reason()) {
           case TIMEOUT -> "TIMEOUT ";
           case MEMORY -> "OOM ";
-          case INVALID, VALUE, SCHEMA_CHANGED, FORMAT, CANCELLED -> "ERR ";
+          case INVALID, VALUE, FORMAT, CANCELLED -> "ERR ";
         };
     // An error is one line, and each of its characters is written as one byte.
     byte[] message = Bytes.utf8(String.valueOf(e.getMessage()));

@@ -12,7 +12,6 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
-import io.hydrion.table.TableVersion;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
 import io.hydrion.table.cpu.TableUpdates;
@@ -115,7 +114,7 @@ final class TableChanges {
       TableValue table = find(request);
       set(request, 1, table.with(table.decode(request.copy(3))), true);
     } else if (request.is(2, "new") || request.is(2, "replace")) {
-      TableVersion empty = TableLog.read(List.of(request.copy(3)), () -> {});
+      Table empty = TableLog.read(List.of(request.copy(3)), () -> {});
       set(request, 1, new TableValue(empty), request.is(2, "replace"));
     } else {
       throw new CommandError(Errors.SYNTAX);
@@ -263,8 +262,8 @@ final class TableChanges {
    * @param values expressions for columns by their names; null: the rows are deleted
    */
   private record Change(@Nullable String condition, @Nullable Map<String, String> values) {
-    TableUpdates.Change of(TableVersion version, Query query) {
-      Table table = version.table();
+    TableUpdates.Change of(Table table, Query query) {
+
       Plan scan = new Plan.Scan("", table);
       Map<String, Expression> expressions = null;
       if (values != null) {
@@ -350,7 +349,7 @@ final class TableChanges {
 
   /** Rewrites a table without its deleted rows, unless too much happens to it meanwhile. */
   private void compact(Request request, TableValue table, Query query, CommandHandler then) {
-    TableVersion old = table.version();
+    Table old = table.version();
     if (table.bytes() > tables.allowance() / 3) {
       relocateSparseGroup(request, table, query, then);
       return;
@@ -382,7 +381,7 @@ final class TableChanges {
         });
   }
 
-  private static Built withRowsSince(Built built, TableVersion now, long firstRow, Query query) {
+  private static Built withRowsSince(Built built, Table now, long firstRow, Query query) {
     TableValue all = built.table;
     List<byte[]> parts = new ArrayList<>(built.parts);
     for (byte[] part : TableLog.insertions(now, firstRow, query.memory(), () -> {})) {
@@ -501,8 +500,7 @@ final class TableChanges {
     int id = now.schema().column(TableArguments.text(request, 2)).id();
     Set<Integer> indexed = new HashSet<>(now.indexed());
     boolean changes = drops ? indexed.remove(id) : indexed.add(id);
-    long withIndex =
-        table.bytes() + TableVersion.INDEXED_ROW_BYTES * table.version().snapshot().rows();
+    long withIndex = table.bytes() + Table.INDEXED_ROW_BYTES * table.version().snapshot().rows();
     if (changes && !drops && withIndex > request.worker().context().budget().limit()) {
       out.error("OOM the table would not fit into maxmemory with this index");
     } else if (changes) {

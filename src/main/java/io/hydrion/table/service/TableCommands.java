@@ -12,7 +12,7 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.table.Column;
-import io.hydrion.table.TableVersion;
+import io.hydrion.table.Table;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
@@ -224,7 +224,6 @@ public final class TableCommands {
   private CommandDefinition cursor() {
     CommandDefinition container =
         row("TABLE.CURSOR", -2, "table", SINCE, 0, "")
-            .complexity("by subcommand")
             .summary("Reads results of queries bit by bit.")
             .container();
     CommandDefinition unused =
@@ -248,7 +247,7 @@ public final class TableCommands {
 
   private static void info(Request request, RespWriter out) {
     TableValue value = TableAccess.read(request, 1);
-    TableVersion table = value.version();
+    Table table = value.version();
     out.map(7);
     out.bulk("rows");
     out.integer(table.snapshot().rows());
@@ -473,7 +472,7 @@ public final class TableCommands {
   private record Inputs(String first, Map<String, TableValue> tables) {
     Map<String, Plan> scans() {
       Map<String, Plan> scans = new HashMap<>();
-      tables.forEach((key, stored) -> scans.put(key, new Plan.Scan(key, stored.version().table())));
+      tables.forEach((key, stored) -> scans.put(key, new Plan.Scan(key, stored.version())));
       return scans;
     }
 

@@ -6,7 +6,7 @@ import io.hydrion.store.object.ObjectValue;
 import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Schema;
-import io.hydrion.table.TableVersion;
+import io.hydrion.table.Table;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Vector;
@@ -26,13 +26,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param lineage shared by versions between which rows have only been inserted
  */
-public record TableValue(TableVersion version, Object lineage) implements ObjectValue {
+public record TableValue(Table version, Object lineage) implements ObjectValue {
   public static final ObjectType TYPE = new ObjectType("table", "hyd-table", new Loader());
 
   /** About how much more room to ask for when a change does not fit into the heap, in bytes. */
   private static final int SHORTAGE = 8 << 20;
 
-  TableValue(TableVersion version) {
+  TableValue(Table version) {
     this(version, new Object());
   }
 
@@ -49,7 +49,7 @@ public record TableValue(TableVersion version, Object lineage) implements Object
 
     @Override
     public @Nullable ObjectValue upgrade(byte[] a, int off, int len) {
-      TableVersion table = LegacyTables.read(a, off, len);
+      Table table = LegacyTables.read(a, off, len);
       return table == null ? null : new TableValue(table);
     }
   }
@@ -74,7 +74,7 @@ public record TableValue(TableVersion version, Object lineage) implements Object
   /** The table after a change. */
   TableValue with(TableLog.Part part) {
     try {
-      TableVersion.Successor next = version.next();
+      Table.Successor next = version.next();
       part.change().accept(next);
       return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
     } catch (TableException e) {

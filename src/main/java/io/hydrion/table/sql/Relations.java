@@ -454,8 +454,7 @@ final class Relations {
       types.add(SqlTypes.of(values.getRowType().getFieldList().get(i).getType()));
       schema.nullable("c" + i, types.get(i));
     }
-    Table table = new Table(schema.build());
-    Rows rows = new Rows(table.schema());
+    Rows rows = new Rows(schema.build());
     for (List<RexLiteral> row : values.getTuples()) {
       for (int i = 0; i < types.size(); i++) {
         Literal value =
@@ -465,8 +464,8 @@ final class Relations {
         rows.column(i).appendValue(value.value());
       }
     }
-    table.insert(rows);
-    Plan scan = new Plan.Scan("values", table);
+
+    Plan scan = new Plan.Scan("values", Table.empty(rows.schema()).with(rows));
     return new Plan.Project(scan, scan.columns(), names);
   }
 }

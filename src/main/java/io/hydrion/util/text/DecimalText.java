@@ -21,9 +21,6 @@ public final class DecimalText {
    * rounding. That covers almost every number that a script prints; the others use BigDecimal.
    */
 
-  /** The integer part of the largest double has this many digits. */
-  private static final int WHOLE_DIGITS_MAX = 309;
-
   private static final int FRACTION_BITS = 52;
   private static final int BIAS = 1075;
   private static final double LOG10_2 = 0.3010299956639812;
@@ -44,11 +41,6 @@ public final class DecimalText {
   }
 
   private DecimalText() {}
-
-  /** The maximum length of a result with this precision. */
-  public static int lengthMax(int precision) {
-    return WHOLE_DIGITS_MAX + 10 + precision;
-  }
 
   /**
    * As {@code %.<precision>g}.

@@ -324,7 +324,6 @@ class RdbFileTest {
     assertThat(reader.isChecked()).isTrue();
     assertThat(reader.version()).isEqualTo(10);
     assertThat(reader.offset()).isEqualTo(right.length);
-    assertThat(reader.fetched()).isEqualTo(right.length);
     right[13]++;
     assertThatThrownBy(() -> RdbContent.of(right)).hasMessageContaining("Wrong RDB checksum");
     new RdbFileReader(MemoryFile.input(right, 5), false).read(new RdbContent());

@@ -39,7 +39,7 @@ class CpuEngineTest {
   private static final Schema SCHEMA =
       Schema.builder().column("id", Type.I64).column("part", Type.I64).build();
 
-  private static final Table TABLE = new Table(SCHEMA);
+  private static Table TABLE = Table.empty(SCHEMA);
 
   @BeforeAll
   static void fill() {
@@ -47,8 +47,7 @@ class CpuEngineTest {
     for (long i = 0; i < 3L * RowGroup.ROWS; i++) {
       rows.add(i, i % 10);
     }
-    TABLE.insert(rows);
-    while (TABLE.maintain()) {}
+    TABLE = TABLE.with(rows);
   }
 
   private static Plan scan() {
@@ -162,13 +161,13 @@ class CpuEngineTest {
     Schema schema = Schema.builder().column("key", Type.I64).nullable("twice", Type.I64).build();
     int size = 100_003; // a prime: the steps below meet each key once
     for (int missing = 0; missing < 2; missing++) {
-      Table dimension = new Table(schema);
+      Table dimension = Table.empty(schema);
       Rows rows = new Rows(schema);
       for (long i = missing; i < size; i++) {
         long key = i * 7919 % size;
         rows.add(key - 50, key % 5 == 0 ? null : 2 * key);
       }
-      dimension.insert(rows);
+      dimension = dimension.with(rows);
       Plan build = new Scan("d", dimension);
       Plan probe = new Filter(scan(), Expressions.TRUE);
       Plan joined = Join.on(probe, build, JoinKind.LEFT, List.of("id"), List.of("key"));

@@ -43,8 +43,8 @@ class PartitionedJoinTest {
         rows.add(key, key * SPREAD, i);
       }
     }
-    Table table = new Table(schema);
-    table.insert(rows);
+    Table table = Table.empty(schema);
+    table = table.with(rows);
     return new Plan.Scan(name, table);
   }
 

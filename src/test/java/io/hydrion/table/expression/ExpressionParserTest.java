@@ -22,8 +22,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ExpressionParserTest {
-  private static final Table TABLE =
-      new Table(
+  private static Table TABLE =
+      Table.empty(
           Schema.builder()
               .column("n", Type.I32)
               .column("price", Type.decimal(9, 2))
@@ -33,14 +33,15 @@ class ExpressionParserTest {
               .build());
 
   static {
-    TABLE.insert(
-        new Rows(TABLE.schema())
-            .addTexts(
-                Bytes.of("7"),
-                Bytes.of("12.50"),
-                null,
-                Bytes.utf8("Grün"),
-                Bytes.of("2024-01-31")));
+    TABLE =
+        TABLE.with(
+            new Rows(TABLE.schema())
+                .addTexts(
+                    Bytes.of("7"),
+                    Bytes.of("12.50"),
+                    null,
+                    Bytes.utf8("Grün"),
+                    Bytes.of("2024-01-31")));
   }
 
   private static Expression parse(String text) {

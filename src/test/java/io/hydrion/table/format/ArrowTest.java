@@ -50,9 +50,8 @@ class ArrowTest {
   }
 
   private static List<List<Object>> read(byte[] stream, Schema schema) throws IOException {
-    Table table = new Table(schema);
-    ArrowReader.read(stream, schema, MemoryTracker.unlimited(), table::insert);
-    return TableTest.all(table);
+    return TableTest.all(
+        schema, to -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), to));
   }
 
   private static Table random(long seed, int rows) {
@@ -60,8 +59,8 @@ class ArrowTest {
     for (Type type : RandomTables.TYPES) {
       schema.nullable("c" + type.kind(), type);
     }
-    Table table = new Table(schema.build());
-    new RandomTables(new Random(seed)).fill(table, new ArrayList<>(), rows);
+    Table table = Table.empty(schema.build());
+    table = new RandomTables(new Random(seed)).fill(table, new ArrayList<>(), rows);
     return table;
   }
 
@@ -90,17 +89,18 @@ class ArrowTest {
             .nullable("b", Type.BOOL)
             .nullable("f", Type.F32)
             .build();
-    Table table = new Table(schema);
-    table.insert(
-        new Rows(schema)
-            .addTexts(
-                Bytes.of("-7"),
-                Bytes.of("-1.50"),
-                Bytes.utf8("grün"),
-                Bytes.of("2026-12-18"),
-                Bytes.of("true"),
-                Bytes.of("0.5"))
-            .add(null, null, null, null, null, null));
+    Table table = Table.empty(schema);
+    table =
+        table.with(
+            new Rows(schema)
+                .addTexts(
+                    Bytes.of("-7"),
+                    Bytes.of("-1.50"),
+                    Bytes.utf8("grün"),
+                    Bytes.of("2026-12-18"),
+                    Bytes.of("true"),
+                    Bytes.of("0.5"))
+                .add(null, null, null, null, null, null));
     try (BufferAllocator allocator = new RootAllocator();
         ArrowStreamReader reader =
             new ArrowStreamReader(new ByteArrayInputStream(write(table)), allocator)) {
@@ -212,18 +212,18 @@ class ArrowTest {
             .column("c", Type.F64)
             .column("d", Type.TEXT)
             .build();
-    Table table = new Table(schema);
+    Table table = Table.empty(schema);
     Rows rows = new Rows(schema);
     for (long i = 0; i <= RowGroup.ROWS; i++) {
       rows.add(i << 20, -i, i / 8.0, Bytes.utf8("é" + i % 1000));
     }
-    table.insert(rows);
+    table = table.with(rows);
     TableLog.Insertion insertion = new TableLog.Insertion(Query.unlimited());
     ArrowReader.read(write(table), schema, MemoryTracker.unlimited(), insertion::add);
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
     byte[] part = insertion.finish();
 
-    Table copy = TableLog.read(List.of(head, part), () -> {}).table();
+    Table copy = TableLog.read(List.of(head, part), () -> {});
     assertThat(TableTest.all(copy)).isEqualTo(TableTest.all(table));
   }
 }

@@ -26,9 +26,8 @@ class CsvTest {
       Schema.builder().nullable("a", Type.I32).nullable("b", Type.TEXT).build();
 
   private static List<List<Object>> read(String csv) {
-    Table table = new Table(SCHEMA);
-    CsvReader.read(Bytes.utf8(csv), SCHEMA, MemoryTracker.unlimited(), table::insert);
-    return TableTest.all(table);
+    return TableTest.all(
+        SCHEMA, to -> CsvReader.read(Bytes.utf8(csv), SCHEMA, MemoryTracker.unlimited(), to));
   }
 
   private static List<Object> row(Object... values) {
@@ -62,13 +61,16 @@ class CsvTest {
     for (Type type : RandomTables.TYPES) {
       schema.nullable("c" + type.kind(), type);
     }
-    Table table = new Table(schema.build());
-    new RandomTables(new Random(seed)).fill(table, new ArrayList<>(), 3000);
+    Table table = Table.empty(schema.build());
+    table = new RandomTables(new Random(seed)).fill(table, new ArrayList<>(), 3000);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     CsvWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
-    Table copy = new Table(table.schema());
-    CsvReader.read(out.toByteArray(), table.schema(), MemoryTracker.unlimited(), copy::insert);
-    assertThat(TableTest.all(copy)).as("seed %d", seed).isEqualTo(TableTest.all(table));
+    Schema all = table.schema();
+    assertThat(
+            TableTest.all(
+                all, to -> CsvReader.read(out.toByteArray(), all, MemoryTracker.unlimited(), to)))
+        .as("seed %d", seed)
+        .isEqualTo(TableTest.all(table));
   }
 
   @Test

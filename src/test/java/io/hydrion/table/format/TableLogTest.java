@@ -8,7 +8,6 @@ import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.TableSnapshot;
-import io.hydrion.table.TableVersion;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
@@ -65,7 +64,7 @@ class TableLogTest {
     return all;
   }
 
-  private static TableVersion read(List<byte[]> log) {
+  private static Table read(List<byte[]> log) {
     return TableLog.read(log, () -> {});
   }
 
@@ -74,9 +73,9 @@ class TableLogTest {
     int full = RowGroup.ROWS;
     for (int[] sizes : new int[][] {{}, {1, 2, 3}, {full - 1, 1, 1}, {5, full + 1, 7}, {full}}) {
       int n = Arrays.stream(sizes).sum();
-      Table expected = new Table(SCHEMA);
-      expected.insert(rows(0, n));
-      TableVersion table = read(log(sizes));
+      Table expected = Table.empty(SCHEMA);
+      expected = expected.with(rows(0, n));
+      Table table = read(log(sizes));
       assertThat(table.schema()).isEqualTo(SCHEMA);
       assertThat(contents(table.snapshot()))
           .as(Arrays.toString(sizes))
@@ -91,15 +90,15 @@ class TableLogTest {
     assertThat(read(log(sizes)).snapshot().groups()).hasSize(1);
   }
 
-  private static TableVersion next(TableVersion table, byte[] part) {
-    TableVersion.Successor next = table.next();
+  private static Table next(Table table, byte[] part) {
+    Table.Successor next = table.next();
     TableLog.decode(part, SCHEMA, table.nextRow()).change().accept(next);
     return next.finish();
   }
 
   @Test
   void successors_leaveTheirPredecessorAlone() {
-    TableVersion first = read(log(4, 5));
+    Table first = read(log(4, 5));
     List<String> before = contents(first.snapshot());
     // Twice: only the first one can continue in place.
     for (int i = 0; i < 2; i++) {
@@ -111,7 +110,7 @@ class TableLogTest {
 
   @Test
   void insertions_beginAtAnyRow_andLeaveOutDeletedOnes() {
-    TableVersion table =
+    Table table =
         next(read(log(RowGroup.ROWS, 5000)), TableLog.change(new long[] {3000}, rows(0, 0)));
     for (int first : new int[] {0, 2999, 3001, RowGroup.ROWS, RowGroup.ROWS + 2049}) {
       List<byte[]> parts = log();
@@ -121,7 +120,7 @@ class TableLogTest {
     }
   }
 
-  private static byte[] saved(TableVersion table) throws IOException {
+  private static byte[] saved(Table table) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     TableCodec.save(table, out);
     return out.toByteArray();
@@ -130,8 +129,8 @@ class TableLogTest {
   @Test
   void savedTable_keepsTheNumbersOfItsRows() throws IOException {
     long[] firstGroup = LongStream.range(0, RowGroup.ROWS + 2).toArray();
-    TableVersion table = next(read(log(RowGroup.ROWS, 9)), TableLog.change(firstGroup, rows(0, 0)));
-    TableVersion loaded = TableCodec.load(new ByteArrayInputStream(saved(table)));
+    Table table = next(read(log(RowGroup.ROWS, 9)), TableLog.change(firstGroup, rows(0, 0)));
+    Table loaded = TableCodec.load(new ByteArrayInputStream(saved(table)));
     byte[] change = TableLog.change(new long[] {RowGroup.ROWS + 4}, rows(7, 1));
     assertThat(contents(next(loaded, change).snapshot()))
         .hasSize(7)
@@ -141,14 +140,14 @@ class TableLogTest {
 
   @Test
   void damage_isRefused_orLeavesAReadableTable() throws IOException {
-    TableVersion table = read(log(3, 4));
+    Table table = read(log(3, 4));
     byte[] saved = saved(table);
     byte[] part = TableLog.change(new long[] {1, 5}, rows(7, 9));
     for (int i = 0; i < saved.length + part.length; i++) {
       byte[] damaged = (i < saved.length ? saved : part).clone();
       damaged[i < saved.length ? i : i - saved.length] ^= 0x41;
       try {
-        TableVersion read =
+        Table read =
             i < saved.length
                 ? TableCodec.load(new ByteArrayInputStream(damaged))
                 : next(table, damaged);

@@ -11,11 +11,10 @@ import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
-import io.hydrion.table.TableVersion;
+import io.hydrion.table.TableTest;
 import io.hydrion.table.cpu.CpuEngine;
 import io.hydrion.table.cpu.Query;
 import io.hydrion.table.cpu.Result;
-import io.hydrion.table.cpu.TableUpdates;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.expression.Expression;
@@ -85,7 +84,7 @@ class GpuEngineTest {
 
   private static Table numbers(int rows, LongUnaryOperator key) {
     Random random = new Random(rows);
-    Table table = new Table(NUMBERS);
+    Table table = Table.empty(NUMBERS);
     Rows all = new Rows(NUMBERS);
     for (long i = 0; i < rows; i++) {
       Object x = random.nextInt(7) == 0 ? null : (Object) (random.nextLong() >> 44);
@@ -93,8 +92,7 @@ class GpuEngineTest {
       Object k = i % 11 == 5 ? null : (Object) key.applyAsLong(i);
       all.add(k, x, d, i);
     }
-    table.insert(all);
-    while (table.maintain()) {}
+    table = table.with(all);
     return table;
   }
 
@@ -161,7 +159,7 @@ class GpuEngineTest {
   void deletedRows_areLeftOut() {
     Table table = numbers(RowGroup.ROWS + 5000, i -> i % 10);
     Plan scan = new Scan("t", table);
-    TableUpdates.delete(table, ExpressionParser.parse("x < 100", scan::column), Query.unlimited());
+    table = TableTest.change(table, ExpressionParser.parse("x < 100", scan::column), null);
     assertSame(groups(new Scan("t", table), "k"));
   }
 
@@ -231,7 +229,8 @@ class GpuEngineTest {
   void sort_skipsDeletedAndFilteredRows() {
     Table table = numbers(2 * RowGroup.ROWS + 5000, i -> i % 10);
     Plan scan = new Scan("t", table);
-    TableUpdates.delete(table, ExpressionParser.parse("x < 100", scan::column), Query.unlimited());
+    table = TableTest.change(table, ExpressionParser.parse("x < 100", scan::column), null);
+    scan = new Scan("t", table);
     Plan sort =
         sorted(new Filter(scan, ExpressionParser.parse("id < 3000 OR id > 125000", scan::column)));
     assertSameOrder(sort);
@@ -252,7 +251,7 @@ class GpuEngineTest {
     byte[] head = TableLog.definition(new TableLog.Definition(schema));
     byte[] part = TableLog.insertion(all);
 
-    Plan scan = new Scan("t", TableLog.read(List.of(head, part), () -> {}).table());
+    Plan scan = new Scan("t", TableLog.read(List.of(head, part), () -> {}));
     assertSame(count(scan, "coded LIKE '%7'"));
     assertThat(engine.explain(count(scan, "plain LIKE '%7'"), Query.unlimited(), Choice.GPU))
         .contains("hardly repeat");
@@ -265,12 +264,12 @@ class GpuEngineTest {
 
   @Test
   void sumsBeyond64Bits_areRight() {
-    Table table = new Table(Schema.builder().column("x", Type.I64).build());
+    Table table = Table.empty(Schema.builder().column("x", Type.I64).build());
     Rows rows = new Rows(table.schema());
     for (int i = 0; i < 3000; i++) {
       rows.add(i % 2 == 0 ? Long.MAX_VALUE - i : Long.MIN_VALUE + 3L * i);
     }
-    table.insert(rows);
+    table = table.with(rows);
     Plan scan = new Scan("t", table);
     List<AggregateCall> sum = List.of(AggregateCall.of(Kind.SUM, scan.column("x")));
     assertSame(new Aggregate(scan, List.of(), sum, List.of("s")));
@@ -305,12 +304,12 @@ class GpuEngineTest {
 
   private static Plan pinned(int rows) {
     Table table = numbers(rows, i -> i % 3);
-    TableVersion.Successor version = TableVersion.empty(NUMBERS).next();
+    Table.Successor version = Table.empty(NUMBERS).next();
     version.pin(true);
     for (RowGroup group : table.snapshot().groups()) {
       version.insert(group.size(), group.segments());
     }
-    return groups(new Scan("p", version.finish().table()), "k");
+    return groups(new Scan("p", version.finish()), "k");
   }
 
   @Test
@@ -359,9 +358,9 @@ class GpuEngineTest {
     List<Table> tables = new ArrayList<>();
     int[] sizes = {0, 1, 40, 2047, 2048, 2049, 5000};
     for (int i = 0; i < 3; i++) {
-      Table table = new Table(source.schema(2 + random.nextInt(5)));
+      Table table = Table.empty(source.schema(2 + random.nextInt(5)));
       List<List<Object>> model = new ArrayList<>();
-      source.fill(table, model, sizes[random.nextInt(sizes.length)]);
+      table = source.fill(table, model, sizes[random.nextInt(sizes.length)]);
       tables.add(random.nextBoolean() ? table : PlanTest.encoded(table));
       models.put(tables.getLast(), model);
     }

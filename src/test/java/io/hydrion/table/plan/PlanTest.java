@@ -58,14 +58,13 @@ public class PlanTest {
     List<Table> tables = new ArrayList<>();
     int[] sizes = {0, 1, 40, 2047, 2048, 2049, 5000};
     for (int i = 0; i < 3; i++) {
-      Table table = new Table(source.schema(2 + random.nextInt(5)));
+      Table table = Table.empty(source.schema(2 + random.nextInt(5)));
       List<List<Object>> model = new ArrayList<>();
       for (int part = random.nextInt(3); part >= 0; part--) {
-        source.fill(table, model, sizes[random.nextInt(sizes.length)]);
+        table = source.fill(table, model, sizes[random.nextInt(sizes.length)]);
       }
       if (random.nextInt(10) == 0) {
-        source.fill(table, model, RowGroup.ROWS + random.nextInt(3) - 1);
-        while (table.maintain()) {}
+        table = source.fill(table, model, RowGroup.ROWS + random.nextInt(3) - 1);
       }
       // A copy of the rows through their encodings.
       tables.add(random.nextBoolean() ? table : encoded(table));

@@ -33,8 +33,8 @@ class RandomSqlTest {
       try (Duck duck = new Duck()) {
         RandomTables tables = new RandomTables(random);
         for (int i = 0; i < SIZES.length; i++) {
-          Table table = new Table(tables.schema(2 + random.nextInt(7)));
-          tables.fill(table, SIZES[i]);
+          Table table = Table.empty(tables.schema(2 + random.nextInt(7)));
+          table = tables.fill(table, SIZES[i]);
           duck.add("t" + i, table);
         }
         RandomSql queries = new RandomSql(random, duck.tables);

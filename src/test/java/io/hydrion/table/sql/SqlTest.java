@@ -86,7 +86,7 @@ class SqlTest {
   }
 
   private static Table table(Schema schema, String... lines) {
-    Table table = new Table(schema);
+    Table table = Table.empty(schema);
     Rows rows = new Rows(schema);
     for (String line : lines) {
       String[] values = line.split(",", -1);
@@ -99,7 +99,7 @@ class SqlTest {
         }
       }
     }
-    table.insert(rows);
+    table = table.with(rows);
     return table;
   }
 

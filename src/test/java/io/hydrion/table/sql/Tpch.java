@@ -39,7 +39,7 @@ public final class Tpch {
     for (TpchColumn<E> column : source.getColumns()) {
       schema.column(column.getColumnName(), type(column));
     }
-    Table table = new Table(schema.build());
+    Table table = Table.empty(schema.build());
     Rows rows = new Rows(table.schema());
     for (E row : source.createGenerator(scale, 1, 1)) {
       for (int i = 0; i < source.getColumns().size(); i++) {
@@ -65,8 +65,7 @@ public final class Tpch {
   }
 
   private static void insert(Rows rows, Table table) {
-    table.insert(rows);
-    while (table.maintain()) {}
+    table = table.with(rows);
   }
 
   private static Type type(TpchColumn<?> column) {

@@ -76,16 +76,9 @@ public final class RdbInput {
     window = 0;
   }
 
-  /**
-   * @param sums whether to compute a checksum
-   */
-  RdbInput(Disk.Input file, boolean sums) {
-    this(file, sums, WINDOW);
-  }
-
-  public RdbInput(Disk.Input file, boolean sums, int window) {
+  public RdbInput(Disk.Input file, boolean verifies, int window) {
     this.file = file;
-    this.verifiesChecksum = sums;
+    this.verifiesChecksum = verifies;
     this.window = window;
     a = new byte[window];
     unfetched = file.size();

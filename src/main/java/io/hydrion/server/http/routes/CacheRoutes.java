@@ -8,7 +8,6 @@ import io.hydrion.server.http.OutputBuffer;
 import io.hydrion.server.http.PathCommand;
 import io.hydrion.server.http.Routes;
 import io.hydrion.util.Bytes;
-import io.hydrion.util.Slots;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
@@ -22,10 +21,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/**
- * {@code /cache/KEY}: serves string keys as documents with a content type and a time to live. A
- * meaningful content type is stored under a separate key next to the document's.
- */
+/** {@code /cache/KEY}: serves string keys as documents with a content type and a time to live. */
 public final class CacheRoutes implements Routes {
   private static final String PREFIX = "/cache/";
   private static final String BINARY = "application/octet-stream";
@@ -35,7 +31,7 @@ public final class CacheRoutes implements Routes {
 
   private static final Pattern TTL = Pattern.compile("(\\d{1,12})(ms|s|m|h|d|)");
 
-  /** What a header can carry; any client may have written the key with the type. */
+  /** What a header can carry; any client may have set the type. */
   private static final Pattern TYPE = Pattern.compile("[!-~][\t -~]{0,1023}");
 
   private final HttpGateway gateway;
@@ -60,25 +56,14 @@ public final class CacheRoutes implements Routes {
     return PathCommand.decode(path.substring(PREFIX.length()), false);
   }
 
-  /** The key with the content type, in the same slot as the document. */
-  private static byte[] typeKey(byte[] key) {
-    byte[] tagged =
-        new OutputBuffer(key.length + 16).add("content-type:{").add(key).add('}').toBytes();
-    return Slots.of(tagged, 0, tagged.length) == Slots.of(key, 0, key.length)
-        ? tagged
-        : new OutputBuffer(key.length + 16).add("content-type:").add(key).toBytes();
-  }
-
   private void get(RoutingContext context) {
     byte[] key = key(context.request());
-    OutputBuffer commands =
-        command(command(command(transaction(0), "GET", key), "GET", typeKey(key)), "PTTL", key);
     Exchange exchange = Exchange.begin(context, gateway);
-    runAtomically(
+    run(
         exchange,
-        commands,
-        replies -> {
-          if (!(replies.get(0) instanceof byte[] document)) {
+        command("CACHE.GET", 2, key, 0),
+        reply -> {
+          if (!(reply instanceof List<?> replies && replies.get(0) instanceof byte[] document)) {
             throw new HttpException(404, "ERR no such key");
           }
           HttpServerResponse response = context.response();
@@ -105,54 +90,40 @@ public final class CacheRoutes implements Routes {
       throw new HttpException(415, "ERR documents cannot have a content encoding");
     }
     String type = request.getHeader("content-type");
-    boolean isTyped = type != null && !type.equals(BINARY) && !type.equals(FORM);
+    byte[] stored =
+        type == null || type.equals(BINARY) || type.equals(FORM) ? Bytes.EMPTY : Bytes.of(type);
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.borrowBody(
         body -> {
-          OutputBuffer commands =
-              set(transaction(body.length() + 2 * key.length), key, body, millis);
-          if (isTyped) {
-            set(commands, typeKey(key), new OutputBuffer(0).add(String.valueOf(type)), millis);
-          } else {
-            command(commands, "DEL", typeKey(key));
+          OutputBuffer command =
+              command("CACHE.SET", millis == 0 ? 4 : 6, key, body.length() + stored.length)
+                  .bulk(body.array(), 0, body.length())
+                  .bulk(stored);
+          if (millis != 0) {
+            command.bulk(Bytes.of("PX")).bulk(Bytes.of(Long.toString(millis)));
           }
-          runAtomically(exchange, commands, replies -> exchange.respondEmpty());
+          run(exchange, command, reply -> exchange.respondEmpty());
         });
   }
 
   private void delete(RoutingContext context) {
     byte[] key = key(context.request());
     Exchange exchange = Exchange.begin(context, gateway);
-    runAtomically(
+    run(
         exchange,
-        command(command(transaction(0), "DEL", key), "DEL", typeKey(key)),
-        replies -> {
-          if (Long.valueOf(0).equals(replies.get(0))) {
+        command("DEL", 2, key, 0),
+        reply -> {
+          if (Long.valueOf(0).equals(reply)) {
             throw new HttpException(404, "ERR no such key");
           }
           exchange.respondEmpty();
         });
   }
 
-  /** Begins a transaction whose arguments have about this many bytes. */
-  private static OutputBuffer transaction(int bytes) {
-    return new OutputBuffer(bytes + 512).command("MULTI");
-  }
-
-  private static OutputBuffer command(OutputBuffer commands, String name, byte[] key) {
-    return commands.add("*2\r\n").bulk(Bytes.of(name)).bulk(key);
-  }
-
-  private static OutputBuffer set(
-      OutputBuffer commands, byte[] key, OutputBuffer value, long millis) {
-    commands
-        .add(millis == 0 ? "*3\r\n" : "*5\r\n")
-        .bulk(Bytes.of("SET"))
-        .bulk(key)
-        .bulk(value.array(), 0, value.length());
-    return millis == 0
-        ? commands
-        : commands.bulk(Bytes.of("PX")).bulk(Bytes.of(Long.toString(millis)));
+  /** Begins a command, whose further arguments have about this many bytes. */
+  private static OutputBuffer command(String name, int argc, byte[] key, int bytes) {
+    OutputBuffer command = new OutputBuffer(key.length + bytes + 128).add("*" + argc + "\r\n");
+    return command.bulk(Bytes.of(name)).bulk(key);
   }
 
   /** Parses a duration such as 90, 90s or 2m; 0: none. */
@@ -179,28 +150,18 @@ public final class CacheRoutes implements Routes {
     return number * unit;
   }
 
-  /** Runs a transaction, and passes its replies on if none is an error. */
-  private static void runAtomically(
-      Exchange exchange, OutputBuffer commands, Consumer<List<? extends @Nullable Object>> then) {
+  /** Runs a command, and passes on its reply unless that is an error. */
+  private static void run(
+      Exchange exchange, OutputBuffer command, Consumer<@Nullable Object> then) {
     exchange.run(
-        commands.command("EXEC"),
+        command,
         bytes -> {
-          commands.release();
-          RespReader reader = new RespReader(bytes, bytes.length);
-          Object last = null;
-          while (reader.hasNext()) {
-            last = reader.next();
-            refuse(last);
+          command.release();
+          Object reply = new RespReader(bytes, bytes.length).next();
+          if (reply instanceof RespReader.ReplyError error) {
+            throw new HttpException(HttpErrors.status(error.message()), error.message());
           }
-          List<?> replies = last instanceof List<?> list ? list : List.of();
-          replies.forEach(CacheRoutes::refuse);
-          then.accept(replies);
+          then.accept(reply);
         });
-  }
-
-  private static void refuse(@Nullable Object reply) {
-    if (reply instanceof RespReader.ReplyError error) {
-      throw new HttpException(HttpErrors.status(error.message()), error.message());
-    }
   }
 }

@@ -43,6 +43,7 @@ class DocumentsTest {
     assertThat(got.headers().firstValue("content-security-policy")).contains("sandbox");
     assertThat(got.headers().firstValue("x-ttl")).contains("90");
     assertThat(HTTP.server.client().get("a/b")).isEqualTo("<p>");
+    assertThat(HTTP.server.client().call("DBSIZE")).isEqualTo(1L);
     assertThat(put("/cache/a%2Fb", "", "raw")).isEqualTo(204);
     got = HTTP.send(HTTP.request("/cache/a/b"));
     assertThat(got.headers().firstValue("content-type")).contains("application/octet-stream");
