@@ -3,7 +3,6 @@ package io.hydrion.execution;
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.acl.User;
-import io.hydrion.session.ClientInfo;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;

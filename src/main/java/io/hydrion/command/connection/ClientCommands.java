@@ -7,6 +7,7 @@ import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
 import io.hydrion.execution.Blocking;
+import io.hydrion.execution.ClientInfo;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
@@ -16,7 +17,6 @@ import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
-import io.hydrion.session.ClientInfo;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;

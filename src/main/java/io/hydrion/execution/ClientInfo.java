@@ -1,7 +1,8 @@
-package io.hydrion.session;
+package io.hydrion.execution;
 
 import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.execution.Request;
+import io.hydrion.session.Session;
+import io.hydrion.session.Sessions;
 import org.jspecify.annotations.Nullable;
 
 /** A client as CLIENT LIST and CLIENT INFO show it: one line of {@code field=value} pairs. */
