@@ -374,10 +374,9 @@ public final class Database implements AggregateValue.Owner {
 
   /** A second set, usable at the same time as {@link #set}. */
   public SetValue otherSet(Entry entry) {
-    SetValue first = set;
-    set = otherSet;
-    otherSet = set(entry);
-    set = first;
+    require(entry, ValueType.SET);
+    otherSet = otherSet == null ? new SetValue(this, partition(entry), entry) : otherSet;
+    otherSet.open(partition(entry), entry);
     return otherSet;
   }
 

@@ -212,7 +212,7 @@ public final class Entry {
   }
 
   private int fieldsExpiryOffset() {
-    return base + 8 + (isWide(header) ? 8 : 0) + (hasExpiry() ? 8 : 0);
+    return base + headBytes(header) - Long.BYTES;
   }
 
   /**

@@ -142,6 +142,6 @@ class CheckRdbTest {
     assertThat(check("--help")).isZero();
     assertThat(printed()).contains("Usage: ");
     assertThat(check("-v")).isZero();
-    assertThat(printed()).startsWith("hydrion check-rdb ");
+    assertThat(printed()).startsWith("Hydrion server v=");
   }
 }

@@ -170,7 +170,6 @@ public final class SetCommands {
     }
     SetValue source = db.set(from);
     SetValue destination = db.otherSet(to);
-
     boolean isThere = contains(source, request, 3);
     if (!isThere || (to.exists() && source.isSameAs(destination))) {
       out.integer(isThere ? 1 : 0);

@@ -56,16 +56,11 @@ public final class Tpch {
         }
       }
       if (rows.size() == PART) {
-        insert(rows, table);
+        table = table.with(rows);
         rows = new Rows(table.schema());
       }
     }
-    insert(rows, table);
-    return table;
-  }
-
-  private static void insert(Rows rows, Table table) {
-    table = table.with(rows);
+    return table.with(rows);
   }
 
   private static Type type(TpchColumn<?> column) {
