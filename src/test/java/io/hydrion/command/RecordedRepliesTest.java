@@ -27,6 +27,7 @@ class RecordedRepliesTest {
     server =
         Hydrion.start(
             config
+                .set("io-threads", "1") // so that it sees connections end and begin in their order
                 .set("enable-protected-configs", "yes")
                 .set("enable-debug-command", "yes")
                 .build());

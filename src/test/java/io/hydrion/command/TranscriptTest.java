@@ -176,6 +176,7 @@ public class TranscriptTest {
       socket.call("CLIENT", "KILL", "TYPE", "pubsub");
       socket.call("PING");
       socket.call("CONFIG", "RESETSTAT");
+      socket.awaitClose(); // or the section might still see this client
     }
   }
 

@@ -131,4 +131,11 @@ public final class RawSocket implements Closeable {
   public void close() throws IOException {
     socket.close();
   }
+
+  /** Ends the connection, and waits until the server has ended it too. */
+  public void awaitClose() throws IOException {
+    socket.shutdownOutput();
+    socket.setSoTimeout(10_000);
+    socket.getInputStream().readAllBytes();
+  }
 }
