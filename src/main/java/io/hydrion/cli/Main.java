@@ -1,11 +1,11 @@
 package io.hydrion.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.Objects.requireNonNull;
 
 import io.hydrion.util.Version;
 import java.io.PrintStream;
 import java.io.PrintWriter;
+import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -31,20 +31,18 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] args) {
-    CommandLine line =
-        commandLine(
-            System.out,
-            new Serve(System.out, System.err, System.in),
-            new CheckRdb(System.out),
-            new CheckLog(System.out, System.in),
-            new Stress(System.out),
-            new ClusterAdmin(System.out));
-    // Directives look like options, and their values like anything.
-    requireNonNull(line.getSubcommands().get("server"))
-        .setUnmatchedOptionsArePositionalParams(true)
-        .setPosixClusteredShortOptionsAllowed(false)
-        .setEndOfOptionsDelimiter("\0");
-    System.exit(line.execute(args.length == 0 ? new String[] {"--help"} : args));
+    List<String> words = args.length == 0 ? List.of("--help") : List.of(args);
+    Serve serve = new Serve(System.out, System.err, System.in, words.subList(1, words.size()));
+    // A server's options are directives, which config parses. Loading picocli would take 0.2 s.
+    if (words.getFirst().equals("server")
+        && words.stream().noneMatch(List.of("-h", "--help", "-v", "--version")::contains)) {
+      System.exit(serve.run());
+    }
+    PrintStream out = System.out;
+    Tool[] tools = {
+      serve, new CheckRdb(out), new CheckLog(out, System.in), new Stress(out), new ClusterAdmin(out)
+    };
+    System.exit(commandLine(out, tools).execute(words.toArray(String[]::new)));
   }
 
   static CommandLine commandLine(PrintStream out, Tool... tools) {

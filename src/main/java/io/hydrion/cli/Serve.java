@@ -30,7 +30,6 @@ import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Parameters;
 
 /** Runs a server until it is told to stop. */
 @Command(
@@ -53,14 +52,13 @@ import picocli.CommandLine.Parameters;
 final class Serve extends Tool {
   private final PrintStream err;
   private final InputStream in;
+  private final List<String> args;
 
-  @Parameters(hidden = true)
-  private List<String> args = List.of();
-
-  Serve(PrintStream out, PrintStream err, InputStream in) {
+  Serve(PrintStream out, PrintStream err, InputStream in, List<String> args) {
     super(out);
     this.err = err;
     this.in = in;
+    this.args = args;
   }
 
   @Override
