@@ -506,4 +506,33 @@ class FullCacheTest {
     }
     assertThat(client.dump(key(-1))).hasSizeGreaterThan(30_000_000);
   }
+
+  @Test
+  void replicaAtTheLimitOfItsHeap_followsValuesThatGrow_withoutAFullSync() throws IOException {
+    Config config =
+        Config.builder()
+            .port(0)
+            .maxmemory(165 * MB)
+            .set("maxmemory-policy", "allkeys-random")
+            .build();
+    try (Hydrion primary = Hydrion.start(config)) {
+      start(true, "--replicaof 127.0.0.1 " + primary.port());
+      await().atMost(TIMEOUT).until(() -> client.info().contains("master_link_status:up"));
+      for (int i = 0; i < 9060; i++) {
+        primary.store().set(key(i), value(i, i < 9000 ? 20_000 : 3 * MB));
+        if (i >= 8999 || i % 500 == 0) {
+          assertThat(primary.client().call("WAIT", "1", "60000")).isEqualTo(1L);
+        }
+      }
+      assertThat(Bytes.string((byte[]) primary.client().call("INFO", "stats")))
+          .contains("sync_full:1\r");
+    }
+  }
+
+  @Test
+  void scriptWithAFewMegabytes_runsInACacheThatFillsTheHeap() throws IOException {
+    start(true, "--maxmemory 100% --maxmemory-policy allkeys-random");
+    write(220 * MB, 4000);
+    assertThat(client.eval("return #string.rep('x', 5000000)")).isEqualTo(5_000_000L);
+  }
 }

@@ -615,8 +615,7 @@ public final class CommandExecutor {
               && out.drained() == drained;
       if (mayRepeat
           && isUntouched
-          && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY)
-          && !session.isPrimary()) {
+          && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY)) {
         out.truncate(length);
         request.worker().lackingBytes = e.bytes() + 2 * drafted;
         return false;

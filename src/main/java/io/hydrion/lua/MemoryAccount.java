@@ -147,7 +147,7 @@ final class MemoryAccount {
     }
     claim(survived + bytes);
     return survived - forgiven + bytes <= shared.limit()
-        && (shared.claimed() <= WITHIN_MARGIN || Heap.hasRoomFor(shared.claimed()));
+        && (shared.claimed() <= WITHIN_MARGIN || Heap.hasReserveFor(shared.claimed()));
   }
 
   private void claim(long bytes) {

@@ -1,12 +1,11 @@
 package io.hydrion.replication;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.persistence.log.Journal;
 import java.io.IOException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +40,6 @@ final class Backlog implements Journal.Reader, AutoCloseable {
    */
   static final int UNACKNOWLEDGED_MAX = 256 * BLOCK;
 
-  private static final int FREE_BLOCKS_MAX = 256;
   private static final long CLEAN_MILLIS = 1000;
 
   /** The point in the stream from which a replica still needs data. */
@@ -81,13 +79,6 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   /** By the offset of their first byte, divided by {@link #BLOCK}. */
   @GuardedBy("this")
   private final Map<Long, byte[]> blocks = new HashMap<>();
-
-  /**
-   * Blocks for reuse. Many live long enough to reach the old generation, where garbage would pile
-   * up for as long as the server is busy.
-   */
-  @GuardedBy("this")
-  private final Deque<byte[]> free = new ArrayDeque<>();
 
   @GuardedBy("this")
   private final List<Position> positions = new ArrayList<>();
@@ -182,7 +173,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   private byte[] addBlock() {
     dropSlowReaders();
     trim();
-    byte[] block = free.isEmpty() ? new byte[BLOCK] : free.pop();
+    byte[] block = BufferPool.take(BLOCK);
     blocks.put(end / BLOCK, block);
     last = block;
     if (isTooLong()) {
@@ -194,8 +185,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private void removeBlock(long number) {
     byte[] block = blocks.remove(number);
-    if (block != null && free.size() < FREE_BLOCKS_MAX) {
-      free.push(block);
+    if (block != null) {
+      BufferPool.release(block); // it has grown old, where garbage would pile up
     }
   }
 

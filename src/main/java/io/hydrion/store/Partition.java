@@ -302,8 +302,8 @@ public final class Partition {
    * has the same layout and block size. The entry must come from {@link #find}, without changes
    * since.
    *
-   * @param keep whether to keep the value's first bytes, up to the shorter length, its content
-   *     type, and the sweep time of a hash's fields; all other bytes are undefined
+   * @param keep whether to keep the value's first bytes, up to the shorter length, the content type
+   *     of an edited string, and the sweep time of a hash's fields; all other bytes are undefined
    */
   public void store(
       Entry entry,
@@ -314,7 +314,8 @@ public final class Partition {
       int access,
       boolean keep) {
     long fieldsAt = keep ? entry.fieldsExpireAt() : NEVER;
-    byte[] contentType = keep && entry.exists() ? entry.contentType() : Bytes.EMPTY;
+    byte[] contentType =
+        keep && encoding == Encoding.EDITED && entry.exists() ? entry.contentType() : Bytes.EMPTY;
     store(entry, type, encoding, n, expireAt, fieldsAt, access, keep, contentType);
   }
 

@@ -49,6 +49,7 @@ public final class Reclaimer implements DirectReclaim {
 
   private static final int ASSISTS_MAX = 32;
   private static final int DIRECT_ROUNDS_MAX = 12;
+  private static final int COMPACTING_ROUNDS_MAX = 3;
   private static final int DIRECT_STEPS_MAX = 50_000;
 
   /** A shard that is held counts as this many steps, so that nobody waits long for it. */
@@ -249,9 +250,13 @@ public final class Reclaimer implements DirectReclaim {
       long keys = context.keyspace().memory();
       // Keys that a snapshot still holds, or that could not be moved together, free nothing.
       boolean isFutile = round > 0 && slabs.reservedBytes() > keys + keys / 2 + shortage;
-      if (shortage > keys - keys / 4
-          || isFutile
-          || !eviction.evictBytes(worker, Math.max(shortage, keys / 64))) {
+      boolean hasEvicted =
+          shortage <= keys - keys / 4
+              && !isFutile
+              && eviction.evictBytes(worker, Math.max(shortage, keys / 64));
+      // A replica, or a server that evicts nothing, may still gain enough by moving keys together.
+      if (!hasEvicted
+          && (round >= COMPACTING_ROUNDS_MAX || slabs.reservedBytes() - keys < shortage)) {
         break;
       }
       defragmenter.request(Effort.URGENT);

@@ -15,6 +15,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +37,9 @@ public final class ReplicationApplier implements RecordedCommands.Target {
 
   /** A value is in the buffer, in the store, and on its way to log or backlog. */
   private static final int COPIES = 3;
+
+  /** The time for the collector, a snapshot or a backlog to free memory. */
+  private static final long MEMORY_WAIT_NS = 250_000_000;
 
   /** When this many bytes arrive at once, the replica is falling behind and uses more threads. */
   private static final int BEHIND_BYTES = 32 * 1024;
@@ -120,7 +124,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     end = 0;
   }
 
-  /** Retires the worker; the follower is no longer used. */
+  /** Retires the worker; the applier is no longer used. */
   public void close() {
     reset();
     worker.retire();
@@ -231,7 +235,11 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       }
       return;
     }
-    if (isBatching && !hasSkipped && addToBatch(request, after)) {
+    long bytes = request.byteCount() + session.queuedBytes();
+    if (bytes > KEPT_MAX) { // as the primary has done; what it has evicted has left holes here
+      runBatch();
+      boolean unused = executor.makeRoomOnHeap(worker, (COPIES - 1) * bytes);
+    } else if (isBatching && !hasSkipped && addToBatch(request, after)) {
       return;
     }
     runBatch();
@@ -242,10 +250,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     if (!begins && !mayBePutOff && passesOn) {
       worker.effects().setSource(buffer, start, after - start);
     }
-    while (executor.run(worker, request, context.flags().restrictions())
-        != CommandExecutor.Outcome.DONE) {
-      checkNotStopped(); // another thread holds the keys, or a restriction has changed
-    }
+    execute(request);
     if (session.isClosing()) { // the primary sends again what has not been passed on
       throw new IOException("'" + request.command().fullName() + "' cannot be applied now");
     }
@@ -257,6 +262,26 @@ public final class ReplicationApplier implements RecordedCommands.Target {
       start = after;
     }
     checkNotDiverged();
+  }
+
+  /** Runs a command. It is repeated for some time when memory is short: a full sync costs more. */
+  private void execute(Request request) throws IOException {
+    for (int failures = 0; ; checkNotStopped()) {
+      switch (executor.run(worker, request, context.flags().restrictions())) {
+        case DONE -> {
+          return;
+        }
+        case NO_MEMORY -> {
+          if (++failures > CommandExecutor.REPEATS_MAX) {
+            failed(request, Errors.OUT_OF_MEMORY);
+            checkNotDiverged();
+          } else if (!executor.makeRoomOnHeap(worker, worker.lackingBytes)) {
+            LockSupport.parkNanos(MEMORY_WAIT_NS);
+          }
+        }
+        case BUSY, CHECK_AGAIN -> {}
+      }
+    }
   }
 
   /** Whether a command could not run as it did at the primary. */
@@ -296,7 +321,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   /**
    * Runs a task while no command, script or function does.
    *
-   * @throws IOException when the follower is stopped while it waits for them
+   * @throws IOException when the applier is stopped while it waits for them
    */
   public void runAlone(Runnable task) throws IOException {
     while (!worker.locks().holdAll(context.keyspace().allShards(), true)) {
@@ -312,8 +337,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   }
 
   /**
-   * Makes the follower give up waiting for locks; any thread may call this. A transaction with
-   * REPLICAOF holds its locks while it waits for the follower to end.
+   * Makes the applier give up waiting for locks; any thread may call this. A transaction with
+   * REPLICAOF holds its locks while it waits for the applier to end.
    */
   public void stop() {
     isStopped = true;

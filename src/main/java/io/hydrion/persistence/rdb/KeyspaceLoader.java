@@ -414,6 +414,8 @@ public final class KeyspaceLoader
   public void close() {
     unlock();
     strings.close();
+    builder = null; // these would keep a slab alive
+    current.clear();
   }
 
   private void unlock() {

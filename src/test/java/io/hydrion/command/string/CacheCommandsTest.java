@@ -110,6 +110,16 @@ class CacheCommandsTest {
         });
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"INCRBY", "INCRBYFLOAT"})
+  void arithmetic_replacesTheValueAndItsType_asTheLogDoes(String command) {
+    try (Hydrion server = start()) {
+      run(server.client(), "CACHE.SET", "k", "12", "text/plain");
+      run(server.client(), command, "k", "1");
+      assertThat(run(server.client(), "CACHE.GET", "k")).isEqualTo(List.of("13", "", -1L));
+    }
+  }
+
   @Test
   void badArguments_areRefused() {
     try (Hydrion server = start()) {

@@ -1,6 +1,6 @@
 package io.hydrion.persistence.rdb.encoding;
 
-import io.hydrion.memory.Heap;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import org.jspecify.annotations.Nullable;
@@ -86,9 +86,9 @@ public final class RdbOutput {
   private void grow(int n) {
     int from = length;
     long wanted = Math.max((long) from + n, Math.min(2L * a.length, (long) a.length + (64 << 20)));
-    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : Heap.tryBytes((int) wanted);
+    byte[] larger = wanted > Integer.MAX_VALUE - 64 ? null : BufferPool.tryAllocate((int) wanted);
     if (larger == null) {
-      throw new StoreFullException(wanted);
+      throw StoreFullException.beforeChanges(wanted);
     }
     System.arraycopy(a, 0, larger, 0, from);
     a = larger;
