@@ -1,5 +1,6 @@
 package io.hydrion.acl;
 
+import java.util.Locale;
 /**
  * Why a user may not run a command.
  *
@@ -11,7 +12,12 @@ public record Denial(Reason reason, int argument) {
     COMMAND,
     KEY,
     AUTH,
-    CHANNEL
+    CHANNEL;
+
+    /** The reason as the audit log has it. */
+    public String auditName() {
+      return "acl-" + name().toLowerCase(Locale.ROOT);
+    }
   }
 
   static final Denial COMMAND = new Denial(Reason.COMMAND, 0);

@@ -1,5 +1,6 @@
 package io.hydrion.acl;
 
+import java.util.function.BiConsumer;
 import static io.hydrion.config.Directives.ACLFILE;
 import static io.hydrion.config.Directives.ACL_PUBSUB_DEFAULT;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
@@ -64,6 +65,7 @@ public final class Users {
   private final Map<String, User> byName = new ConcurrentSkipListMap<>();
   private final User defaultUser;
   private final User node;
+  private volatile BiConsumer<String, @Nullable AclRules> onChange = (name, rules) -> {};
   private volatile Clients clients =
       new Clients() {
         @Override
@@ -140,6 +142,7 @@ public final class Users {
     applyKnown(rules, "resetpass");
     applyKnown(rules, password == null ? "nopass" : ">" + ConfigText.toByteString(password));
     defaultUser.setRules(rules);
+    onChange.accept(DEFAULT, rules);
   }
 
   private void add(UserStatement statement) {
@@ -175,6 +178,11 @@ public final class Users {
   /** Sets the listener for changes. */
   public void setClients(Clients value) {
     clients = value;
+  }
+
+  /** Sets a listener that is told the name and the rules of a user; null when it is removed. */
+  public void onChange(BiConsumer<String, @Nullable AclRules> listener) {
+    onChange = listener;
   }
 
   /** The log of denied requests. */
@@ -326,6 +334,7 @@ public final class Users {
 
   private void put(String name, AclRules rules) {
     User user = byName.putIfAbsent(name, new User(name, rules));
+    onChange.accept(name, rules);
     if (user != null) {
       change(user, rules);
     }
@@ -344,6 +353,7 @@ public final class Users {
   public synchronized boolean remove(String name) {
     User user = byName.remove(name);
     if (user != null) {
+      onChange.accept(name, null);
       clients.removed(user);
     }
     return user != null;

@@ -134,7 +134,7 @@ public final class Cluster implements AutoCloseable {
     proxy = new Proxy(this, timers, transport);
     interceptor = new SlotInterceptor(this, proxy, settings);
     file = new SharedFile(settings);
-    shared = new SharedState(this, context.users(), settings);
+    shared = new SharedState(this, context.users(), settings, context.audit());
     view = new TopologyView(quorum.topology(), id, settings, held);
     inSync = new InSyncReplicas(context, replication, view);
     replication.ackTracker().setInSync(inSync::offset);
@@ -521,6 +521,7 @@ public final class Cluster implements AutoCloseable {
       awaitRunning();
     }
     Topology old = before.topology();
+    TopologyAudit.record(context.audit(), old, next);
     synchronized (forgotten) {
       for (Node node : old.nodes()) {
         if (next.node(node.id()) == null) {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import io.hydrion.audit.AuditLog;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 
 import io.hydrion.acl.AclRules;
@@ -46,11 +47,13 @@ public final class SharedState {
   private final Cluster cluster;
   private final Users users;
   private final Settings settings;
+  private final AuditLog audit;
 
   /** Guarded by this. */
   private Map<String, String> applied = Map.of();
 
-  SharedState(Cluster cluster, Users users, Settings settings) {
+  SharedState(Cluster cluster, Users users, Settings settings, AuditLog audit) {
+ this.audit = audit;
     this.cluster = cluster;
     this.users = users;
     this.settings = settings;
@@ -79,6 +82,9 @@ public final class SharedState {
     String error = null;
     if (SETTINGS.contains(key)) {
       error = settings.set(key, value);
+      if (error == null) {
+ audit.changed("config-changed", key);
+}
     } else if (key.startsWith(USER) && value.equals(DELETED)) {
       users.remove(key.substring(USER.length()));
     } else if (key.startsWith(USER)) {

@@ -1,5 +1,8 @@
 package io.hydrion.config;
 
+import java.util.Map;
+import io.hydrion.config.value.LogFormat;
+import io.hydrion.config.value.Cidr;
 import io.hydrion.config.Kind.Notation;
 import io.hydrion.config.value.LogLevel;
 import io.hydrion.config.value.MaxmemoryPolicy;
@@ -61,6 +64,9 @@ public final class Directives {
   public static final Directive<Integer> TCP_KEEPALIVE = integer("tcp-keepalive", 0, INT_MAX, 300);
   public static final Directive<Integer> TIMEOUT = integer("timeout", 0, INT_MAX, 0);
   public static final Directive<Boolean> PROTECTED_MODE = bool("protected-mode", "yes");
+  public static final Directive<List<Cidr>> IP_ALLOW = ranges("ip-allow");
+  public static final Directive<List<Cidr>> IP_DENY = ranges("ip-deny");
+  public static final Directive<List<Cidr>> IP_EXEMPT = ranges("ip-exempt");
   public static final Directive<String> BIND_SOURCE_ADDR =
       textOrNone("bind-source-addr").accepted();
   public static final Directive<Long> SOCKET_MARK_ID =
@@ -142,6 +148,16 @@ public final class Directives {
       choice(
           "loglevel", LogLevel.class, "notice", "debug", "verbose", "notice", "warning", "nothing");
   public static final Directive<String> LOGFILE = text("logfile", "").immutable();
+  public static final Directive<LogFormat> LOGFILE_FORMAT =
+      choice("logfile-format", LogFormat.class, "plain", "plain", "ecs").immutable().hiddenName();
+  public static final Directive<Long> LOGFILE_MAX_SIZE =
+      bytes("logfile-max-size", 0, LONG_MAX, 100 * MIB).immutable().hiddenName();
+  public static final Directive<Integer> LOGFILE_MAX_AGE =
+      integer("logfile-max-age", 0, INT_MAX, 0).immutable().hiddenName();
+  public static final Directive<Integer> LOGFILE_MAX_FILES =
+      integer("logfile-max-files", 1, 1000, 10).immutable().hiddenName();
+  public static final Directive<String> AUDIT_LOGFILE =
+      text("audit-logfile", "").immutable().hiddenName();
   public static final Directive<Boolean> SYSLOG_ENABLED =
       bool("syslog-enabled", "no").immutable().accepted();
   public static final Directive<String> SYSLOG_IDENT =
@@ -227,6 +243,10 @@ public final class Directives {
   public static final Directive<String> ACL_PUBSUB_DEFAULT =
       choice("acl-pubsub-default", "resetchannels", "allchannels", "resetchannels");
   public static final Directive<Long> ACLLOG_MAX_LEN = number("acllog-max-len", 0, LONG_MAX, 128);
+  public static final Directive<Integer> LOGIN_BACKOFF_AFTER =
+      integer("login-backoff-after", 1, INT_MAX, 10).hiddenName();
+  public static final Directive<Integer> LOGIN_BACKOFF_MAX =
+      integer("login-backoff-max", 0, 5000, 1000).hiddenName();
   public static final Directive<ProtectedAction> ENABLE_PROTECTED_CONFIGS =
       choice("enable-protected-configs", ProtectedAction.class, "no", "no", "yes", "local")
           .immutable();
@@ -245,6 +265,14 @@ public final class Directives {
           new Kind.Numeric(Notation.DECIMAL, true, 1, UINT_MAX),
           "10000",
           Directives::toInt);
+  public static final Directive<Integer> MAXCLIENTS_PER_IP =
+      integer("maxclients-per-ip", 0, INT_MAX, 0).hiddenName();
+  public static final Directive<Integer> MAXCOMMANDS_PER_IP =
+      integer("maxcommands-per-ip", 0, 999_999_999, 0).hiddenName();
+  public static final Directive<Integer> MAXCOMMANDS_PER_USER =
+      integer("maxcommands-per-user", 0, 999_999_999, 0).hiddenName();
+  public static final Directive<Map<String, Integer>> MAXCOMMANDS_USERS =
+      row("maxcommands-users", new LimitKinds.UserRates(), "", LimitKinds.UserRates::rates).hiddenName();
   public static final Directive<Long> MAXMEMORY_CLIENTS =
       memoryOrPercent("maxmemory-clients", -100, LONG_MAX, 0);
   public static final Directive<Long> CLIENT_DEFAULT_RESP =
@@ -596,6 +624,10 @@ public final class Directives {
 
   private static Directive<String> statement(String name) {
     return row(name, new Kind.Statement(), "", String.class::cast);
+  }
+
+  private static Directive<List<Cidr>> ranges(String name) {
+    return row(name, new LimitKinds.Ranges(), "", LimitKinds.Ranges::ranges).hiddenName();
   }
 
   private static Directive<Boolean> bool(String name, String byDefault) {

@@ -230,12 +230,13 @@ public final class Settings {
 
   private static Object parse(Directive<?> directive, String text, Object current)
       throws Kind.BadValue {
-    // Unlike in a file, every blank separates arguments, and save points replace the old ones.
+    // Unlike in a file, every blank separates arguments, and a list replaces the old one.
     List<String> args =
         !directive.multiArgument()
             ? List.of(text)
             : text.isEmpty() ? List.of() : Arrays.asList(text.split(" ", -1));
-    Object base = directive.kind() instanceof ListKinds.Save ? List.of() : current;
+    Kind kind = directive.kind();
+    Object base = kind instanceof ListKinds.Save || kind instanceof LimitKinds.Words ? List.of() : current;
     return directive.kind().parse(args, base);
   }
 

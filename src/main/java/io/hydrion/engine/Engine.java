@@ -1,5 +1,8 @@
 package io.hydrion.engine;
 
+import io.hydrion.limits.RateLimiter;
+import io.hydrion.limits.Logins;
+import io.hydrion.audit.AuditLog;
 import static io.hydrion.config.Directives.DATABASES;
 import static io.hydrion.config.Directives.LFU_DECAY_TIME;
 import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
@@ -131,7 +134,7 @@ public final class Engine implements AutoCloseable {
     context = context(settings, clock, random);
     Sessions sessions = context.sessions();
     String runId = randomId();
-    admission = new AdmissionControl(settings, context.users(), sessions);
+    admission = new AdmissionControl(settings, context.users(), sessions, context.audit());
     pause = new Pause(clock, cron, context.flags());
     executor = new CommandExecutor(context, pause, cron);
     eviction = new Eviction(context, executor, cron);
@@ -188,7 +191,7 @@ public final class Engine implements AutoCloseable {
             persistence,
             replication);
     Dispatcher dispatcher =
-        new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions);
+        new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions, cron);
     backend =
         new Backend(
             context,
@@ -225,6 +228,8 @@ public final class Engine implements AutoCloseable {
     Sessions sessions = new Sessions();
     HotKeys hotKeys = new HotKeys(clock, shared, flags::setTracksKeys);
     Monitors monitors = new Monitors(clock, any -> flags.restrict(ServerFlags.MONITORED, any));
+    Users users = new Users(settings, table, clock);
+    AuditLog audit = new AuditLog(settings, clock);
     return new ServerContext(
         settings,
         clock,
@@ -233,7 +238,7 @@ public final class Engine implements AutoCloseable {
         budget,
         table,
         flags,
-        new Users(settings, table, clock),
+        users,
         sessions,
         new AccessTracker(),
         keyListeners,
@@ -243,7 +248,8 @@ public final class Engine implements AutoCloseable {
         new ClientMemory(settings, sessions, budget),
         new Journal(),
         new Telemetry(
-            settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys));
+            settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys),
+ audit, new Logins(settings, clock, users, audit), new RateLimiter(settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)));
   }
 
   /** Enough shards that threads rarely contend: at least 16, and 8 per thread. */
@@ -269,6 +275,8 @@ public final class Engine implements AutoCloseable {
   private void start() {
     Settings settings = context.settings();
     context.users().start();
+    context.audit().start();
+    context.users().onChange(context.audit()::userChanged);
     context.users().setClients(new UserConnections(context, clients));
     context.flags().listenToSettings();
     settings.addListener(
@@ -460,6 +468,7 @@ public final class Engine implements AutoCloseable {
     pause.close();
     cron.close();
     memoryThread.close();
+    context.audit().close();
     context.budget().close();
   }
 }

@@ -1,5 +1,25 @@
 package io.hydrion.engine;
 
+import org.apache.logging.log4j.core.impl.Log4jLogEvent;
+import org.apache.logging.log4j.core.impl.ContextDataFactory;
+import org.apache.logging.log4j.core.config.builder.api.LayoutComponentBuilder;
+import org.apache.logging.log4j.core.config.builder.api.ComponentBuilder;
+import org.apache.logging.log4j.core.config.Configuration;
+import org.apache.logging.log4j.core.config.AppenderRef;
+import org.apache.logging.log4j.core.appender.rewrite.RewriteAppender;
+import org.apache.logging.log4j.core.appender.RollingFileAppender;
+import org.apache.logging.log4j.core.LogEvent;
+import org.apache.logging.log4j.core.Appender;
+import org.apache.logging.log4j.util.StringMap;
+import io.hydrion.config.value.LogFormat;
+import io.hydrion.audit.LogTags;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static io.hydrion.config.Directives.LOGFILE_MAX_FILES;
+import static io.hydrion.config.Directives.LOGFILE_MAX_AGE;
+import static io.hydrion.config.Directives.LOGFILE_MAX_SIZE;
+import static io.hydrion.config.Directives.LOGFILE_FORMAT;
 import static io.hydrion.config.Directives.LOGFILE;
 import static io.hydrion.config.Directives.LOGLEVEL;
 
@@ -15,7 +35,7 @@ import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilderFact
 import org.apache.logging.log4j.core.config.builder.impl.BuiltConfiguration;
 
 /**
- * Configures the process's log by loglevel and logfile, for a server that has the process to
+ * Configures the process's log by loglevel, logfile-format and logfile, for a server that has the process to
  * itself.
  */
 public final class ServerLog {
@@ -31,7 +51,9 @@ public final class ServerLog {
   private static final String PATTERN =
       "%pid:%replace{%replace{%t:$${sys:hydrion.role:-M}}{^hydrion-(snapshot|rewrite|copy).*}{C}}{^.*:}{}"
           + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#}"
-          + " %m%n%throwable";
+          + " %m"
+          + "%notEmpty{ [client=%X{hydrion.client.id} request=%X{http.request.id}]}"
+          + "%notEmpty{ [trace=%X{trace.id}]}%n%throwable";
 
   /** Ratis and ScaleCube log verbosely. */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
@@ -44,16 +66,7 @@ public final class ServerLog {
         ConfigurationBuilderFactory.newConfigurationBuilder();
     builder.setStatusLevel(Level.ERROR);
     builder.setShutdownHook("disable");
-    String file = settings.get(LOGFILE);
-    AppenderComponentBuilder sink =
-        file.isEmpty()
-            ? builder
-                .newAppender("sink", "Console")
-                .addAttribute("target", ConsoleAppender.Target.SYSTEM_OUT)
-            : builder
-                .newAppender("sink", "File")
-                .addAttribute("fileName", settings.resolve(file).toString());
-    builder.add(sink.add(builder.newLayout("PatternLayout").addAttribute("pattern", PATTERN)));
+    builder.add(sink(builder, settings).add(layout(builder, settings.get(LOGFILE_FORMAT))));
     builder.add(
         builder
             .newAppender("async", "Async")
@@ -64,7 +77,70 @@ public final class ServerLog {
     }
     builder.add(
         builder.newRootLogger(level(settings.get(LOGLEVEL))).add(builder.newAppenderRef("async")));
-    Configurator.reconfigure(builder.build());
+    Configuration config = builder.build();
+    Configurator.reconfigure(config);
+    if (config.getAppender("sink") instanceof RollingFileAppender file) {
+      file.getManager().setTriggeringPolicy(
+          new LogRotationPolicy(settings.get(LOGFILE_MAX_SIZE), settings.get(LOGFILE_MAX_AGE) * 1000L));
+    }
+    tagWithClients(config);
+  }
+
+  private static AppenderComponentBuilder sink(ConfigurationBuilder<?> builder, Settings settings) {
+    if (settings.get(LOGFILE).isEmpty()) {
+      return builder.newAppender("sink", "Console").addAttribute("target", ConsoleAppender.Target.SYSTEM_OUT);
+    }
+    Path file = settings.resolve(settings.get(LOGFILE));
+    if (Files.exists(file, NOFOLLOW_LINKS) && !Files.isRegularFile(file, NOFOLLOW_LINKS)) {
+      // Such as /dev/stdout, which must not be renamed.
+      return builder.newAppender("sink", "File").addAttribute("fileName", file.toString());
+    }
+    return builder
+        .newAppender("sink", "RollingFile")
+        .addAttribute("fileName", file.toString())
+        .addAttribute("filePattern", file.toString().replace("%", "%%") + ".%i")
+        .addComponent(builder.newComponent("NoOpTriggeringPolicy"))
+        .addComponent(
+            builder
+                .newComponent("DefaultRolloverStrategy")
+                .addAttribute("fileIndex", "min")
+                .addAttribute("max", settings.get(LOGFILE_MAX_FILES).intValue()));
+  }
+
+  private static LayoutComponentBuilder layout(ConfigurationBuilder<?> builder, LogFormat format) {
+    return switch (format) {
+      case PLAIN -> builder.newLayout("PatternLayout").addAttribute("pattern", PATTERN);
+      case ECS ->
+          builder
+              .newLayout("JsonTemplateLayout")
+              .addAttribute("eventTemplateUri", "classpath:EcsLayout.json")
+              .addComponent(field(builder, "service.name", "\"hydrion\""))
+              .addComponent(field(builder, "process.pid", "" + ProcessHandle.current().pid()));
+    };
+  }
+
+  private static ComponentBuilder<?> field(ConfigurationBuilder<?> builder, String name, String json) {
+    return builder
+        .newComponent("EventTemplateAdditionalField")
+        .addAttribute("key", name)
+        .addAttribute("value", json)
+        .addAttribute("format", "JSON");
+  }
+
+  /** Adds the thread's client to each event, before that goes to the thread of the log. */
+  private static void tagWithClients(Configuration config) {
+    AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
+    Appender tagging = RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, null);
+    tagging.start();
+    config.addAppender(tagging);
+    config.getRootLogger().removeAppender("async");
+    config.getRootLogger().addAppender(tagging, null, null);
+  }
+
+  private static LogEvent tag(LogEvent event) {
+    StringMap fields = ContextDataFactory.createContextData();
+    LogTags.describe(fields::putValue);
+    return fields.isEmpty() ? event : new Log4jLogEvent.Builder(event).setContextData(fields).build();
   }
 
   /** Says from now on whether the server is a replica. */

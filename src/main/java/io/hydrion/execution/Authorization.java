@@ -29,6 +29,7 @@ public final class Authorization {
               ? request.command().fullName()
               : Bytes.string(request.bytes(), request.offset(i), request.length(i));
       log(session, request, denial.reason(), context, object, user.name());
+      request.worker().context().audit().denied(session.actor(), denial.reason().auditName(), request.command().fullName());
     }
     return denial;
   }

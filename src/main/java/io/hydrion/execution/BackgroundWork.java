@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.audit.LogTags;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import java.time.Duration;
@@ -66,6 +67,7 @@ public final class BackgroundWork {
   }
 
   private void run(Job job, Request.Work first) {
+    LogTags.swap(job.session); // the thread ends with the job
     try {
       for (Request.Work work = first; work != null; ) {
         work = runOnce(job, work);

@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
@@ -105,7 +106,7 @@ public final class CommandExecutor {
 
   /** Sets the handlers of a command of the table and of its subcommands. */
   public void define(CommandDefinition row) {
-    handlers[row.command().id()] = row.handler();
+    handlers[row.command().id()] = AuditedCommands.wrap(context.audit(), row.command(), row.handler());
     row.subcommands().forEach(this::define);
   }
 
@@ -359,7 +360,7 @@ public final class CommandExecutor {
     try {
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
-      invoke(worker, request, then, out);
+      invoke(worker, request, AuditedCommands.wrap(context.audit(), request.command(), then), out);
       return request.waits() ? null : out.toBytes();
     } finally {
       worker.locks().release();
@@ -368,6 +369,7 @@ public final class CommandExecutor {
 
   /** Runs a command on a thread of its own while only its client waits. */
   byte[] offload(Worker worker, Request request) {
+    LogTags.Source outer = LogTags.swap(request.session());
     try {
       awaitAllowed(worker, request);
       worker.timer().calling(request.command());
@@ -380,6 +382,7 @@ public final class CommandExecutor {
       System.arraycopy(worker.out().bytes(), 0, reply, 0, reply.length);
       return reply;
     } finally {
+      LogTags.swap(outer);
       worker.locks().release();
     }
   }

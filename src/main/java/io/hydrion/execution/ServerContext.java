@@ -1,5 +1,8 @@
 package io.hydrion.execution;
 
+import io.hydrion.limits.RateLimiter;
+import io.hydrion.limits.Logins;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.acl.Users;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.Settings;
@@ -34,4 +37,5 @@ public record ServerContext(
     PubSub pubSub,
     ClientMemory clientMemory,
     Journal journal,
-    Telemetry telemetry) {}
+    Telemetry telemetry,
+ AuditLog audit, Logins logins, RateLimiter rateLimiter) {}

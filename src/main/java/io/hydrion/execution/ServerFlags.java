@@ -62,6 +62,9 @@ public final class ServerFlags {
   /** Keys come from another server (import-mode), which decides when they expire. */
   public static final int IMPORTING = 1 << 27;
 
+  /** Commands are charged to rate limits. */
+  public static final int RATE_LIMITED = 1 << 28;
+
   /** What the time, and the request or reply, of a command in a run stay below. */
   private static final long TIMED_IN_RUNS_MICROS = 1000;
 

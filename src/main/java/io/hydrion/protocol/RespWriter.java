@@ -84,6 +84,11 @@ public final class RespWriter {
     return any;
   }
 
+  /** How many errors have been written since the start. */
+  public long errors() {
+    return errors;
+  }
+
   /** Makes {@link #takeErrors} ignore what has been written so far. */
   public void forgetErrors() {
     errorsTaken = errors;

@@ -264,6 +264,7 @@ public final class Replication implements AutoCloseable {
     ackTracker.refuseAll();
     next.start();
     LOG.info("REPLICAOF {}:{} enabled", host, port);
+    context.audit().changed("role-changed", "replica of " + host + ":" + port);
     return true;
   }
 
@@ -285,6 +286,7 @@ public final class Replication implements AutoCloseable {
     settings.update(REPLICAOF, "no one");
     updateServerFlags();
     LOG.info("MASTER MODE enabled");
+    context.audit().changed("role-changed", "primary");
   }
 
   /**

@@ -1,5 +1,16 @@
 package io.hydrion.session;
 
+import java.util.function.Consumer;
+import java.util.List;
+import java.net.InetAddress;
+import io.hydrion.util.io.Addresses;
+import io.hydrion.config.value.Cidr;
+import io.hydrion.audit.AuditLog;
+import io.hydrion.audit.Actor;
+import static io.hydrion.config.Directives.MAXCLIENTS_PER_IP;
+import static io.hydrion.config.Directives.IP_EXEMPT;
+import static io.hydrion.config.Directives.IP_DENY;
+import static io.hydrion.config.Directives.IP_ALLOW;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.MAXCLIENTS;
 import static io.hydrion.config.Directives.PROTECTED_MODE;
@@ -10,6 +21,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Decides which connections become clients, whatever their protocol. Thread-safe. */
 public final class AdmissionControl {
+  /** The error for an address that ip-allow or ip-deny keeps out. */
+  public static final String DENIED_ADDRESS = "DENIED connections from this address are not allowed";
+
+  /** The error for an address that has reached maxclients-per-ip. */
+  public static final String TOO_MANY_PER_IP = "ERR max number of clients per IP address reached";
+
   private static final String PROTECTED =
       "DENIED Hydrion is running in protected mode because protected mode is enabled and no"
           + " password is set for the default user. In this mode connections are only accepted from"
@@ -20,32 +37,76 @@ public final class AdmissionControl {
   private final Settings settings;
   private final Users users;
   private final Sessions sessions;
+  private final AuditLog audit;
 
-  public AdmissionControl(Settings settings, Users users, Sessions sessions) {
+  public AdmissionControl(Settings settings, Users users, Sessions sessions, AuditLog audit) {
     this.settings = settings;
     this.users = users;
     this.sessions = sessions;
+    this.audit = audit;
   }
 
   /**
-   * Admits a connection unless there are too many, or it is remote and remote clients are refused.
+   * Admits a connection unless its address is refused or there are too many.
    *
+   * @param address the client's, as CLIENT LIST shows it
    * @param begin adds the session, so that the next connection is counted after this one
    * @return null, or the error for a refused client
    */
-  public synchronized @Nullable String admit(boolean isLoopback, Runnable begin) {
-    String refusal = null;
-    if (sessions.size() >= settings.get(MAXCLIENTS)) {
-      refusal = "ERR max number of clients reached";
+  public synchronized @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
+    InetAddress ip = Addresses.ip(address);
+    Actor client = new Actor(0, address, ip, null, null);
+    if (isDenied(ip)) {
+      sessions.countDenied();
+      return refuse(client, "ip-filter", DENIED_ADDRESS);
+    } else if (sessions.size() >= settings.get(MAXCLIENTS)) {
+      return refuse(client, "maxclients", "ERR max number of clients reached");
     } else if (!isLoopback && isProtected()) {
-      refusal = PROTECTED;
+      return refuse(client, "protected-mode", PROTECTED);
+    } else if (ip != null && hasTooMany(ip)) {
+      sessions.countOverLimitPerIp();
+      return refuse(client, "maxclients-per-ip", TOO_MANY_PER_IP);
     }
-    if (refusal == null) {
-      begin.run();
-    } else {
-      sessions.countRejected();
+    begin.run();
+    return null;
+  }
+
+  private String refuse(Actor client, String reason, String error) {
+    sessions.countRejected();
+    audit.denied(client, reason, null);
+    return error;
+  }
+
+  private boolean isDenied(@Nullable InetAddress ip) {
+    List<Cidr> allowed = settings.get(IP_ALLOW);
+    return ip != null
+        && (Cidr.anyContains(settings.get(IP_DENY), ip)
+            || (!allowed.isEmpty() && !Cidr.anyContains(allowed, ip)));
+  }
+
+  private boolean hasTooMany(InetAddress ip) {
+    int most = settings.get(MAXCLIENTS_PER_IP);
+    return most > 0 && sessions.hasClients(ip, most) && !Cidr.anyContains(settings.get(IP_EXEMPT), ip);
+  }
+
+  /**
+   * Closes the clients whose addresses are no longer allowed.
+   *
+   * @param author has changed the lists; it stays, so that it can undo a mistake
+   * @param close closes a client
+   */
+  public void closeDenied(Session author, Consumer<Session> close) {
+    List<Session> clients;
+    synchronized (this) { // has all that were admitted by the old lists
+      clients = List.copyOf(sessions.all());
     }
-    return refusal;
+    for (Session client : clients) {
+      if (client != author && !client.isPrimary() && isDenied(client.ip())) {
+        sessions.countDenied();
+        audit.denied(client.actor(), "ip-filter", null);
+        close.accept(client);
+      }
+    }
   }
 
   /** Makes the default user a new client's, unless that has to log in. */

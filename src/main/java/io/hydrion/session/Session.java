@@ -1,5 +1,10 @@
 package io.hydrion.session;
 
+import io.hydrion.util.io.Addresses;
+import java.net.InetAddress;
+import io.hydrion.audit.RequestIds;
+import io.hydrion.audit.LogTags;
+import io.hydrion.audit.Actor;
 import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.protocol.RespDecoder;
@@ -11,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * The state of one client. Only the I/O thread of its connection changes it, except for volatile
  * fields, which other threads may set, or read for CLIENT LIST.
  */
-public final class Session {
+public final class Session implements LogTags.Source {
   /** Bits that keep a command from running at once; 0 for an ordinary client. */
   public static final int UNAUTHENTICATED = 1;
 
@@ -67,6 +72,7 @@ public final class Session {
   private final WatchState watched = new WatchState();
   private final ClientLabels labels = new ClientLabels();
   private final String address;
+  private final @Nullable InetAddress ip;
   private final String localAddress;
   private final boolean local;
   private final boolean unixSocket;
@@ -90,6 +96,15 @@ public final class Session {
 
   /** Whether its memory counts as that of the HTTP port; set before it holds any. */
   public volatile boolean isHttp;
+
+  /** The ids of the HTTP request that it serves; null: none. */
+  public volatile @Nullable RequestIds requestIds;
+
+  /** Whether the rate limits have been charged for its current command, which may be postponed. */
+  public boolean isCharged;
+
+  /** Whether its current command is a login that has waited for the back-off. */
+  public boolean hasWaitedToLogIn;
 
   /** The memory of the client's watched keys and subscriptions, in bytes. */
   private volatile long namesBytes;
@@ -121,6 +136,7 @@ public final class Session {
     this.id = id;
     this.output = output;
     this.address = address;
+    ip = unixSocket ? null : Addresses.ip(address);
     this.localAddress = localAddress;
     this.local = local;
     this.unixSocket = unixSocket;
@@ -168,6 +184,22 @@ public final class Session {
   /** The client's address as {@code ip:port}, or {@code path:0}. */
   public String address() {
     return address;
+  }
+
+  /** The client's IP address; null if it does not come through TCP. */
+  public @Nullable InetAddress ip() {
+    return ip;
+  }
+
+  /** Whether the client has no socket, like one of the embedding application. */
+  public boolean isInProcess() {
+    return ip == null && !unixSocket;
+  }
+
+  /** The client as logs name it. */
+  @Override
+  public Actor actor() {
+    return new Actor(id, address, ip, isAuthenticated() ? user() : null, requestIds);
   }
 
   public String localAddress() {

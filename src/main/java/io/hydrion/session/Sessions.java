@@ -1,5 +1,8 @@
 package io.hydrion.session;
 
+import io.hydrion.util.io.Addresses;
+import java.util.Set;
+import java.net.InetAddress;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -14,9 +17,15 @@ public final class Sessions {
   public static final long REPLY_PEAK_RESET_MS = 5000;
 
   private final Map<Long, Session> byId = new ConcurrentHashMap<>();
+
+  /** By {@link Addresses#network}; a set is changed only under the map's lock for its key. */
+  private final Map<InetAddress, Set<Session>> byNetwork = new ConcurrentHashMap<>();
+
   private final AtomicLong nextId = new AtomicLong(1);
   private final AtomicLong received = new AtomicLong();
   private final AtomicLong rejected = new AtomicLong();
+  private final AtomicLong denied = new AtomicLong();
+  private final AtomicLong overLimitPerIp = new AtomicLong();
   private final AtomicLong closedForInput = new AtomicLong();
   private final AtomicLong closedForOutput = new AtomicLong();
   private volatile long replyPeakResetMs = REPLY_PEAK_RESET_MS;
@@ -27,15 +36,55 @@ public final class Sessions {
   }
 
   public void add(Session session) {
+    InetAddress ip = session.ip();
+    if (ip != null) {
+      byNetwork.compute(
+          Addresses.network(ip),
+          (network, known) -> {
+            Set<Session> all = known == null ? ConcurrentHashMap.newKeySet(1) : known;
+            all.add(session);
+            return all;
+          });
+    }
     byId.put(session.id(), session);
     received.incrementAndGet();
   }
 
   public void remove(Session session) {
     byId.remove(session.id());
+    InetAddress ip = session.ip();
+    if (ip != null) {
+      byNetwork.computeIfPresent(
+          Addresses.network(ip), (network, all) -> all.remove(session) && all.isEmpty() ? null : all);
+    }
   }
 
-  /** Counts a connection refused because of maxclients. */
+  /** Whether an address has at least so many clients, not counting replicas and other nodes. */
+  boolean hasClients(InetAddress ip, int count) {
+    Set<Session> all = byNetwork.getOrDefault(Addresses.network(ip), Set.of());
+    return all.size() >= count
+        && all.stream().filter(each -> each.peer() == Session.Peer.CLIENT).limit(count).count() == count;
+  }
+
+  void countDenied() {
+    denied.incrementAndGet();
+  }
+
+  void countOverLimitPerIp() {
+    overLimitPerIp.incrementAndGet();
+  }
+
+  /** How many connections ip-allow and ip-deny have refused or closed. */
+  public long denied() {
+    return denied.get();
+  }
+
+  /** How many connections maxclients-per-ip has refused. */
+  public long overLimitPerIp() {
+    return overLimitPerIp.get();
+  }
+
+  /** Counts a refused connection. */
   public void countRejected() {
     received.incrementAndGet();
     rejected.incrementAndGet();
@@ -75,6 +124,8 @@ public final class Sessions {
   public void resetCounts() {
     received.set(0);
     rejected.set(0);
+    denied.set(0);
+    overLimitPerIp.set(0);
     closedForInput.set(0);
     closedForOutput.set(0);
   }

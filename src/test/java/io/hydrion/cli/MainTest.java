@@ -1,5 +1,8 @@
 package io.hydrion.cli;
 
+import io.vertx.core.json.JsonObject;
+import java.util.HashMap;
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -118,6 +121,58 @@ class MainTest {
     assertThat(output()).contains("Received SIGTERM").contains("bye bye");
     assertThat(directory.resolve("pid")).doesNotExist();
     assertThat(directory.resolve("socket")).doesNotExist();
+  }
+
+  /** Has a script write to the log, through HTTP and with ids. */
+  private static void logThroughHttp(int httpPort, String text) throws IOException {
+    String body = "[\"EVAL\",\"redis.log(redis.LOG_WARNING, '" + text + "')\",\"0\"]";
+    String request =
+        "POST / HTTP/1.1\r\nHost: localhost\r\nX-Request-Id: r-1\r\ntraceparent: 00-"
+            + "a".repeat(32) + "-" + "b".repeat(16) + "-01\r\nContent-Length: " + body.length() + "\r\n\r\n" + body;
+    await().ignoreExceptionsInstanceOf(IOException.class).until(() -> ask(httpPort, request).startsWith("HTTP/1.1 200"));
+  }
+
+  @Test
+  void ecsLog_isJson_andNamesClientsAndRequests() throws Exception {
+    int port = freePort();
+    int httpPort = freePort();
+    launchServer(port, "--logfile-format", "ecs", "--http-port", "" + httpPort);
+    ask(port, "EVAL \"redis.log(redis.LOG_WARNING, 'by resp')\" 0");
+    logThroughHttp(httpPort, "by http");
+    process.destroy();
+    assertThat(exitStatus()).as(output()).isZero();
+    Map<String, Map<String, Object>> events = new HashMap<>();
+    output().lines().map(JsonObject::new).forEach(event -> events.put(event.getString("message"), event.getMap()));
+    assertThat(events.get("by resp"))
+        .containsKeys("@timestamp", "ecs.version", "hydrion.client.id")
+        .containsEntry("log.level", "WARN")
+        .containsEntry("process.pid", (int) process.pid())
+        .containsEntry("client.ip", "127.0.0.1")
+        .containsEntry("user.name", "default")
+        .doesNotContainKey("trace.id");
+    assertThat(events.get("by http"))
+        .containsEntry("http.request.id", "r-1")
+        .containsEntry("trace.id", "a".repeat(32));
+    assertThat(events.get("Ready to accept connections")).doesNotContainKey("client.ip");
+  }
+
+  @Test
+  void logfile_isRotatedBySize_andPlainLinesNameRequests() throws Exception {
+    int httpPort = freePort();
+    launch("server", "--port", "" + freePort(), "--bind", "127.0.0.1", "--http-port", "" + httpPort,
+        "--logfile", "log%d", "--logfile-max-size", "2000", "--logfile-max-files", "2");
+    await().atMost(Duration.ofSeconds(WAIT_SECONDS_MAX)).ignoreExceptionsInstanceOf(IOException.class)
+        .until(() -> Files.readString(directory.resolve("log%d")).contains("HTTP port"));
+    for (int i = 1; i <= 4; i++) {
+      logThroughHttp(httpPort, ("" + i).repeat(2000));
+    }
+    process.destroy();
+    assertThat(exitStatus()).as(output()).isZero();
+    assertThat(directory.resolve("log%d")).content().contains("bye bye");
+    assertThat(directory.resolve("log%d.1")).content().containsPattern("# 4+ \\[client=\\d+ request=r-1] \\[trace=a{32}]\n");
+    assertThat(directory.resolve("log%d.2")).content().contains("3333");
+    assertThat(directory.resolve("log%d.3")).doesNotExist();
+    assertThat(output()).isEmpty();
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.hydrion.command.connection;
 
+import io.hydrion.limits.Logins;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -146,11 +147,23 @@ public final class ConnectionCommands {
 
   /** Makes a user the client's if the argument is its password. */
   private static boolean authenticate(Request request, String name, int password) {
-    User user = users(request).login(name, request.copy(password));
+    Session session = request.session();
+    Logins logins = request.worker().context().logins();
+    if (session.isInTransaction()
+        && !session.isInProcess()
+        && logins.delayMillis(session.ip(), name.equals(Users.NODE)) > 0) { // it cannot wait
+      logins.countDelayed();
+      throw new CommandError(
+          "RATELIMIT too many failed logins from this address, retry outside a transaction");
+    }
+    byte[] secret = request.copy(password);
+    User user = users(request).login(name, secret);
     if (user == null) {
       Authorization.refusedLogin(request, name);
+      logins.failed(session.actor(), request.command().name(), name, logins.fingerprint(name, secret));
     } else {
-      request.session().login(user);
+      session.login(user);
+      logins.succeeded(session.actor(), request.command().name());
     }
     return user != null;
   }

@@ -1,5 +1,6 @@
 package io.hydrion.command.info;
 
+import io.hydrion.audit.AuditLog;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.HZ;
@@ -525,6 +526,19 @@ public final class InfoSections {
     out.field("acl_access_denied_cmd", refused.count(Denial.Reason.COMMAND));
     out.field("acl_access_denied_key", refused.count(Denial.Reason.KEY));
     out.field("acl_access_denied_channel", refused.count(Denial.Reason.CHANNEL));
+    limitsAndAudit();
+  }
+
+  private void limitsAndAudit() {
+    out.put(Metric.REJECTED_CONNECTIONS_IP_FILTER, context.sessions().denied());
+    out.put(Metric.REJECTED_CONNECTIONS_PER_IP, context.sessions().overLimitPerIp());
+    out.put(Metric.RATE_LIMITED_COMMANDS, context.rateLimiter().refused());
+    out.put(Metric.DELAYED_LOGINS, context.logins().delayed());
+    AuditLog.Status audit = context.audit().status();
+    out.put(Metric.AUDIT_RECORDS_WRITTEN, audit.written());
+    out.put(Metric.AUDIT_RECORDS_SUPPRESSED, audit.suppressed());
+    out.put(Metric.AUDIT_RECORDS_LOST, audit.lost());
+    out.status(Metric.AUDIT_LAST_WRITE_STATUS, audit.isWritable());
   }
 
   /** Figures for finding faults, which only INFO debug shows. */

@@ -34,6 +34,8 @@ public record InfoSources(
     context.telemetry().errors().reset();
     context.users().log().resetCounts();
     context.sessions().resetCounts();
+    context.rateLimiter().resetCount();
+    context.logins().resetCount();
     context.clientMemory().resetCount();
     eviction.resetCount();
     reclaimer.resetCounts();

@@ -1,5 +1,9 @@
 package io.hydrion.command.server;
 
+import java.util.function.Consumer;
+import io.hydrion.session.Session;
+import static io.hydrion.config.Directives.IP_DENY;
+import static io.hydrion.config.Directives.IP_ALLOW;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
@@ -33,14 +37,20 @@ public final class ConfigCommands {
       """;
 
   private final Runnable resetStatistics;
+  private final Consumer<Session> closeDenied;
   private final Supplier<@Nullable Cluster> currentCluster;
   private final Supplier<@Nullable SharedState> sharedState;
 
+  /**
+   * @param closeDenied closes all clients from addresses that are not allowed, except the given one
+   */
   public ConfigCommands(
       Runnable resetStatistics,
+ Consumer<Session> closeDenied,
       Supplier<@Nullable Cluster> currentCluster,
       Supplier<@Nullable SharedState> sharedState) {
     this.resetStatistics = resetStatistics;
+ this.closeDenied = closeDenied;
     this.currentCluster = currentCluster;
     this.sharedState = sharedState;
   }
@@ -109,8 +119,10 @@ public final class ConfigCommands {
   }
 
   private void set(Request request, RespWriter out) {
+    boolean filtersAddresses = false;
     for (int i = 2; i + 1 < request.argc(); i += 2) {
       Directive directive = Directive.find(request.text(i));
+      filtersAddresses |= directive == IP_ALLOW || directive == IP_DENY;
       if (directive != null && directive.sensitive()) {
         request.redact(i + 1);
       }
@@ -119,6 +131,9 @@ public final class ConfigCommands {
     Cluster cluster = currentCluster.get();
     boolean wasAnnouncing = cluster != null && cluster.isAnnouncing();
     String error = request.settings().set(pairs, request.session().isLocal(), false);
+    if (error == null && filtersAddresses) {
+      closeDenied.accept(request.session());
+    }
     SharedState shared = sharedState.get();
     Map<String, String> entries =
         shared == null || error != null ? Map.of() : shared.entries(pairs);

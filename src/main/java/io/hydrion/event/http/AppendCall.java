@@ -1,5 +1,8 @@
 package io.hydrion.event.http;
 
+import io.hydrion.limits.RateLimiter;
+import io.hydrion.audit.Actor;
+import org.jspecify.annotations.Nullable;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.client.AppendErrors;
@@ -77,9 +80,10 @@ final class AppendCall {
   }
 
   private void submit(EventStore store, List<Proto.AppendRequest> appends, Batch batch) {
+    HttpException refusal = charge(appends.size());
     for (int i = 0; i < appends.size(); i++) {
       int index = i;
-      append(store, appends.get(i))
+      (refusal == null ? append(store, appends.get(i)) : CompletableFuture.<AppendResult>failedFuture(refusal))
           .whenComplete(
               (where, failure) -> {
                 batch.results.set(index, failure == null ? accepted(where) : refused(failure));
@@ -87,6 +91,21 @@ final class AppendCall {
               });
     }
     arrived(batch);
+  }
+
+  /** Charges a batch to the rate limits as a whole; returns why it is refused, or null. */
+  private @Nullable HttpException charge(int events) {
+    RateLimiter limiter = call.exchange.backend().context().rateLimiter();
+    if (!limiter.isOn()) {
+      return null;
+    }
+    Actor client = call.exchange.actor();
+    RateLimiter.Refusal refusal = limiter.tryAcquire(client.ip(), call.exchange.user(), events);
+    if (refusal == null) {
+      return null;
+    }
+    limiter.report(client, "event.append");
+    return new HttpException(429, refusal.error());
   }
 
   private CompletableFuture<AppendResult> append(EventStore store, Proto.AppendRequest append) {

@@ -41,7 +41,11 @@ record EventFailure(
     }
     if (why instanceof HttpException refused) {
       int status = refused.getStatusCode();
-      GrpcStatus grpc = status == 403 ? GrpcStatus.PERMISSION_DENIED : GrpcStatus.UNAVAILABLE;
+      GrpcStatus grpc = switch (status) {
+  case 403 -> GrpcStatus.PERMISSION_DENIED;
+  case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
+  default -> GrpcStatus.UNAVAILABLE;
+};
       return new EventFailure(status, grpc, refused.getPayload(), null);
     }
     if (why instanceof IllegalArgumentException) {

@@ -46,6 +46,7 @@ final class CommandPreconditions {
   private final Eviction eviction;
   private final Reclaimer reclaimer;
   private final CommandExecutor executor;
+  private final Throttle throttle;
 
   CommandPreconditions(
       ServerContext context,
@@ -53,7 +54,9 @@ final class CommandPreconditions {
       Transactions transactions,
       Pause pause,
       Eviction eviction,
-      Reclaimer reclaimer) {
+      Reclaimer reclaimer,
+ Throttle throttle) {
+    this.throttle = throttle;
     this.reclaimer = reclaimer;
     this.context = context;
     this.executor = executor;
@@ -76,6 +79,7 @@ final class CommandPreconditions {
           "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host:"
               + " commands to Hydrion. Connection from {} aborted.",
           session.address());
+      context.audit().denied(session.actor(), "cross-protocol", null);
       session.cutOff();
       return null;
     }
@@ -84,8 +88,14 @@ final class CommandPreconditions {
       return reject(session, worker, command, misuse(request, row, command));
     }
     String error = permission(session, request, command);
+    if (error == null && (serverFlags.restrictions() & ServerFlags.RATE_LIMITED) != 0) {
+      error = throttle.refuse(session, command);
+    }
     if (error != null) {
       return reject(session, worker, command, error);
+    }
+    if (command.has(CommandFlags.NO_AUTH) && throttle.postponesLogin(session, request, command)) {
+      return null;
     }
     error = executor.refusal(worker, request);
     Transaction transaction = session.transaction();
@@ -219,6 +229,7 @@ final class CommandPreconditions {
   private @Nullable String permission(Session session, Request request, CommandSpec command) {
     if (command.has(CommandFlags.PROTECTED)
         && !context.settings().get(ENABLE_DEBUG_COMMAND).allows(session.isLocal())) {
+      context.audit().denied(session.actor(), "protected-command", command.fullName());
       return "ERR "
           + command.name().toUpperCase(Locale.ROOT)
           + " command not allowed. If the enable-debug-command option is set to \"local\", you can"
@@ -228,6 +239,7 @@ final class CommandPreconditions {
     if (!session.isAuthenticated()
         && !command.has(CommandFlags.NO_AUTH)
         && context.users().needLogin()) {
+      context.audit().denied(session.actor(), "no-login", command.fullName());
       return Errors.NO_AUTH;
     }
     if (session.isInTransaction() && command.has(CommandFlags.NO_MULTI)) {

@@ -1,5 +1,7 @@
 package io.hydrion.execution.dispatch;
 
+import io.hydrion.util.Scheduler;
+import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
@@ -43,7 +45,8 @@ public final class Dispatcher {
       Pause pause,
       Eviction eviction,
       Reclaimer reclaimer,
-      Sessions sessions) {
+      Sessions sessions,
+ Scheduler timers) {
     this.context = context;
     this.executor = executor;
     this.eviction = eviction;
@@ -51,7 +54,7 @@ public final class Dispatcher {
     this.sessions = sessions;
     serverFlags = context.flags();
     preconditions =
-        new CommandPreconditions(context, executor, transactions, pause, eviction, reclaimer);
+        new CommandPreconditions(context, executor, transactions, pause, eviction, reclaimer, new Throttle(context, timers));
   }
 
   /**
@@ -73,6 +76,7 @@ public final class Dispatcher {
     int at = from;
     long drained = out.drained();
     long changes = worker.stats().dirty;
+    LogTags.Source outer = LogTags.swap(session);
     try {
       while (at < end) {
         batch.clear();
@@ -106,6 +110,7 @@ public final class Dispatcher {
         }
       }
     } finally {
+      LogTags.swap(outer);
       if (worker.request().session() == session && session.lastCommand() != worker.running()) {
         session.setLastCommand(worker.running());
       }
@@ -140,6 +145,7 @@ public final class Dispatcher {
     out.setMuted(session.replies().beginReply());
     boolean asks = session.isAsking();
     runChecked(session, worker, a, i, command);
+    Throttle.end(session);
     if (asks && !session.isInTransaction()) {
       session.setAsking(false); // it holds for one command or transaction
     }

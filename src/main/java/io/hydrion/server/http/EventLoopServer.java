@@ -54,7 +54,8 @@ final class EventLoopServer extends VerticleBase {
     Backend backend = gateway.backend();
     HttpAuthenticator access =
         new HttpAuthenticator(backend.settings(), backend.context().users(), backend.admission());
-    router.route().handler(access::check);
+    RequestGuard guard = new RequestGuard(backend.context(), access::check);
+    router.route().handler(guard::begin).handler(guard::admit);
     gateway.routes().mount(router);
     return router;
   }

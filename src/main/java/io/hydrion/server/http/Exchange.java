@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import io.hydrion.audit.LogTags;
+import io.hydrion.audit.Actor;
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -49,13 +51,9 @@ public final class Exchange {
     clientMemory = backend.context().clientMemory();
     bodyMax = backend.settings().get(HTTP_MAX_BODY_SIZE);
     connection = HttpClientConnection.of(context.request());
-    LocalConnection acquired = connection.acquire();
-    if (acquired == null) {
-      throw new HttpException(503, "ERR max number of clients reached");
-    }
-    session = acquired;
+    session = connection.acquire();
     session.session().isHttp = true;
-    session.session().login(user);
+    RequestGuard.adopt(context, session.session());
     context.addEndHandler(any -> end());
   }
 
@@ -117,6 +115,11 @@ public final class Exchange {
 
   public User user() {
     return user;
+  }
+
+  /** The client as logs name it. */
+  public Actor actor() {
+    return session.session().actor();
   }
 
   public HttpServerRequest request() {
@@ -208,7 +211,7 @@ public final class Exchange {
 
   private void guard(Runnable step) {
     try {
-      step.run();
+      LogTags.run(session.session(), step);
     } catch (RuntimeException | AssertionError e) {
       context.fail(e);
     }

@@ -68,7 +68,7 @@ public final class HttpAuthenticator {
   }
 
   /** The page for browsers asks for the password itself. */
-  private static boolean isPublic(HttpServerRequest request) {
+  static boolean isPublic(HttpServerRequest request) {
     String path = request.path();
     HttpMethod method = request.method();
     return (method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD))
@@ -79,6 +79,11 @@ public final class HttpAuthenticator {
 
   /** The user that a request's commands run as. */
   public static User userOf(RoutingContext context) {
+    return context.get(USER);
+  }
+
+  /** As {@link #userOf}; null before the login, and for paths that need none. */
+  static @Nullable User findUser(RoutingContext context) {
     return context.get(USER);
   }
 
@@ -104,13 +109,13 @@ public final class HttpAuthenticator {
     return user != null ? user : users.login(given.user, Bytes.of(given.password));
   }
 
-  private record Credentials(String user, String password) {}
+  record Credentials(String user, String password) {}
 
   /**
    * A request's credentials: a bearer token or {@code _token} for the default user, or Basic
    * authentication for any user.
    */
-  private static @Nullable Credentials credentials(HttpServerRequest request) {
+  static @Nullable Credentials credentials(HttpServerRequest request) {
     String header = request.getHeader("authorization");
     if (header == null) {
       String token = request.getParam("_token");

@@ -1,5 +1,10 @@
 package io.hydrion.server.http;
 
+import io.vertx.ext.web.handler.HttpException;
+import io.hydrion.util.io.Addresses;
+import java.net.InetAddress;
+import io.hydrion.audit.RequestIds;
+import io.hydrion.audit.Actor;
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
@@ -59,6 +64,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private @Nullable Channel channel;
   private @Nullable Worker worker;
   private @Nullable SessionAddresses addresses;
+  private @Nullable InetAddress ip;
   private @Nullable String refusal;
   private boolean isRefused;
   private int requests;
@@ -80,6 +86,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   /** When the server began waiting for input from the client; 0 if it is not waiting. */
   private long waitingSinceNanos;
+
+  /** Stands for the credentials that it has last logged in with. */
+  long loginFingerprint;
+
+  /** Whether a request waits for the back-off after failed logins. */
+  boolean isLoginWaiting;
 
   HttpClientConnection(Backend backend, LoopWorkers workers) {
     this.backend = backend;
@@ -108,7 +120,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
     worker = workers.of(ctx.channel().eventLoop());
     addresses = SessionAddresses.of(ctx.channel());
+    ip = Addresses.ip(addresses.remote());
     refusal = admit();
+    if (refusal != null) { // no limit counts it, so it must not stay
+      var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
+    }
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
@@ -123,7 +139,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     ReferenceCountUtil.release(message);
     if (!isRefused) {
       isRefused = true;
-      byte[] response = HttpErrors.closing("503 Service Unavailable", String.valueOf(refusal));
+      byte[] response = HttpErrors.closing(String.valueOf(refusal));
       ctx.writeAndFlush(Unpooled.wrappedBuffer(response)).addListener(any -> ctx.channel().close());
     }
   }
@@ -307,16 +323,37 @@ public final class HttpClientConnection extends ChannelDuplexHandler
 
   // ---- its sessions
 
-  /** A session for one request; null when there are too many clients. */
-  @Nullable LocalConnection acquire() {
+  /** The client's IP address. */
+  @Nullable InetAddress ip() {
+    return ip;
+  }
+
+  /** The client as logs name it, with the id of the session for its next request. */
+  Actor actor(@Nullable String user, @Nullable RequestIds ids) {
+    LocalConnection session = idle.peek();
+    long id = session == null ? 0 : session.session().id();
+    return new Actor(id, requireNonNull(addresses).remote(), ip, user, ids);
+  }
+
+  /**
+   * A session for one request.
+   *
+   * @throws HttpException when no further client is admitted
+   */
+  LocalConnection acquire() {
     if (idle.isEmpty()) {
-      admit();
+      requireAdmitted(admit());
     }
-    current = idle.poll();
-    if (current != null) {
-      busy.add(current);
+    LocalConnection session = idle.remove();
+    current = session;
+    busy.add(session);
+    return session;
+  }
+
+  private static void requireAdmitted(@Nullable String refusal) {
+    if (refusal != null) {
+      throw new HttpException(HttpErrors.statusOfRefusal(refusal), refusal);
     }
-    return current;
   }
 
   /** Takes back what {@link #acquire} has returned. */
@@ -336,17 +373,18 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   private @Nullable String admit() {
-    return backend
-        .admission()
-        .admit(requireNonNull(addresses).isLoopback(), () -> idle.add(newSession(this)));
+    return admit(() -> idle.add(newSession(this)));
   }
 
-  /** A session for a stream of messages, which its user closes; null as above. */
-  public @Nullable LocalConnection open(LocalConnection.User user) {
+  private @Nullable String admit(Runnable begin) {
+    SessionAddresses from = requireNonNull(addresses);
+    return backend.admission().admit(from.remote(), from.isLoopback(), begin);
+  }
+
+  /** A session for a stream of messages, which its user closes; fails as above. */
+  public LocalConnection open(LocalConnection.User user) {
     LocalConnection[] session = new LocalConnection[1];
-    backend
-        .admission()
-        .admit(requireNonNull(addresses).isLoopback(), () -> session[0] = newSession(user));
+    requireAdmitted(admit(() -> session[0] = newSession(user)));
     return session[0];
   }
 

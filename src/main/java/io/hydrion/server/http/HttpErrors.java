@@ -1,5 +1,7 @@
 package io.hydrion.server.http;
 
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.hydrion.session.AdmissionControl;
 import io.netty.handler.codec.TooLongFrameException;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
@@ -38,8 +40,18 @@ public final class HttpErrors {
     }
   }
 
-  /** A whole response, after which the connection is closed. */
-  static byte[] closing(String status, String error) {
+  /** The status for a client that {@link AdmissionControl} has refused. */
+  static int statusOfRefusal(String error) {
+    return switch (error) {
+      case AdmissionControl.DENIED_ADDRESS -> 403;
+      case AdmissionControl.TOO_MANY_PER_IP -> 429;
+      default -> 503;
+    };
+  }
+
+  /** A whole response to a refused client, after which the connection is closed. */
+  static byte[] closing(String error) {
+    HttpResponseStatus status = HttpResponseStatus.valueOf(statusOfRefusal(error));
     byte[] body = body(error).toBytes();
     return new OutputBuffer(body.length + 128)
         .add("HTTP/1.1 " + status + "\r\nconnection: close\r\ncontent-type: application/json\r\n")
@@ -68,7 +80,7 @@ public final class HttpErrors {
           };
     }
     if (status == 500) {
-      LOG.error("{} {} failed", context.request().method(), context.request().path(), failure);
+      RequestGuard.tagged(context, () -> LOG.error("{} {} failed", context.request().method(), context.request().path(), failure));
     }
     if (isGrpc(context.request())) {
       sendToGrpc(context.response(), status, text);
@@ -89,6 +101,7 @@ public final class HttpErrors {
           case 401 -> GrpcStatus.UNAUTHENTICATED;
           case 403 -> GrpcStatus.PERMISSION_DENIED;
           case 404 -> GrpcStatus.UNIMPLEMENTED;
+          case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
           case 503 -> GrpcStatus.UNAVAILABLE;
           default -> GrpcStatus.INTERNAL;
         };
@@ -126,6 +139,7 @@ public final class HttpErrors {
       case "UNCONFIRMED", "READONLY", "MASTERDOWN" -> 503;
       case "WRONGTYPE" -> 409;
       case "NOPERM" -> 403;
+      case "RATELIMIT" -> 429;
       default -> 400;
     };
   }

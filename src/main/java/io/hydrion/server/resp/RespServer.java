@@ -275,6 +275,7 @@ public final class RespServer implements AutoCloseable {
         backend
             .admission()
             .admit(
+                addresses.remote(),
                 isLocal,
                 () ->
                     channel

@@ -1,5 +1,9 @@
 package io.hydrion.util.io;
 
+import java.net.UnknownHostException;
+import java.util.Arrays;
+import io.netty.util.NetUtil;
+import org.jspecify.annotations.Nullable;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -20,6 +24,34 @@ public final class Addresses {
       return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + inet.getPort();
     }
     return "?:0";
+  }
+
+  /** The IP address in a {@link #text}; null for any other text. No name is looked up. */
+  public static @Nullable InetAddress ip(String text) {
+    int colon = text.lastIndexOf(':');
+    return colon < 0 ? null : NetUtil.createInetAddressFromIpAddressString(withoutScope(text.substring(0, colon)));
+  }
+
+  private static String withoutScope(String host) {
+    int percent = host.indexOf('%');
+    return percent < 0 ? host : host.substring(0, percent) + "]";
+  }
+
+  /**
+   * What limits count as one address: an IPv4 address, or the /64 network of an IPv6 address, all
+   * of which a single host may use.
+   */
+  public static InetAddress network(InetAddress address) {
+    if (address instanceof Inet4Address || address.isLoopbackAddress()) {
+      return address;
+    }
+    byte[] bytes = address.getAddress();
+    Arrays.fill(bytes, 8, 16, (byte) 0);
+    try {
+      return InetAddress.getByAddress(bytes);
+    } catch (UnknownHostException e) {
+      throw new AssertionError(e);
+    }
   }
 
   /** Whether both ends of a connection are on this machine. */

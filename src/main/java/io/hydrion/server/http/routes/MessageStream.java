@@ -1,5 +1,6 @@
 package io.hydrion.server.http.routes;
 
+import io.hydrion.server.http.RequestGuard;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
@@ -41,12 +42,8 @@ final class MessageStream implements LocalConnection.User {
     this.gateway = gateway;
     response = context.response();
     connection = HttpClientConnection.of(context.request());
-    LocalConnection opened = connection.open(this);
-    if (opened == null) {
-      throw new HttpException(503, "ERR max number of clients reached");
-    }
-    session = opened;
-    session.session().login(HttpAuthenticator.userOf(context));
+    session = connection.open(this);
+    RequestGuard.adopt(context, session.session());
     Backend backend = gateway.backend();
     outputGuard =
         new OutputBufferLimiter(

@@ -1,0 +1,96 @@
+package io.hydrion.config;
+
+import io.hydrion.config.value.Cidr;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/** Kinds for the limits of clients: lists of words. */
+final class LimitKinds {
+  private LimitKinds() {}
+
+  /** Several lines of a file add up, so that none is lost unnoticed; an empty one clears. */
+  abstract static class Words extends ListKinds.MultiArgument {
+    private static final int COUNT_MAX = 10_000;
+
+    /** Parses a word to something whose text is that word. */
+    abstract Object parse(String word) throws BadValue;
+
+    @Override
+    final Object parse(List<String> args, Object current) throws BadValue {
+      if (isSingleEmpty(args)) {
+        return List.of();
+      }
+      List<Object> all = new ArrayList<>((List<?>) current);
+      for (String word : args) {
+        if (all.size() == COUNT_MAX) {
+          throw new BadValue("more than " + COUNT_MAX + " entries");
+        }
+        all.add(parse(word));
+      }
+      return List.copyOf(all);
+    }
+
+    @Override
+    final String format(Object value) {
+      return ((List<?>) value).stream().map(Object::toString).collect(Collectors.joining(" "));
+    }
+
+    @Override
+    final void rewrite(String name, Object value, Object byDefault, RewriteSink sink) {
+      if (value.equals(byDefault)) {
+        sink.drop(name);
+      } else {
+        String words =
+            ((List<?>) value)
+                .stream().map(word -> quote(word.toString())).collect(Collectors.joining(" "));
+        sink.line(name, name + " " + words, true);
+      }
+    }
+  }
+
+  /** Addresses and CIDR ranges. */
+  static final class Ranges extends Words {
+    @Override
+    Object parse(String word) throws BadValue {
+      try {
+        return Cidr.parse(word);
+      } catch (IllegalArgumentException e) {
+        throw new BadValue(String.valueOf(e.getMessage()));
+      }
+    }
+
+    @SuppressWarnings("unchecked")
+    static List<Cidr> ranges(Object value) {
+      return (List<Cidr>) value;
+    }
+  }
+
+  /** Words like {@code user=100}. */
+  static final class UserRates extends Words {
+    private static final Pattern RATE = Pattern.compile("(\\S+)=([0-9]{1,9})");
+
+    @Override
+    Object parse(String word) throws BadValue {
+      if (!RATE.matcher(word).matches()) {
+        throw new BadValue("'" + word + "' is not of the form user=number");
+      }
+      return word;
+    }
+
+    static Map<String, Integer> rates(Object value) {
+      Map<String, Integer> rates = new HashMap<>();
+      for (Object word : (List<?>) value) {
+        Matcher parts = RATE.matcher(word.toString());
+        if (parts.matches()) {
+          rates.put(parts.group(1), Integer.valueOf(parts.group(2)));
+        }
+      }
+      return Map.copyOf(rates);
+    }
+  }
+}

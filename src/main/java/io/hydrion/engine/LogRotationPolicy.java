@@ -1,0 +1,43 @@
+package io.hydrion.engine;
+
+import org.apache.logging.log4j.core.LogEvent;
+import org.apache.logging.log4j.core.appender.rolling.AbstractTriggeringPolicy;
+import org.apache.logging.log4j.core.appender.rolling.RollingFileManager;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Rotates the server's log by size and age; 0 is no limit. Log4j's own policy for time needs dates
+ * in the names of the files, whose number it then does not limit.
+ */
+final class LogRotationPolicy extends AbstractTriggeringPolicy {
+  private final long bytesMax;
+  private final long millisMax;
+  private @Nullable RollingFileManager file;
+
+  /** When the current file got its first line; 0: it has none. Guarded by the file. */
+  private long beganMillis;
+
+  LogRotationPolicy(long bytesMax, long millisMax) {
+    this.bytesMax = bytesMax;
+    this.millisMax = millisMax;
+  }
+
+  @Override
+  public void initialize(RollingFileManager manager) {
+    file = manager;
+    beganMillis = manager.getFileSize() > 0 ? manager.getFileTime() : 0;
+  }
+
+  @Override
+  public boolean isTriggeringEvent(LogEvent event) {
+    long size = file == null ? 0 : file.getFileSize();
+    boolean isDue =
+        beganMillis != 0
+            && ((bytesMax > 0 && size >= bytesMax)
+                || (millisMax > 0 && event.getTimeMillis() - beganMillis >= millisMax));
+    if (isDue || beganMillis == 0) {
+      beganMillis = event.getTimeMillis();
+    }
+    return isDue;
+  }
+}

@@ -1,0 +1,117 @@
+package io.hydrion.execution.dispatch;
+
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.limits.Logins;
+import io.hydrion.limits.RateLimiter;
+import io.hydrion.session.Session;
+import io.hydrion.util.Scheduler;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Applies the rate limits and the back-off of logins to commands. Thread-safe. */
+final class Throttle {
+  /**
+   * Never refused, like administrative commands. The commands that follow in a pipeline rely on
+   * most of these, and whoever watches the server on PING and INFO.
+   */
+  private static final Set<String> ESSENTIAL =
+      Set.of(
+          "asking",
+          "client|acks",
+          "client|reply",
+          "discard",
+          "info",
+          "multi",
+          "ping",
+          "punsubscribe",
+          "readonly",
+          "readwrite",
+          "select",
+          "sunsubscribe",
+          "unsubscribe",
+          "unwatch",
+          "watch");
+
+  private final RateLimiter limiter;
+  private final Logins logins;
+  private final Scheduler timers;
+
+  Throttle(ServerContext context, Scheduler timers) {
+    limiter = context.rateLimiter();
+    logins = context.logins();
+    this.timers = timers;
+  }
+
+  /**
+   * Charges a command; a transaction is charged as a whole at EXEC.
+   *
+   * @return the error to reply; null when it may run
+   */
+  @Nullable String refuse(Session session, CommandSpec command) {
+    User user = session.account();
+    boolean isExec = command.has(CommandFlags.LOCKS_QUEUED);
+    if (user == null
+        || session.isCharged
+        || session.peer() != Session.Peer.CLIENT
+        || command.has(CommandFlags.NO_AUTH | CommandFlags.ADMIN)
+        || ESSENTIAL.contains(command.fullName())) {
+      return null;
+    }
+    if (session.isHttp) { // its request has been admitted as a whole
+      if (!isExec) {
+        limiter.charge(session.ip(), user);
+      }
+    } else if (isExec || !session.isInTransaction()) {
+      RateLimiter.Refusal refusal =
+          limiter.tryAcquire(session.ip(), user, Math.max(1, session.queuedCommands()));
+      if (refusal != null) {
+        limiter.report(session.actor(), command.fullName());
+        return refusal.error();
+      }
+    }
+    session.isCharged = true;
+    return null;
+  }
+
+  /** Halts a client whose command is a login that has to wait; it runs again afterwards. */
+  boolean postponesLogin(Session session, Request request, CommandSpec command) {
+    if (session.hasWaitedToLogIn || session.isInTransaction() || session.isInProcess()) {
+      return false;
+    }
+    long delay = 0;
+    if (command.name().equals("auth")) {
+      delay = logins.delayMillis(session.ip(), request.argc() == 3 && isNode(request, 1));
+    } else if (command.name().equals("hello")) {
+      for (int i = 2; i + 2 < request.argc(); i++) {
+        if (request.is(i, "auth")) {
+          delay = Math.max(delay, logins.delayMillis(session.ip(), isNode(request, i + 1)));
+        }
+      }
+    }
+    if (delay == 0) {
+      return false;
+    }
+    logins.countDelayed();
+    session.hasWaitedToLogIn = true;
+    session.setHalt(Session.Halt.POSTPONED);
+    var unused = timers.after(delay, session.output()::resume);
+    return true;
+  }
+
+  private static boolean isNode(Request request, int i) {
+    return request.text(i, Users.NODE.length() + 1).equals(Users.NODE);
+  }
+
+  /** Ends a command, unless it will run again. */
+  static void end(Session session) {
+    if (session.halt() != Session.Halt.POSTPONED) {
+      session.isCharged = false;
+      session.hasWaitedToLogIn = false;
+    }
+  }
+}

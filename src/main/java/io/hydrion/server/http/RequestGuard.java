@@ -1,0 +1,231 @@
+package io.hydrion.server.http;
+
+import io.hydrion.session.Session;
+import io.vertx.core.http.HttpMethod;
+import io.hydrion.audit.LogTags;
+import static io.hydrion.config.Directives.LOGFILE_FORMAT;
+
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.audit.Actor;
+import io.hydrion.audit.RequestIds;
+import io.hydrion.config.value.LogFormat;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.limits.Logins;
+import io.hydrion.limits.RateLimiter;
+import io.hydrion.server.http.HttpAuthenticator.Credentials;
+import io.hydrion.util.Bytes;
+import io.vertx.core.Handler;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.HexFormat;
+import java.util.concurrent.ThreadLocalRandom;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What surrounds the authentication of a request: its ids, the back-off after failed logins, the
+ * audit log and the rate limits. Belongs to an event loop.
+ */
+public final class RequestGuard {
+  private static final Logger LOG = LogManager.getLogger(RequestGuard.class);
+  private static final String IDS = RequestIds.class.getName();
+  private static final String SESSION = Session.class.getName();
+  private static final String CONNECTION = HttpClientConnection.class.getName();
+  private static final String REQUEST_ID = "x-request-id";
+  private static final String TRACEPARENT = "traceparent";
+
+  private final ServerContext server;
+  private final Logins logins;
+  private final Handler<RoutingContext> authenticator;
+
+  /** Whether requests without an id get one: only if a log would show it. */
+  private final boolean makesIds;
+
+  RequestGuard(ServerContext server, Handler<RoutingContext> authenticator) {
+    this.server = server;
+    this.authenticator = authenticator;
+    logins = server.logins();
+    makesIds = server.audit().isOn() || server.settings().get(LOGFILE_FORMAT) == LogFormat.ECS;
+  }
+
+  /** Makes a session that of an admitted request, which has paid for its first command. */
+  public static void adopt(RoutingContext context, Session session) {
+    session.login(HttpAuthenticator.userOf(context));
+    session.requestIds = context.get(IDS);
+    session.isCharged = true;
+    context.put(SESSION, session);
+  }
+
+  /** Runs a task whose lines in the log name the client and the request. */
+  static void tagged(RoutingContext context, Runnable task) {
+    if (context.get(CONNECTION) == null) {
+      task.run(); // it has failed before its first handler
+    } else {
+      LogTags.run(() -> actorOf(context), task);
+    }
+  }
+
+  private static Actor actorOf(RoutingContext context) {
+    User user = HttpAuthenticator.findUser(context);
+    String name = user == null ? null : user.name();
+    RequestIds ids = context.get(IDS);
+    Session session = context.get(SESSION);
+    HttpClientConnection connection = context.get(CONNECTION);
+    return session == null
+        ? connection.actor(name, ids)
+        : new Actor(session.id(), session.address(), session.ip(), name, ids);
+  }
+
+  /** The first handler of all requests. */
+  void begin(RoutingContext context) {
+    HttpClientConnection connection = HttpClientConnection.of(context.request());
+    context.put(CONNECTION, connection); // a closed channel no longer knows it
+    identify(context);
+    if (LOG.isDebugEnabled()) {
+      context.addEndHandler(any -> log(context));
+    }
+    long delay = delayMillis(context.request(), connection);
+    if (delay == 0) {
+      authenticate(context);
+      return;
+    }
+    logins.countDelayed();
+    if (connection.isLoginWaiting) { // HTTP/2 would allow a hundred guesses at once
+      retryAfter(context.response(), delay);
+      throw new HttpException(429, "RATELIMIT too many failed logins from this address, retry in " + delay + " ms");
+    }
+    connection.isLoginWaiting = true;
+    context.request().pause();
+    long unused = context.vertx().setTimer(delay, timer -> endDelay(context, connection));
+  }
+
+  private void identify(RoutingContext context) {
+    String requestId = context.request().getHeader(REQUEST_ID);
+    String traceparent = context.request().getHeader(TRACEPARENT);
+    if (requestId == null && traceparent == null && !makesIds) {
+      return;
+    }
+    RequestIds ids = new RequestIds(requestId, traceparent);
+    if (ids.requestId() == null && makesIds) {
+      String made = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
+      ids = new RequestIds(made, traceparent);
+    }
+    context.put(IDS, ids);
+    if (ids.requestId() != null) {
+      context.response().putHeader(REQUEST_ID, ids.requestId());
+    }
+    if (ids.traceparent() != null) {
+      context.response().putHeader(TRACEPARENT, ids.traceparent());
+    }
+  }
+
+  /** Leaves out the path, which may have keys, values and the password. */
+  private static void log(RoutingContext context) {
+    tagged(context,
+        () -> LOG.debug("HTTP {} {}", context.request().method(), context.response().getStatusCode()));
+  }
+
+  // ---- logins
+
+  /** A connection that repeats what it has logged in with does not wait. */
+  private long delayMillis(HttpServerRequest request, HttpClientConnection connection) {
+    Credentials given = logins.hasFailures() ? credentials(request) : null;
+    return given == null || fingerprint(given) == connection.loginFingerprint
+        ? 0
+        : logins.delayMillis(connection.ip(), given.user().equals(Users.NODE));
+  }
+
+  /** The credentials that the authenticator will check. */
+  private static @Nullable Credentials credentials(HttpServerRequest request) {
+    try {
+      return HttpAuthenticator.isPublic(request) ? null : HttpAuthenticator.credentials(request);
+    } catch (IllegalArgumentException malformedQuery) {
+      return null;
+    }
+  }
+
+  private long fingerprint(Credentials given) {
+    return logins.fingerprint(given.user(), Bytes.utf8(given.password()));
+  }
+
+  private void endDelay(RoutingContext context, HttpClientConnection connection) {
+    connection.isLoginWaiting = false;
+    if (!context.response().closed()) {
+      try {
+        authenticate(context);
+      } catch (RuntimeException e) {
+        context.fail(e);
+      }
+      if (!context.request().isEnded()) {
+        context.request().resume();
+      }
+    }
+  }
+
+  private void authenticate(RoutingContext context) {
+    try {
+      tagged(context, () -> authenticator.handle(context));
+    } catch (HttpException refusal) {
+      int status = refusal.getStatusCode();
+      Credentials given = status == 401 ? credentials(context.request()) : null;
+      if (given != null) {
+        logins.failed(actorOf(context), method(context), given.user(), fingerprint(given));
+      } else if (status == 401 || status == 403) {
+        server.audit().denied(actorOf(context), status == 401 ? "no-login" : "origin", null);
+      }
+      throw refusal;
+    }
+  }
+
+  private static String method(RoutingContext context) {
+    return HttpErrors.isGrpc(context.request()) ? "grpc" : "http";
+  }
+
+  // ---- after the login
+
+  /** The handler that follows the authenticator. */
+  void admit(RoutingContext context) {
+    User user = HttpAuthenticator.findUser(context);
+    if (user != null) {
+      HttpClientConnection connection = context.get(CONNECTION);
+      noteLogin(context, connection);
+      RateLimiter limiter = server.rateLimiter();
+      if (limiter.isOn() && !isMonitoring(context.request())) {
+        RateLimiter.Refusal refusal = limiter.tryAcquire(connection.ip(), user, 1);
+        if (refusal != null) {
+          limiter.report(actorOf(context), null);
+          retryAfter(context.response(), refusal.retryMillis());
+          throw new HttpException(429, refusal.error());
+        }
+      }
+    }
+    context.next();
+  }
+
+  /** Every request has the credentials; a connection logs in when they are new to it. */
+  private void noteLogin(RoutingContext context, HttpClientConnection connection) {
+    Credentials given = credentials(context.request());
+    if (given != null) {
+      long fingerprint = fingerprint(given);
+      if (fingerprint != connection.loginFingerprint) {
+        connection.loginFingerprint = fingerprint;
+        logins.succeeded(actorOf(context), method(context));
+      }
+    }
+  }
+
+  /** What is never refused, like PING and INFO. */
+  private static boolean isMonitoring(HttpServerRequest request) {
+    return request.path().equals("/metrics")
+        || (HttpErrors.isGrpc(request) && request.method().equals(HttpMethod.POST) && request.path().equals("/grpc.health.v1.Health/Check"));
+  }
+
+  private static void retryAfter(HttpServerResponse response, long millis) {
+    response.putHeader("retry-after", Long.toString(Math.ceilDiv(millis, 1000)));
+    response.putHeader("grpc-retry-pushback-ms", Long.toString(millis));
+  }
+}
