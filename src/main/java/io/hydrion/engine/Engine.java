@@ -1,8 +1,5 @@
 package io.hydrion.engine;
 
-import io.hydrion.limits.RateLimiter;
-import io.hydrion.limits.Logins;
-import io.hydrion.audit.AuditLog;
 import static io.hydrion.config.Directives.DATABASES;
 import static io.hydrion.config.Directives.LFU_DECAY_TIME;
 import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
@@ -13,6 +10,7 @@ import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SHARDS;
 
 import io.hydrion.acl.Users;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.SharedState;
@@ -35,6 +33,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.dispatch.AuditedCommands;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.execution.dispatch.Dispatcher;
@@ -42,6 +41,8 @@ import io.hydrion.execution.dispatch.UserConnections;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.limits.Logins;
+import io.hydrion.limits.RateLimiter;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.metrics.HotKeys;
@@ -136,7 +137,12 @@ public final class Engine implements AutoCloseable {
     String runId = randomId();
     admission = new AdmissionControl(settings, context.users(), sessions, context.audit());
     pause = new Pause(clock, cron, context.flags());
-    executor = new CommandExecutor(context, pause, cron);
+    executor =
+        new CommandExecutor(
+            context,
+            pause,
+            cron,
+            (command, handler) -> AuditedCommands.wrap(context.audit(), command, handler));
     eviction = new Eviction(context, executor, cron);
     reclaimer = new Reclaimer(context, eviction, memoryThread);
     executor.setDirectReclaim(reclaimer);
@@ -249,7 +255,10 @@ public final class Engine implements AutoCloseable {
         new Journal(),
         new Telemetry(
             settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys),
- audit, new Logins(settings, clock, users, audit), new RateLimiter(settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)));
+        audit,
+        new Logins(settings, clock, users, audit),
+        new RateLimiter(
+            settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)));
   }
 
   /** Enough shards that threads rarely contend: at least 16, and 8 per thread. */

@@ -22,6 +22,7 @@ import io.hydrion.util.Scheduler;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -80,6 +81,7 @@ public final class CommandExecutor {
   private final KeyspaceNotifier notifications;
   private final SlabAllocator slabs;
   private final CommandHandler[] handlers;
+  private final BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator;
   private final Blocking blocking;
   private final BackgroundWork background;
   private final LongCommands longCommands;
@@ -89,7 +91,15 @@ public final class CommandExecutor {
   private volatile @Nullable CommandInterceptor interceptor;
   private volatile @Nullable DirectReclaim reclaim;
 
-  public CommandExecutor(ServerContext context, Pause pause, Scheduler timers) {
+  /**
+   * @param decorator wraps each handler of a command, also those that follow background work
+   */
+  public CommandExecutor(
+      ServerContext context,
+      Pause pause,
+      Scheduler timers,
+      BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator) {
+    this.decorator = decorator;
     this.pause = pause;
     slabs = context.keyspace().slabs();
     localExpiries = new LocalExpiries(context.keyspace());
@@ -106,7 +116,7 @@ public final class CommandExecutor {
 
   /** Sets the handlers of a command of the table and of its subcommands. */
   public void define(CommandDefinition row) {
-    handlers[row.command().id()] = AuditedCommands.wrap(context.audit(), row.command(), row.handler());
+    handlers[row.command().id()] = decorator.apply(row.command(), row.handler());
     row.subcommands().forEach(this::define);
   }
 
@@ -360,7 +370,7 @@ public final class CommandExecutor {
     try {
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
-      invoke(worker, request, AuditedCommands.wrap(context.audit(), request.command(), then), out);
+      invoke(worker, request, decorator.apply(request.command(), then), out);
       return request.waits() ? null : out.toBytes();
     } finally {
       worker.locks().release();

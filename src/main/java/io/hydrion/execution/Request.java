@@ -552,7 +552,7 @@ public final class Request implements Arguments {
   }
 
   /** Whether the command makes its client wait and has not replied. */
-  boolean waits() {
+  public boolean waits() {
     return waits;
   }
 

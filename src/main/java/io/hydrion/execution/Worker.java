@@ -106,7 +106,7 @@ public final class Worker implements MessageSender {
   }
 
   /** Whether logged commands are being replayed. */
-  boolean isReplaying() {
+  public boolean isReplaying() {
     return replaying;
   }
 

@@ -1,20 +1,21 @@
-package io.hydrion.execution;
+package io.hydrion.execution.dispatch;
 
-import io.hydrion.audit.LogTags;
 import io.hydrion.audit.Actor;
-import java.util.Objects;
 import io.hydrion.audit.AuditLog;
 import io.hydrion.audit.AuditLog.Outcome;
+import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Directive;
-import io.hydrion.session.Session;
+import io.hydrion.execution.CommandHandler;
+import io.hydrion.execution.Request;
+import java.util.Objects;
 import java.util.Set;
 import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /** Records administrative commands in the audit log, with no argument that could be secret. */
-final class AuditedCommands {
+public final class AuditedCommands {
   /** Administrative commands that monitoring tools and replicas send all the time. */
   private static final Set<String> ROUTINE =
       Set.of(
@@ -55,7 +56,7 @@ final class AuditedCommands {
   private AuditedCommands() {}
 
   /** A handler that also records its command; the same one if there is nothing to record. */
-  static CommandHandler wrap(AuditLog audit, CommandSpec command, CommandHandler handler) {
+  public static CommandHandler wrap(AuditLog audit, CommandSpec command, CommandHandler handler) {
     if (!audit.isOn() || !isAudited(command)) {
       return handler;
     }
