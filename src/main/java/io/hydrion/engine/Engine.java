@@ -10,6 +10,7 @@ import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SHARDS;
 
 import io.hydrion.acl.Users;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.SharedState;
@@ -32,6 +33,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.dispatch.AuditedCommands;
 import io.hydrion.execution.dispatch.ClientLifecycle;
 import io.hydrion.execution.dispatch.DirectAccess;
 import io.hydrion.execution.dispatch.Dispatcher;
@@ -39,6 +41,8 @@ import io.hydrion.execution.dispatch.UserConnections;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.expiry.ActiveExpiry;
+import io.hydrion.limits.Logins;
+import io.hydrion.limits.RateLimiter;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.metrics.HotKeys;
@@ -131,9 +135,14 @@ public final class Engine implements AutoCloseable {
     context = context(settings, clock, random);
     Sessions sessions = context.sessions();
     String runId = randomId();
-    admission = new AdmissionControl(settings, context.users(), sessions);
+    admission = new AdmissionControl(settings, context.users(), sessions, context.audit());
     pause = new Pause(clock, cron, context.flags());
-    executor = new CommandExecutor(context, pause, cron);
+    executor =
+        new CommandExecutor(
+            context,
+            pause,
+            cron,
+            (command, handler) -> AuditedCommands.wrap(context.audit(), command, handler));
     eviction = new Eviction(context, executor, cron);
     reclaimer = new Reclaimer(context, eviction, memoryThread);
     executor.setDirectReclaim(reclaimer);
@@ -188,7 +197,7 @@ public final class Engine implements AutoCloseable {
             persistence,
             replication);
     Dispatcher dispatcher =
-        new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions);
+        new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions, cron);
     backend =
         new Backend(
             context,
@@ -225,6 +234,8 @@ public final class Engine implements AutoCloseable {
     Sessions sessions = new Sessions();
     HotKeys hotKeys = new HotKeys(clock, shared, flags::setTracksKeys);
     Monitors monitors = new Monitors(clock, any -> flags.restrict(ServerFlags.MONITORED, any));
+    Users users = new Users(settings, table, clock);
+    AuditLog audit = new AuditLog(settings, clock);
     return new ServerContext(
         settings,
         clock,
@@ -233,7 +244,7 @@ public final class Engine implements AutoCloseable {
         budget,
         table,
         flags,
-        new Users(settings, table, clock),
+        users,
         sessions,
         new AccessTracker(),
         keyListeners,
@@ -243,7 +254,11 @@ public final class Engine implements AutoCloseable {
         new ClientMemory(settings, sessions, budget),
         new Journal(),
         new Telemetry(
-            settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys));
+            settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys),
+        audit,
+        new Logins(settings, clock, users, audit),
+        new RateLimiter(
+            settings, clock, audit, isOn -> flags.restrict(ServerFlags.RATE_LIMITED, isOn)));
   }
 
   /** Enough shards that threads rarely contend: at least 16, and 8 per thread. */
@@ -269,6 +284,8 @@ public final class Engine implements AutoCloseable {
   private void start() {
     Settings settings = context.settings();
     context.users().start();
+    context.audit().start();
+    context.users().onChange(context.audit()::userChanged);
     context.users().setClients(new UserConnections(context, clients));
     context.flags().listenToSettings();
     settings.addListener(
@@ -460,6 +477,7 @@ public final class Engine implements AutoCloseable {
     pause.close();
     cron.close();
     memoryThread.close();
+    context.audit().close();
     context.budget().close();
   }
 }
