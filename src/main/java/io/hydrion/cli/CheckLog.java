@@ -14,6 +14,8 @@ import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.EncryptionException;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,6 +25,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -39,7 +42,11 @@ public final class CheckLog extends Tool {
   private static final long PROGRESS_EVERY_NS = 2_000_000_000;
 
   private final InputStream in;
-  private final Disk disk;
+  private final Disk plainDisk;
+
+  /** Decrypts, once the key is known. */
+  private Disk disk;
+
   private final Clock clock;
 
   @Parameters(
@@ -67,6 +74,8 @@ public final class CheckLog extends Tool {
               + " later than SECONDS since 1970")
   private long timestamp = Long.MAX_VALUE;
 
+  @Mixin private final KeyFileOption keyFile = new KeyFileOption();
+
   /** Uses the real disk and clock. */
   public CheckLog(PrintStream out, InputStream in) {
     this(out, in, new FileDisk(), Clock.system());
@@ -75,6 +84,7 @@ public final class CheckLog extends Tool {
   CheckLog(PrintStream out, InputStream in, Disk disk, Clock clock) {
     super(out);
     this.in = in;
+    plainDisk = disk;
     this.disk = disk;
     this.clock = clock;
   }
@@ -100,7 +110,8 @@ public final class CheckLog extends Tool {
       if (log == null) {
         return 1;
       }
-      LogDamageException damage = read(log, Long.MAX_VALUE);
+      disk = keyFile.open(plainDisk, files(log));
+      LogDamageException damage = readAuthentic(log);
       if (damage == null) {
         return until == Long.MAX_VALUE ? 0 : truncate(log, until);
       }
@@ -183,6 +194,37 @@ public final class CheckLog extends Tool {
   }
 
   // ---- checking and repairing
+
+  private List<Path> files(Log log) throws IOException {
+    if (log.isSingle) {
+      return List.of(log.directory.resolve(String.valueOf(log.name)));
+    }
+    return plainDisk.list(log.directory).stream()
+        .map(log.directory::resolve)
+        .filter(file -> !Files.isDirectory(file))
+        .toList();
+  }
+
+  /** As {@link #read}, but an encrypted file that was changed ends before the change. */
+  private @Nullable LogDamageException readAuthentic(Log log) throws IOException {
+    try {
+      return read(log, Long.MAX_VALUE);
+    } catch (EncryptionException e) {
+      if (!(disk instanceof EncryptedDisk encrypted)) {
+        throw e;
+      }
+      for (Path file : files(log)) {
+        encrypted.isCurrent(file); // a wrong key is no damage
+      }
+      out.print(e.getMessage() + "\n");
+      disk = encrypted.endingAtDamage();
+      LogDamageException damage = read(log, Long.MAX_VALUE);
+      if (damage == null) {
+        throw e;
+      }
+      return damage;
+    }
+  }
 
   /** Reads the log and reports on it; returns the first damage, or null. */
   private @Nullable LogDamageException read(Log log, long until) throws IOException {

@@ -22,10 +22,12 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** Checks a whole RDB file and summarizes its content, like redis-check-rdb. */
@@ -48,6 +50,8 @@ public final class CheckRdb extends Tool {
   @Parameters(paramLabel = "FILE")
   private String file = "";
 
+  @Mixin private final KeyFileOption keyFile = new KeyFileOption();
+
   /** Uses the real disk and clock. */
   public CheckRdb(PrintStream out) {
     this(out, new FileDisk(), Clock.system());
@@ -65,7 +69,7 @@ public final class CheckRdb extends Tool {
   }
 
   private int check(Path file) {
-    try (Disk.Input input = disk.open(file)) {
+    try (Disk.Input input = keyFile.open(disk, List.of(file)).open(file)) {
       Run run = new Run(new RdbFileReader(input, true), input.size());
       info(0, "Checking RDB file " + file);
       boolean isFine = run.read();

@@ -37,6 +37,8 @@ public final class Main {
             new Serve(System.out, System.err, System.in),
             new CheckRdb(System.out),
             new CheckLog(System.out, System.in),
+            new Keygen(System.out),
+            new Decrypt(System.out),
             new Stress(System.out),
             new ClusterAdmin(System.out));
     // Directives look like options, and their values like anything.

@@ -406,6 +406,10 @@ public final class Directives {
       integer("wal-checkpoints", 1, INT_MAX, 1);
   public static final Directive<Boolean> WAL_LOAD_DAMAGED =
       bool("wal-load-damaged", "no").immutable().hiddenName();
+  public static final Directive<String> ENCRYPTION_KEY_FILE =
+      text("encryption-key-file", "").immutable().hiddenName();
+  public static final Directive<Boolean> ENCRYPTION_MIGRATE =
+      bool("encryption-migrate", "no").immutable().hiddenName();
   public static final Directive<Boolean> RDBCHECKSUM = bool("rdbchecksum", "yes").immutable();
   public static final Directive<Boolean> RDBCOMPRESSION = bool("rdbcompression", "yes");
   public static final Directive<Boolean> RDB_DEL_SYNC_FILES =

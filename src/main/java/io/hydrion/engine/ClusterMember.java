@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * yes} load this class and its libraries.
  */
 final class ClusterMember implements AutoCloseable {
-  private static final String DIRECTORY = "cluster";
+  static final String DIRECTORY = "cluster";
 
   private final RaftQuorum quorum;
   private final @Nullable Path temporary;

@@ -164,7 +164,7 @@ public final class Engine implements AutoCloseable {
             pause,
             replication.replicas(),
             scripts);
-    events = new EventService(settings, clock, context.journal(), replication, pause);
+    events = new EventService(settings, clock, context.journal(), replication, pause, disk);
     tables = new TableService(clock, context.budget());
     clients =
         new ClientLifecycle(

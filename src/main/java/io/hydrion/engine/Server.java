@@ -124,10 +124,10 @@ public final class Server implements AutoCloseable {
       Settings settings,
       Clock clock,
       RandomGenerator random,
-      Disk disk,
+      Disk plainDisk,
       boolean isProcess,
       @Nullable MetadataQuorum quorum) {
-
+    Disk disk = DataEncryption.open(settings, plainDisk, isProcess);
     Engine engine =
         new Engine(
             settings, parts -> commands(settings, parts), renamed(settings), clock, random, disk);

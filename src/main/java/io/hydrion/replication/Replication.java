@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 
 /** Manages this server's role as a primary or a replica. Thread-safe. */
 public final class Replication implements AutoCloseable {
+  /** The file that keeps the backlog across a restart. */
+  public static final String BACKLOG_FILE = "hydrion.backlog";
+
   private static final Logger LOG = LogManager.getLogger(Replication.class);
 
   private static final long CHECK_MILLIS = 1000;
@@ -210,7 +213,7 @@ public final class Replication implements AutoCloseable {
   }
 
   private BacklogFile backlogFile() {
-    return new BacklogFile(disk, settings.resolve("hydrion.backlog"));
+    return new BacklogFile(disk, settings.resolve(BACKLOG_FILE));
   }
 
   /** Becomes a replica if the settings say so. */

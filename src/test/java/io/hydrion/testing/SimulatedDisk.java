@@ -491,9 +491,16 @@ public final class SimulatedDisk implements Disk {
 
   private final class SimulatedRandomInput implements RandomInput {
     private final Inode inode;
+    private final long size;
 
     SimulatedRandomInput(Inode inode) {
       this.inode = inode;
+      size = inode.size;
+    }
+
+    @Override
+    public long size() {
+      return size;
     }
 
     @Override

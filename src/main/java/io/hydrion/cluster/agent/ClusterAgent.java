@@ -28,6 +28,7 @@ import io.hydrion.cluster.gossip.Seeds;
 import io.hydrion.cluster.raft.Heartbeats;
 import io.hydrion.cluster.raft.Leader;
 import io.hydrion.cluster.raft.Proposals;
+import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
 import io.hydrion.cluster.topology.MetadataQuorum;
@@ -240,6 +241,7 @@ public final class ClusterAgent implements AutoCloseable {
         new Voters(
             id,
             directory,
+            RaftEncryption.of(disk),
             bus,
             clock,
             this::address,

@@ -58,7 +58,8 @@ final class RaftTransport implements RaftServerRpc {
       Function<String, @Nullable String> addressOf,
       long timeoutMillis,
       Clock clock,
-      FollowerAcks acknowledgements) {
+      FollowerAcks acknowledgements,
+      RaftEncryption encryption) {
     private static final String KEY = "hydrion.link";
 
     Parameters parameters() {
@@ -174,9 +175,11 @@ final class RaftTransport implements RaftServerRpc {
     if (operation == Operation.VOTE.id) {
       return server.requestVote(RequestVoteRequestProto.parseFrom(body));
     } else if (operation == Operation.APPEND.id) {
-      return server.appendEntries(AppendEntriesRequestProto.parseFrom(body));
+      return server.appendEntries(
+          link.encryption.encrypt(AppendEntriesRequestProto.parseFrom(body)));
     } else if (operation == Operation.SNAPSHOT.id) {
-      return server.installSnapshot(InstallSnapshotRequestProto.parseFrom(body));
+      return server.installSnapshot(
+          link.encryption.encrypt(InstallSnapshotRequestProto.parseFrom(body)));
     } else if (operation == Operation.ELECT.id) {
       return server.startLeaderElection(StartLeaderElectionRequestProto.parseFrom(body));
     }
@@ -216,7 +219,11 @@ final class RaftTransport implements RaftServerRpc {
     long sentNanos = link.clock.nanos();
     RaftRpcRequestProto to = request.getServerRequest();
     AppendEntriesReplyProto reply =
-        ask(Operation.APPEND, to, request, AppendEntriesReplyProto::parseFrom);
+        ask(
+            Operation.APPEND,
+            to,
+            link.encryption.decrypt(request),
+            AppendEntriesReplyProto::parseFrom);
     if (!reply.getServerReply().getReplyId().equals(to.getReplyId())) {
       throw new IOException("another node has the address of " + to.getReplyId().toStringUtf8());
     }
@@ -232,7 +239,7 @@ final class RaftTransport implements RaftServerRpc {
     return ask(
         Operation.SNAPSHOT,
         request.getServerRequest(),
-        request,
+        link.encryption.decrypt(request),
         InstallSnapshotReplyProto::parseFrom);
   }
 

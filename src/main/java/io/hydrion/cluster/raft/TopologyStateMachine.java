@@ -4,8 +4,10 @@ import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.util.io.AtomicFile;
 import java.io.File;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -32,10 +34,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class TopologyStateMachine extends BaseStateMachine {
   private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
+  private final RaftEncryption encryption;
   private final Consumer<Topology> listener;
   private volatile Topology topology = Topology.EMPTY;
 
-  TopologyStateMachine(Consumer<Topology> listener) {
+  TopologyStateMachine(RaftEncryption encryption, Consumer<Topology> listener) {
+    this.encryption = encryption;
     this.listener = listener;
   }
 
@@ -43,8 +47,8 @@ final class TopologyStateMachine extends BaseStateMachine {
     return topology;
   }
 
-  static Message message(TopologyChange change) {
-    return Message.valueOf(ByteString.copyFrom(ClusterJson.write(change)));
+  Message message(TopologyChange change) throws IOException {
+    return Message.valueOf(ByteString.copyFrom(encryption.encrypt(ClusterJson.write(change))));
   }
 
   @Override
@@ -68,7 +72,7 @@ final class TopologyStateMachine extends BaseStateMachine {
 
   private void load(@Nullable SingleFileSnapshotInfo snapshot) throws IOException {
     if (snapshot != null) {
-      byte[] json = Files.readAllBytes(snapshot.getFile().getPath());
+      byte[] json = encryption.decrypt(Files.readAllBytes(snapshot.getFile().getPath()));
       set(ClusterJson.read(json, Topology.class));
       setLastAppliedTermIndex(snapshot.getTermIndex());
     }
@@ -82,7 +86,12 @@ final class TopologyStateMachine extends BaseStateMachine {
   @Override
   public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
     LogEntryProto entry = transaction.getLogEntry();
-    byte[] json = entry.getStateMachineLogEntry().getLogData().toByteArray();
+    byte[] json;
+    try {
+      json = encryption.decrypt(entry.getStateMachineLogEntry().getLogData().toByteArray());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e); // ends this voter: the others do apply the change
+    }
     String refusal = "";
     try {
       if (json.length > 0) {
@@ -101,7 +110,7 @@ final class TopologyStateMachine extends BaseStateMachine {
   public long takeSnapshot() throws IOException {
     TermIndex last = getLastAppliedTermIndex();
     File file = storage.getSnapshotFile(last.getTerm(), last.getIndex());
-    Files.write(file.toPath(), ClusterJson.write(topology));
+    AtomicFile.write(file.toPath(), encryption.encrypt(ClusterJson.write(topology)));
     MD5Hash sum = MD5FileUtil.computeAndSaveMd5ForFile(file);
     storage.updateLatestSnapshot(
         new SingleFileSnapshotInfo(new FileInfo(file.toPath(), sum), last));

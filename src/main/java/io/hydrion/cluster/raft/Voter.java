@@ -91,7 +91,7 @@ public final class Voter implements AutoCloseable {
     id = RaftPeerId.valueOf(node);
     group = RaftGroupId.valueOf(cluster);
     acknowledgements = link.acknowledgements();
-    machine = new TopologyStateMachine(listener);
+    machine = new TopologyStateMachine(link.encryption(), listener);
     Path files = directory.resolve(cluster.toString());
     if (start != Start.CONTINUE) {
       delete(directory, cluster); // left by a removed voter
@@ -230,7 +230,13 @@ public final class Voter implements AutoCloseable {
    * @return fails with a {@link ChangeRefusedException} or an IOException
    */
   CompletableFuture<Topology> propose(TopologyChange change) {
-    return submit(TopologyStateMachine.message(change))
+    Message message;
+    try {
+      message = machine.message(change);
+    } catch (IOException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    return submit(message)
         .thenCompose(
             reply -> {
               String refusal = reply.getContent().toString(UTF_8);

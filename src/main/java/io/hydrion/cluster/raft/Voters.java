@@ -33,6 +33,7 @@ public final class Voters {
 
   private final String id;
   private final Path directory;
+  private final RaftEncryption encryption;
   private final ClusterBus bus;
   private final Clock clock;
   private final Function<String, @Nullable String> addresses;
@@ -45,6 +46,7 @@ public final class Voters {
   public Voters(
       String id,
       Path directory,
+      RaftEncryption encryption,
       ClusterBus bus,
       Clock clock,
       Function<String, @Nullable String> addresses,
@@ -53,6 +55,7 @@ public final class Voters {
       Consumer<Topology> listener) {
     this.id = id;
     this.directory = directory;
+    this.encryption = encryption;
     this.bus = bus;
     this.clock = clock;
     this.addresses = addresses;
@@ -77,7 +80,12 @@ public final class Voters {
               start,
               leaseMillis.getAsLong() / 3,
               new RaftTransport.Link(
-                  bus, addresses, leaseMillis.getAsLong() / 2, clock, new FollowerAcks()),
+                  bus,
+                  addresses,
+                  leaseMillis.getAsLong() / 2,
+                  clock,
+                  new FollowerAcks(),
+                  encryption),
               next -> {
                 if (of.equals(cluster.get())) {
                   listener.accept(next);

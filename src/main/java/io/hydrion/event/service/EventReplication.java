@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.AppendResult;
-import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
@@ -197,7 +196,7 @@ public final class EventReplication implements ReplicatedState {
     try {
       EventStore to = copy;
       if (to == null) {
-        to = EventStore.open(events.newCopy(), SyncPolicy.everySecond());
+        to = events.newCopy();
         copy = to;
       }
       new StoreReplication(to).applyRecords(a, off, len, true);

@@ -15,11 +15,13 @@ import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.logging.log4j.LogManager;
@@ -35,7 +37,7 @@ public final class EventService implements AutoCloseable {
   private final Settings settings;
   private final Clock clock;
   private final EventSubscriptions subscriptions = new EventSubscriptions();
-  private final Disk disk = new FileDisk();
+  private final Disk disk;
   private final EventReplication replication;
 
   /** Not a monitor: a virtual thread waits here without keeping others from running. */
@@ -46,7 +48,17 @@ public final class EventService implements AutoCloseable {
   private boolean isClosed;
 
   public EventService(
-      Settings settings, Clock clock, Journal journal, Replication of, Pause pause) {
+      Settings settings,
+      Clock clock,
+      Journal journal,
+      Replication of,
+      Pause pause,
+      Disk serverDisk) {
+    // The store renames whole directories, so it needs the real file system.
+    disk =
+        serverDisk instanceof EncryptedDisk encrypted
+            ? new EncryptedDisk(new FileDisk(), encrypted.keys())
+            : new FileDisk();
     this.settings = settings;
     this.clock = clock;
     replication = new EventReplication(this, journal, of, pause);
@@ -117,7 +129,7 @@ public final class EventService implements AutoCloseable {
         throw new IOException("the server is shutting down");
       }
       restoreOld();
-      open = EventStore.open(directory(""), durability(), clock);
+      open = EventStore.open(directory(""), durability(), clock, disk);
       replication.opened(open);
       StorePeers others = peers;
       if (others != null) {
@@ -156,10 +168,16 @@ public final class EventService implements AutoCloseable {
     }
   }
 
-  /** An empty directory for a copy of another store. */
-  Path newCopy() throws IOException {
+  /** The names of all directories that may hold events. */
+  public static List<String> directoryNames(Settings settings) {
+    String name = settings.get(EVENTS_DIRNAME);
+    return List.of(name, name + COPY, name + OLD);
+  }
+
+  /** Opens an empty store for a copy of another one. */
+  EventStore newCopy() throws IOException {
     dropCopy();
-    return directory(COPY);
+    return EventStore.open(directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk);
   }
 
   void dropCopy() throws IOException {

@@ -76,14 +76,9 @@ public final class EventStore implements Closeable {
     private static final long SEGMENT_BYTES = 64L << 20;
     private static final int RECENT_MAX = 1 << 17;
 
-    static Environment system(Clock clock) {
+    static Environment system(Clock clock, Disk disk) {
       return new Environment(
-          new FileDisk(),
-          clock,
-          new SecureRandom(),
-          EventStoreThreads.start(),
-          SEGMENT_BYTES,
-          RECENT_MAX);
+          disk, clock, new SecureRandom(), EventStoreThreads.start(), SEGMENT_BYTES, RECENT_MAX);
     }
   }
 
@@ -119,7 +114,13 @@ public final class EventStore implements Closeable {
   /** As above, with the caller's clock. */
   public static EventStore open(Path directory, SyncPolicy durability, Clock clock)
       throws IOException {
-    Environment environment = Environment.system(clock);
+    return open(directory, durability, clock, new FileDisk());
+  }
+
+  /** As above, on a disk of the caller's, such as an encrypted one. */
+  public static EventStore open(Path directory, SyncPolicy durability, Clock clock, Disk disk)
+      throws IOException {
+    Environment environment = Environment.system(clock, disk);
     try {
       EventStore store = new EventStore(directory, durability, environment);
       store.thread = Thread.ofPlatform().daemon().name("event-appender").start(store.appender::run);

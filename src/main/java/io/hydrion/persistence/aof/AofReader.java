@@ -258,7 +258,7 @@ final class AofReader {
   }
 
   private boolean over(End how) {
-    end = how;
+    end = how == End.CLEAN && in.isTorn() ? End.TORN : how;
     isOver = true;
     return false;
   }

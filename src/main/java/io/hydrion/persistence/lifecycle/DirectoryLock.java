@@ -12,8 +12,6 @@ import org.jspecify.annotations.Nullable;
 final class DirectoryLock implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(DirectoryLock.class);
 
-  private static final String FILE = "hydrion.lock";
-
   private final Settings settings;
   private final Disk disk;
   private @Nullable Closeable held;
@@ -30,7 +28,7 @@ final class DirectoryLock implements AutoCloseable {
    */
   synchronized void acquire() throws IOException {
     if (held == null) {
-      held = disk.lock(settings.resolve(FILE));
+      held = disk.lock(settings.resolve(Persistence.LOCK_FILE));
     }
   }
 
@@ -58,7 +56,7 @@ final class DirectoryLock implements AutoCloseable {
       return null;
     }
     try {
-      held = disk.lock(settings.resolve(FILE));
+      held = disk.lock(settings.resolve(Persistence.LOCK_FILE));
       old.close();
       return null;
     } catch (IOException e) {

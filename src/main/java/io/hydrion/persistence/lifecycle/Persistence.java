@@ -5,4 +5,7 @@ public record Persistence(
     DatasetLoader loading,
     SnapshotService snapshots,
     RdbSaver rdbSaver,
-    AppendLogService durability) {}
+    AppendLogService durability) {
+  /** The file by which a server locks its directory. */
+  public static final String LOCK_FILE = "hydrion.lock";
+}

@@ -137,7 +137,7 @@ public final class WalReader {
   }
 
   private boolean over(End how) {
-    end = how;
+    end = how == End.CLEAN && in.isTorn() ? End.TORN : how;
     isOver = true;
     return false;
   }

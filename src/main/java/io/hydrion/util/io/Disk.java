@@ -110,6 +110,14 @@ public interface Disk {
     /** The length of the file when it was opened. */
     long size();
 
+    /**
+     * Whether the remains of an interrupted write, which cannot be read, follow the last byte.
+     * Known once the end has been reached.
+     */
+    default boolean isTorn() {
+      return false;
+    }
+
     @Override
     void close();
   }
@@ -124,6 +132,9 @@ public interface Disk {
      *     thread that was reading
      */
     int read(long at, byte[] into, int off, int len) throws IOException;
+
+    /** The length of the file when it was opened. */
+    long size() throws IOException;
 
     @Override
     void close();

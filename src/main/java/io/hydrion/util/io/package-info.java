@@ -1,6 +1,7 @@
 /**
  * The operating system: disk, network and process statistics. {@code Disk} and {@code Network} are
- * interfaces, so that tests can inject faults.
+ * interfaces, so that tests can inject faults. {@code EncryptedDisk} encrypts the files of another
+ * disk.
  */
 @NullMarked
 package io.hydrion.util.io;

@@ -1,13 +1,18 @@
 package io.hydrion.cluster.raft;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.testing.TestKeys;
 import io.hydrion.time.Clock;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -16,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +33,7 @@ class VotersTest {
   @TempDir private Path directory;
   private final Clock clock = Clock.system();
   private final Map<String, ClusterBus> buses = new ConcurrentHashMap<>();
+  private final Map<String, Long> epochs = new ConcurrentHashMap<>();
   private final List<Voters> nodes = new ArrayList<>();
 
   @AfterEach
@@ -36,6 +43,10 @@ class VotersTest {
   }
 
   private Voters node(String id) throws IOException {
+    return node(id, new RaftEncryption(null));
+  }
+
+  private Voters node(String id, RaftEncryption encryption) throws IOException {
     ClusterBus bus = new ClusterBus(id, isLocal -> "", null, clock);
     buses.put(id, bus);
     bus.listen(List.of("127.0.0.1"), 0);
@@ -43,12 +54,13 @@ class VotersTest {
         new Voters(
             id,
             directory.resolve(id),
+            encryption,
             bus,
             clock,
             other -> "127.0.0.1:" + buses.get(other).port(),
             CLUSTER::toString,
             () -> 4000,
-            topology -> {});
+            topology -> epochs.put(id, topology.epoch()));
     bus.serve(Kind.VOTE, voting::answer);
     nodes.add(voting);
     return voting;
@@ -63,6 +75,60 @@ class VotersTest {
 
     node.start(CLUSTER.toString(), Voter.Start.JOIN);
     assertThat(node.voter().isAlive()).isTrue();
+  }
+
+  @Test
+  void votersWithOtherKeysOrNone_shareLogAndSnapshots() throws IOException {
+    Voters first = node("a", new RaftEncryption(TestKeys.of(1)));
+    node("b", new RaftEncryption(TestKeys.of(2)));
+    node("c");
+    first.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter leader = requireNonNull(first.voter());
+    await().atMost(PATIENCE).until(leader::isLeader);
+    // Enough for a snapshot that replaces a segment of the log.
+    for (int i = 0; i < 1100; i++) {
+      leader.propose(share("early", "hidden" + i + "x".repeat(2000))).join();
+    }
+    first.ballots(leader).begin("b").join();
+    first.ballots(leader).begin("c").join();
+    leader.setVoters(Set.of("a", "b", "c")).join();
+    leader.propose(share("late", "hidden")).join();
+    await()
+        .atMost(PATIENCE)
+        .until(() -> epochs.size() == 3 && Set.copyOf(epochs.values()).size() == 1);
+    nodes.forEach(Voters::close);
+
+    assertThat(holding("a", "hidden")).isEmpty();
+    assertThat(holding("b", "hidden")).isEmpty();
+    assertThat(holding("c", "hidden")).anyMatch(name -> name.startsWith("snapshot."));
+    assertThat(new RaftEncryption(TestKeys.of(3, 2)).countOld(directory.resolve("b"))).isPositive();
+
+    RaftEncryption renewed = new RaftEncryption(TestKeys.of(3));
+    assertThatThrownBy(() -> renewed.countOld(directory.resolve("b")))
+        .hasMessageContaining("a key that is not in");
+    renewed.migrate(directory.resolve("c"));
+    assertThat(holding("c", "hidden")).isEmpty();
+    epochs.remove("c");
+    buses.get("c").close();
+    node("c", renewed).start(CLUSTER.toString(), Voter.Start.CONTINUE);
+    assertThat(epochs.get("c")).isGreaterThan(900);
+  }
+
+  private static TopologyChange share(String name, String value) {
+    return new TopologyChange.Share(Map.of(name, value), Map.of());
+  }
+
+  /** The names of a node's files that contain a text. */
+  private List<String> holding(String id, String text) throws IOException {
+    List<String> names = new ArrayList<>();
+    try (Stream<Path> files = Files.walk(directory.resolve(id))) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        if (Files.readString(file, ISO_8859_1).contains(text)) {
+          names.add(file.getFileName().toString());
+        }
+      }
+    }
+    return names;
   }
 
   @Test

@@ -15,22 +15,28 @@ class EventStoreModelTest {
 
   @Test
   void randomWork_isAsTheModelSays() {
-    run(false, false);
+    run(false, false, false);
   }
 
   @Test
   void powerCutsAndKills_loseNothingThatWasPromised() {
-    run(true, false);
+    run(true, false, false);
   }
 
   @Test
   void failingDisk_losesNothingThatWasPromised() {
-    run(true, true);
+    run(true, true, false);
   }
 
-  private static void run(boolean hasCuts, boolean hasFaults) {
+  @Test
+  void encrypted_losesNothingThatWasPromised() {
+    run(true, false, true);
+    run(true, true, true);
+  }
+
+  private static void run(boolean hasCuts, boolean hasFaults, boolean isEncrypted) {
     for (long seed = SEED; seed < SEED + RUNS; seed++) {
-      RandomWork work = new RandomWork(seed);
+      RandomWork work = new RandomWork(seed, isEncrypted);
       try {
         for (int life = 1; life <= LIVES; life++) {
           work.live(hasCuts, hasFaults && life < LIVES);

@@ -18,6 +18,7 @@ import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.SimulatedDisk.PowerCut;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.EncryptionException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -53,9 +54,10 @@ final class RandomWork {
   /** When a sync failed, from when on nothing is promised; 0: never. */
   private long syncFailedMillis;
 
-  RandomWork(long seed) {
+  RandomWork(long seed, boolean isEncrypted) {
     random = new Random(seed);
     test = new TestStore(random);
+    test.isEncrypted = isEncrypted;
   }
 
   @Override
@@ -96,7 +98,9 @@ final class RandomWork {
     } catch (PowerCut e) {
       // The end of this life.
     } catch (IOException e) {
-      if (test.disk.lastFailed().isEmpty() || e instanceof LogDamageException) {
+      if (test.disk.lastFailed().isEmpty()
+          || e instanceof LogDamageException
+          || e instanceof EncryptionException) {
         throw e;
       }
     }

@@ -9,6 +9,7 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestKeys;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -31,6 +32,7 @@ final class TestStore {
   final ManualClock clock = new ManualClock();
   private final Random random;
   SimulatedDisk disk;
+  boolean isEncrypted;
   EventStore store;
 
   TestStore(Random random) {
@@ -55,7 +57,13 @@ final class TestStore {
   }
 
   EventStore.Environment environment(SimulatedDisk on, long segment, int recent) {
-    return new EventStore.Environment(on, clock, random, EventStoreThreads.none(), segment, recent);
+    return new EventStore.Environment(
+        TestKeys.encryptedIf(isEncrypted, on),
+        clock,
+        random,
+        EventStoreThreads.none(),
+        segment,
+        recent);
   }
 
   /** Ends the process at once, and begins another. */

@@ -17,6 +17,7 @@ import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.testing.TestKeys;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -57,9 +58,10 @@ class DurabilityTest {
   private static final Duration LONG = Duration.ofSeconds(30);
 
   @TempDir Path directory;
+  private String keyFile = "";
 
   private Hydrion start(Disk disk, String... more) {
-    String[] kept = {"appendonly", "yes"};
+    String[] kept = {"appendonly", "yes", "encryption-key-file", keyFile};
     Config config = KeptServers.config(directory, kept, more);
     return TestServers.start(config, Clock.system(), new SplittableRandom(1), disk);
   }
@@ -286,6 +288,16 @@ class DurabilityTest {
     for (int left = CUTS; left > 0; left -= CUTS_OF_ONE_SERVER) {
       cutPower(random, Math.min(left, CUTS_OF_ONE_SERVER), format, fsync);
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"aof, always", "wal, everysec"})
+  void encrypted_powerCutsAndFaults_loseNoMoreThanPromised(String format, String fsync)
+      throws Exception {
+    keyFile = TestKeys.write(directory.resolve("key"), 1).toString();
+    powerCut_atAnyMoment_losesNoMoreThanPromised(format, fsync);
+    fault_ofAnyCall_losesNothingAcknowledged_andIsOvercome(
+        format, fsync, "No space left on device");
   }
 
   private void cutPower(Random random, int cuts, String format, String fsync) throws Exception {

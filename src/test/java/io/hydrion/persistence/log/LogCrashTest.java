@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.SimulatedDisk.PowerCut;
 import io.hydrion.testing.TestEffort;
+import io.hydrion.util.io.EncryptionException;
 import java.io.IOException;
 import java.util.Random;
 import java.util.function.Consumer;
@@ -52,14 +53,34 @@ class LogCrashTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void encrypted_powerCuts_kills_andFailingCalls(boolean isWal) {
+    for (long seed = SEED; seed < SEED + RUNS; seed++) {
+      Random random = new Random(~seed);
+      int range = random.nextBoolean() ? 120 : Integer.MAX_VALUE;
+      run(
+          seed,
+          isWal,
+          true,
+          d -> d.failAfter(1 + random.nextInt(range), error(random.nextBoolean())));
+    }
+  }
+
   private static String error(boolean isFull) {
     return isFull ? "No space left on device" : "Input/output error";
   }
 
-  /** Three lives of a server; returns what call failed last, if one did. */
   private static String run(long seed, boolean isWal, Consumer<SimulatedDisk> faults) {
+    return run(seed, isWal, false, faults);
+  }
+
+  /** Three lives of a server; returns what call failed last, if one did. */
+  private static String run(
+      long seed, boolean isWal, boolean isEncrypted, Consumer<SimulatedDisk> faults) {
     Random random = new Random(seed);
     LogModel model = new LogModel(random, isWal);
+    model.isEncrypted = isEncrypted;
     String state = "";
     String failed = "";
     try {
@@ -82,7 +103,9 @@ class LogCrashTest {
           state += ", cut";
         } catch (IOException e) {
           // The start failed: what was to be there still is.
-          if (model.disk.lastFailed().isEmpty() || e instanceof LogDamageException) {
+          if (model.disk.lastFailed().isEmpty()
+              || e instanceof LogDamageException
+              || e instanceof EncryptionException) {
             throw e;
           }
           state += ", start failed";

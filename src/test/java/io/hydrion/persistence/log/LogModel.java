@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.hydrion.persistence.aof.AofDirectory;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestKeys;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
@@ -51,6 +52,7 @@ public final class LogModel {
   final List<byte[]> records = new ArrayList<>();
   final List<Long> ends = new ArrayList<>();
   SimulatedDisk disk;
+  boolean isEncrypted;
   AppendLog log;
   LogDirectory directory;
 
@@ -123,7 +125,7 @@ public final class LogModel {
 
   void start(int atLeast) throws IOException {
     log = null;
-    directory = directory(disk, isWal);
+    directory = directory(TestKeys.encryptedIf(isEncrypted, disk), isWal);
     Found found = new Found();
     directory.load(found, LogDirectory.LoadOptions.DEFAULT);
     assertThat(found.count())
@@ -232,7 +234,7 @@ public final class LogModel {
     byte[] bytes = snapshot(rewriteCount);
     try {
       disk.delete(rewrite.snapshot());
-      try (Disk.Output out = disk.create(rewrite.snapshot())) {
+      try (Disk.Output out = TestKeys.encryptedIf(isEncrypted, disk).create(rewrite.snapshot())) {
         out.write(bytes, 0, bytes.length);
         out.sync();
       }

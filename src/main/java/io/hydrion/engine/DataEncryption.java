@@ -1,0 +1,193 @@
+package io.hydrion.engine;
+
+import static io.hydrion.config.Directives.APPENDDIRNAME;
+import static io.hydrion.config.Directives.APPENDFILENAME;
+import static io.hydrion.config.Directives.APPENDONLY;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.DBFILENAME;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
+import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
+import static io.hydrion.config.Directives.WAL_DIRNAME;
+
+import io.hydrion.cluster.raft.RaftEncryption;
+import io.hydrion.config.Settings;
+import io.hydrion.event.service.EventService;
+import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.replication.Replication;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.EncryptionException;
+import io.hydrion.util.io.EncryptionKeys;
+import io.hydrion.util.io.OsErrors;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Sets up encryption at rest before a server starts. It checks the key of every data file, also of
+ * those that are read later or never: a server with the wrong key must not get to replace them.
+ */
+final class DataEncryption {
+  private static final Logger LOG = LogManager.getLogger(DataEncryption.class);
+
+  private final Settings settings;
+  private final Disk disk;
+
+  private DataEncryption(Settings settings, Disk disk) {
+    this.settings = settings;
+    this.disk = disk;
+  }
+
+  /**
+   * Returns the disk for a server's data.
+   *
+   * @throws UncheckedIOException when a file does not go with the configured keys
+   */
+  static Disk open(Settings settings, Disk disk, boolean isProcess) {
+    boolean keepsFiles = isProcess || settings.isExplicit(DIR) || settings.isExplicit(APPENDONLY);
+    try {
+      return new DataEncryption(settings, disk).open(keepsFiles);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private Disk open(boolean keepsFiles) throws IOException {
+    String name = settings.get(ENCRYPTION_KEY_FILE);
+    if (name.isEmpty()) {
+      if (settings.get(ENCRYPTION_MIGRATE)) {
+        throw ENCRYPTION_MIGRATE.error("encryption-migrate needs an encryption-key-file");
+      }
+      if (keepsFiles) {
+        requirePlaintext();
+      }
+      return disk;
+    }
+    Path keyFile = settings.resolve(name);
+    EncryptedDisk encrypted;
+    try {
+      encrypted = new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
+    } catch (IOException e) {
+      throw ENCRYPTION_KEY_FILE.error("Cannot use the key file: " + OsErrors.textWithFile(e));
+    }
+    for (Path file : files()) {
+      if (Files.exists(file) && Files.isSameFile(file, keyFile)) {
+        throw ENCRYPTION_KEY_FILE.error("The key file cannot be among the data files");
+      }
+    }
+    if (settings.get(ENCRYPTION_MIGRATE)) {
+      migrate(encrypted);
+    }
+    check(encrypted);
+    return encrypted;
+  }
+
+  private void requirePlaintext() throws IOException {
+    for (Path file : files()) {
+      try {
+        if (EncryptedDisk.isEncrypted(disk, file)) {
+          throw new EncryptionException(file + " is encrypted, but encryption-key-file is not set");
+        }
+      } catch (FileSystemException e) {
+        LOG.debug("Cannot look into {}", file, e); // reported by whoever needs it
+      }
+    }
+  }
+
+  private void check(EncryptedDisk encrypted) throws IOException {
+    int old = 0;
+    for (Path file : files()) {
+      old += encrypted.isCurrent(file) ? 0 : 1;
+    }
+    if (hasRaftFiles()) {
+      old += new RaftEncryption(encrypted.keys()).countOld(clusterDirectory());
+    }
+    if (old == 0) {
+      LOG.info("Encryption at rest is on, and no file needs an older key");
+    } else {
+      LOG.warn(
+          "Encryption at rest is on, and {} files still need an older key."
+              + " A start with 'encryption-migrate yes' rewrites them.",
+          old);
+    }
+  }
+
+  @SuppressWarnings("try") // the lock is only held
+  private void migrate(EncryptedDisk encrypted) throws IOException {
+    try (Closeable lock = disk.lock(settings.resolve(Persistence.LOCK_FILE))) {
+      List<Path> files = files();
+      for (Path file : files) {
+        if (EncryptedDisk.isEncrypted(disk, file)) {
+          encrypted.isCurrent(file); // with a wrong key, fail before anything is changed
+        }
+      }
+      for (String name : disk.list(settings.get(DIR))) {
+        if (name.matches("temp-\\w+-[\\w-]+\\.rdb")) {
+          disk.delete(settings.resolve(name)); // an unfinished snapshot, perhaps in plaintext
+        }
+      }
+      for (Path file : files) {
+        if (encrypted.migrate(file)) {
+          LOG.info("Encrypted {} with the current key", file);
+        }
+      }
+      if (hasRaftFiles()) {
+        new RaftEncryption(encrypted.keys()).migrate(clusterDirectory());
+      }
+    }
+    LOG.warn("All files are migrated. Remove 'encryption-migrate': it accepts forged plaintext.");
+  }
+
+  private Path clusterDirectory() {
+    return settings.resolve(ClusterMember.DIRECTORY);
+  }
+
+  private boolean hasRaftFiles() {
+    return settings.get(CLUSTER_ENABLED) && Files.isDirectory(clusterDirectory());
+  }
+
+  /** The data files that exist, except for those of Raft. */
+  private List<Path> files() throws IOException {
+    List<Path> files = new ArrayList<>();
+    for (String name :
+        List.of(settings.get(DBFILENAME), settings.get(APPENDFILENAME), Replication.BACKLOG_FILE)) {
+      files.add(settings.resolve(name));
+    }
+    List<String> directories = new ArrayList<>();
+    directories.add(settings.get(APPENDDIRNAME));
+    directories.add(settings.get(WAL_DIRNAME));
+    directories.addAll(EventService.directoryNames(settings));
+    if (settings.get(CLUSTER_ENABLED)) {
+      directories.add(ClusterMember.DIRECTORY);
+    }
+    for (String directory : directories) {
+      Path path = settings.resolve(directory);
+      try {
+        disk.list(path).stream().sorted().forEach(name -> files.add(path.resolve(name)));
+      } catch (FileSystemException e) {
+        LOG.debug("Cannot list {}", path, e); // reported by whoever needs it
+      }
+    }
+    List<Path> found = new ArrayList<>();
+    for (Path file : files) {
+      if (disk.exists(file) && mayHoldData(file)) {
+        found.add(file);
+      }
+    }
+    return found;
+  }
+
+  /** Empty files are not opened: closing a lock file would release this process's lock on it. */
+  private static boolean mayHoldData(Path file) {
+    return !file.toString().endsWith(EncryptedDisk.COPY_SUFFIX)
+        && (!Files.exists(file) || (Files.isRegularFile(file) && file.toFile().length() > 0));
+  }
+}

@@ -1,0 +1,521 @@
+package io.hydrion.util.io;
+
+import static io.hydrion.util.io.CipherFrame.LENGTH_MAX;
+import static io.hydrion.util.io.EncryptionKeys.HEADER;
+import static java.util.Objects.requireNonNull;
+
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
+import javax.crypto.Cipher;
+import javax.crypto.SecretKey;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Encrypts all files of another disk. A file is a header (see {@link EncryptionKeys}) followed by
+ * {@link CipherFrame}s; each write appends new frames, and no byte is ever overwritten.
+ *
+ * <p>A frame that is not authentic ends the file as a torn write if it looks like one and no later
+ * frame says that it had been synced. Otherwise reading throws an {@link EncryptionException}.
+ */
+public final class EncryptedDisk implements Disk {
+  /** What {@link #migrate} appends to the name of a file for its unfinished copy. */
+  public static final String COPY_SUFFIX = ".encrypting";
+
+  /** How many frames are read or written at a time, front to back. */
+  private static final int BATCH = 16;
+
+  /** How many frames are read at a time when searching. */
+  private static final int PROBE = 3;
+
+  private final Disk disk;
+  private final EncryptionKeys keys;
+  private final boolean endsAtDamage;
+
+  public EncryptedDisk(Disk disk, EncryptionKeys keys) {
+    this(disk, keys, false);
+  }
+
+  private EncryptedDisk(Disk disk, EncryptionKeys keys, boolean endsAtDamage) {
+    this.disk = disk;
+    this.keys = keys;
+    this.endsAtDamage = endsAtDamage;
+  }
+
+  /** For repairs: a view in which {@link #open} takes damage for a torn write. */
+  public EncryptedDisk endingAtDamage() {
+    return new EncryptedDisk(disk, keys, true);
+  }
+
+  public EncryptionKeys keys() {
+    return keys;
+  }
+
+  // ---- which key a file has
+
+  /** Whether a file of a plain disk is encrypted. */
+  public static boolean isEncrypted(Disk disk, Path file) throws IOException {
+    try (RandomInput in = disk.openRandom(file)) {
+      return EncryptionKeys.isEncrypted(start(in));
+    }
+  }
+
+  private static byte[] start(RandomInput in) throws IOException {
+    byte[] start = new byte[HEADER];
+    return Arrays.copyOf(start, FrameReader.readFully(in, 0, start, HEADER));
+  }
+
+  /**
+   * Whether a file has the first key, or no data.
+   *
+   * @throws EncryptionException when it is not encrypted, or with an unknown key
+   */
+  public boolean isCurrent(Path file) throws IOException {
+    try (RandomInput in = disk.openRandom(file)) {
+      byte[] start = start(in);
+      return EncryptionKeys.isBlank(start, in.size()) || keys.indexOf(start, file) == 0;
+    }
+  }
+
+  /** The key of a file; null if it is blank. */
+  private @Nullable SecretKey keyOf(RandomInput in, Path file) throws IOException {
+    byte[] start = start(in);
+    return EncryptionKeys.isBlank(start, in.size()) ? null : keys.keyOf(start, file);
+  }
+
+  /**
+   * Atomically replaces a file that is plaintext or has an older key by a copy with the first key.
+   * Nobody may have it open.
+   *
+   * @return false if there was no need
+   */
+  public boolean migrate(Path file) throws IOException {
+    boolean isPlain;
+    try (RandomInput in = disk.openRandom(file)) {
+      byte[] start = start(in);
+      isPlain = !EncryptionKeys.isEncrypted(start) && !EncryptionKeys.isBlank(start, in.size());
+    }
+    if (!isPlain && isCurrent(file)) {
+      return false;
+    }
+    Path copy = file.resolveSibling(file.getFileName() + COPY_SUFFIX);
+    disk.delete(copy);
+    try (Input in = isPlain ? disk.open(file) : open(file);
+        FrameOutput out = begin(disk.create(copy), copy)) {
+      byte[] buffer = new byte[BATCH * LENGTH_MAX];
+      for (int n; (n = in.read(buffer, 0, buffer.length)) > 0; ) {
+        out.write(buffer, 0, n);
+      }
+      out.sync();
+      out.writeEmptyFrame(); // says that all is synced, so no damage in it passes for a torn write
+      if (in.isTorn()) {
+        out.out.write(new byte[1], 0, 1); // it stays torn: its reader decides whether that matters
+      }
+      out.sync();
+    } catch (IOException e) {
+      disk.delete(copy);
+      throw e;
+    }
+    disk.rename(copy, file);
+    disk.syncDirectory(requireNonNull(file.toAbsolutePath().getParent()));
+    return true;
+  }
+
+  // ---- writing
+
+  @Override
+  public Output create(Path file) throws IOException {
+    Output out = disk.create(file);
+    try {
+      return begin(out, file);
+    } catch (IOException e) {
+      try {
+        disk.delete(file);
+      } catch (IOException again) {
+        e.addSuppressed(again);
+      }
+      throw e;
+    }
+  }
+
+  /** Writes the header of a blank file, and syncs it: no crash leaves frames without a header. */
+  private FrameOutput begin(Output out, Path file) throws IOException {
+    try {
+      if (out.size() > 0) {
+        out.truncate(0);
+      }
+      byte[] header = keys.newHeader();
+      out.write(header, 0, HEADER);
+      out.sync();
+      return new FrameOutput(out, file, keys.keyOf(header, file), HEADER, 0);
+    } catch (IOException e) {
+      throw closed(out, e);
+    }
+  }
+
+  private static IOException closed(Closeable file, IOException failure) {
+    try {
+      file.close();
+    } catch (IOException again) {
+      failure.addSuppressed(again);
+    }
+    return failure;
+  }
+
+  @Override
+  public Output append(Path file) throws IOException {
+    Output out = disk.append(file);
+    try (RandomInput in = disk.openRandom(file)) {
+      SecretKey key = keyOf(in, file);
+      if (key == null) {
+        return begin(out, file);
+      }
+      FrameReader frames = new FrameReader(in, file, key, in.size(), BATCH);
+      frames.seekEnd();
+      FrameOutput resumed = new FrameOutput(out, file, key, frames.frame().next(), frames.end());
+      resumed.cutTail();
+      return resumed;
+    } catch (IOException e) {
+      throw closed(out, e);
+    }
+  }
+
+  @Override
+  public void truncate(Path file, long size) throws IOException {
+    SecretKey key;
+    try (RandomInput in = disk.openRandom(file)) {
+      key = keyOf(in, file);
+    }
+    if (key != null) {
+      try (FrameOutput out = new FrameOutput(disk.append(file), file, key, HEADER, 0)) {
+        out.cutAt(size);
+      }
+    }
+  }
+
+  /** Drops the bytes of a write that are not to be kept: they would have to be overwritten. */
+  private final class FrameOutput implements Output {
+    private final Output out;
+    private final Path file;
+    private final SecretKey key;
+    private final Cipher cipher = EncryptionKeys.newCipher();
+
+    /** A counter from a random start, which no truncation turns back. */
+    private final byte[] nonce = EncryptionKeys.randomBytes(EncryptionKeys.NONCE);
+
+    private final ReentrantLock syncLock = new ReentrantLock();
+    private ByteBuffer buffer = ByteBuffer.allocate(0);
+    private volatile long position;
+    private volatile long size;
+    private volatile long synced = HEADER;
+
+    /** Whether a failed write may have left bytes after the position. */
+    private boolean hasTail;
+
+    /** Kept since the system reports it only once, perhaps to a sync of this class's own. */
+    private @Nullable IOException syncFailure;
+
+    FrameOutput(Output out, Path file, SecretKey key, long position, long size) {
+      this.out = out;
+      this.file = file;
+      this.key = key;
+      this.position = position;
+      this.size = size;
+    }
+
+    @Override
+    public void write(byte[] a, int off, int len, int kept) throws IOException {
+      if (kept > 0) {
+        writeFrames(a, off, kept);
+      }
+    }
+
+    void writeEmptyFrame() throws IOException {
+      writeFrames(new byte[0], 0, 0);
+    }
+
+    private void writeFrames(byte[] a, int off, int len) throws IOException {
+      if (hasTail) {
+        cutTail();
+      }
+      int room = Math.min(BATCH, len / LENGTH_MAX + 1) * CipherFrame.SIZE_MAX;
+      buffer = buffer.capacity() < room ? ByteBuffer.allocate(room) : buffer.clear();
+      hasTail = true;
+      long at = position;
+      int done = 0;
+      do {
+        CipherFrame frame =
+            new CipherFrame(at, size + done, Math.min(len - done, LENGTH_MAX), synced);
+        for (int i = nonce.length - 1; i >= 0 && ++nonce[i] == 0; i--) {}
+        frame.seal(cipher, key, nonce, a, off + done, buffer);
+        at = frame.next();
+        done += frame.length();
+        if (done == len || buffer.remaining() < CipherFrame.SIZE_MAX) {
+          out.write(buffer.array(), 0, buffer.position());
+          buffer.clear();
+        }
+      } while (done < len);
+      hasTail = false;
+      advance(at, size + len);
+    }
+
+    private void advance(long newPosition, long newSize) {
+      position = newPosition;
+      size = newSize;
+    }
+
+    @Override
+    public void sync() throws IOException {
+      syncLock.lock();
+      try {
+        if (syncFailure != null) {
+          throw new IOException(syncFailure.getMessage(), syncFailure);
+        }
+        long upTo = position;
+        out.sync();
+        synced = upTo;
+      } catch (IOException e) {
+        syncFailure = syncFailure == null ? e : syncFailure;
+        throw e;
+      } finally {
+        syncLock.unlock();
+      }
+    }
+
+    @Override
+    public void truncate(long newSize) throws IOException {
+      if (newSize != size) {
+        cutAt(newSize);
+      } else if (hasTail) {
+        cutTail();
+      }
+    }
+
+    /** Removes all after the position, durably: a crash must not mix it with new frames. */
+    void cutTail() throws IOException {
+      hasTail = true;
+      out.truncate(position);
+      sync();
+      hasTail = false;
+    }
+
+    void cutAt(long newSize) throws IOException {
+      CipherFrame last = null;
+      if (newSize > 0) {
+        try (RandomInput in = disk.openRandom(file)) {
+          FrameReader frames = new FrameReader(in, file, key, in.size(), PROBE);
+          if (!frames.seek(newSize - 1)) {
+            throw new EncryptionException(file + " has no " + newSize + " valid bytes to keep");
+          }
+          last = frames.frame();
+        }
+      }
+      advance(last == null ? HEADER : last.next(), newSize);
+      hasTail = true;
+      disk.truncate(file, position); // in one step, since these frames may have been synced
+      cutTail();
+      if (last != null && last.end() > newSize) {
+        writeEmptyFrame();
+        sync();
+      }
+    }
+
+    @Override
+    public long size() {
+      return size;
+    }
+
+    @Override
+    public void close() throws IOException {
+      out.close();
+    }
+  }
+
+  // ---- reading
+
+  /** The size of the result includes what follows a gap in a torn tail, but cannot be read. */
+  @Override
+  public Input open(Path file) throws IOException {
+    RandomInput in = disk.openRandom(file);
+    try {
+      SecretKey key = keyOf(in, file);
+      return new FrameInput(in, file, key);
+    } catch (IOException e) {
+      throw closed(in, e);
+    }
+  }
+
+  private final class FrameInput implements Input {
+    private final RandomInput in;
+    private final long size;
+    private final long synced;
+
+    /** Null at the end. */
+    private @Nullable FrameReader frames;
+
+    private long offset;
+    private boolean isTorn;
+
+    FrameInput(RandomInput in, Path file, @Nullable SecretKey key) throws IOException {
+      this.in = in;
+      if (key == null) {
+        size = 0;
+        synced = 0;
+        return;
+      }
+      FrameReader tail = new FrameReader(in, file, key, in.size(), PROBE);
+      tail.seekLast();
+      size = tail.end();
+      synced = tail.frame().synced();
+      finish(tail);
+      frames = new FrameReader(in, file, key, in.size(), BATCH);
+    }
+
+    private void finish(FrameReader at) throws IOException {
+      if (!endsAtDamage) {
+        at.requireEnd(synced);
+      }
+      isTorn = at.frame().next() < in.size();
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      int done = 0;
+      for (FrameReader at = frames; at != null && done < len; at = frames) {
+        if (offset < at.end()) {
+          int n = at.copy(offset, into, off + done, len - done);
+          offset += n;
+          done += n;
+        } else if (!at.next()) {
+          finish(at);
+          frames = null;
+        }
+      }
+      return done == 0 && len > 0 ? -1 : done;
+    }
+
+    @Override
+    public boolean isTorn() {
+      return isTorn;
+    }
+
+    @Override
+    public long size() {
+      return size;
+    }
+
+    @Override
+    public void close() {
+      in.close();
+    }
+  }
+
+  @Override
+  public RandomInput openRandom(Path file) throws IOException {
+    RandomInput in = disk.openRandom(file);
+    try {
+      return new RandomFrameInput(in, file);
+    } catch (IOException e) {
+      throw closed(in, e);
+    }
+  }
+
+  private final class RandomFrameInput implements RandomInput {
+    private final RandomInput in;
+    private final Path file;
+
+    /** Null if the file has no complete header, and so no writer. */
+    private final @Nullable SecretKey key;
+
+    /** The cursor of the last read: the next one often continues there. */
+    private final AtomicReference<@Nullable FrameReader> idle = new AtomicReference<>();
+
+    RandomFrameInput(RandomInput in, Path file) throws IOException {
+      this.in = in;
+      this.file = file;
+      byte[] start = start(in);
+      boolean isHeadless = start.length < HEADER && EncryptionKeys.isBlank(start, start.length);
+      key = isHeadless ? null : keys.keyOf(start, file);
+    }
+
+    @Override
+    public int read(long at, byte[] into, int off, int len) throws IOException {
+      if (key == null) {
+        return -1;
+      }
+      FrameReader frames = idle.getAndSet(null);
+      if (frames == null) {
+        frames = new FrameReader(in, file, key, Long.MAX_VALUE, PROBE);
+      }
+      frames.refresh();
+      int done = 0;
+      if (frames.seek(at)) {
+        do {
+          done += frames.copy(at + done, into, off + done, len - done);
+        } while (done < len && frames.next());
+      } else {
+        frames.requireEnd(0);
+        done = -1;
+      }
+      idle.set(frames);
+      return done;
+    }
+
+    @Override
+    public long size() throws IOException {
+      if (key == null) {
+        return 0;
+      }
+      FrameReader tail = new FrameReader(in, file, key, in.size(), PROBE);
+      tail.seekLast();
+      return tail.end();
+    }
+
+    @Override
+    public void close() {
+      in.close();
+    }
+  }
+
+  // ---- names
+
+  @Override
+  public boolean exists(Path file) throws IOException {
+    return disk.exists(file);
+  }
+
+  @Override
+  public List<String> list(Path directory) throws IOException {
+    return disk.list(directory);
+  }
+
+  @Override
+  public void createDirectory(Path directory) throws IOException {
+    disk.createDirectory(directory);
+  }
+
+  @Override
+  public void rename(Path from, Path to) throws IOException {
+    disk.rename(from, to);
+  }
+
+  @Override
+  public void delete(Path file) throws IOException {
+    disk.delete(file);
+  }
+
+  @Override
+  public void syncDirectory(Path directory) throws IOException {
+    disk.syncDirectory(directory);
+  }
+
+  @Override
+  public Closeable lock(Path file) throws IOException {
+    return disk.lock(file);
+  }
+}

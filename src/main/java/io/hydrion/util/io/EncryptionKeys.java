@@ -1,0 +1,270 @@
+package io.hydrion.util.io;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import javax.crypto.AEADBadTagException;
+import javax.crypto.Cipher;
+import javax.crypto.Mac;
+import javax.crypto.SecretKey;
+import javax.crypto.spec.GCMParameterSpec;
+import javax.crypto.spec.SecretKeySpec;
+
+/**
+ * The master keys of a key file: one on each line, as 64 hexadecimal digits. The first encrypts,
+ * and all decrypt. Immutable.
+ *
+ * <p>Each file or message has a key of its own, derived from a master key and the random salt in
+ * its header by HKDF-Expand (RFC 5869) with SHA-256. The check, derived likewise, identifies the
+ * master key.
+ *
+ * <pre>
+ *   header: 0x89 "HYDENC1", salt 24 bytes, check 16 bytes
+ * </pre>
+ */
+public final class EncryptionKeys {
+  static final int HEADER = 48;
+  static final int NONCE = 12;
+  static final int TAG = 16;
+
+  private static final byte[] MAGIC = "\u0089HYDENC1".getBytes(ISO_8859_1);
+  private static final int SALT = 24;
+  private static final int CHECK_AT = MAGIC.length + SALT;
+  private static final int KEY = 32;
+  private static final int FILE_MAX = 64 * 1024;
+
+  private final List<SecretKey> masters;
+  private final Path source;
+
+  private EncryptionKeys(List<SecretKey> masters, Path source) {
+    this.masters = masters;
+    this.source = source;
+  }
+
+  /** Created on first use: a server without keys does not need it. */
+  private static final class Entropy {
+    static final SecureRandom SOURCE = new SecureRandom();
+  }
+
+  static byte[] randomBytes(int count) {
+    byte[] bytes = new byte[count];
+    Entropy.SOURCE.nextBytes(bytes);
+    return bytes;
+  }
+
+  // ---- the key file
+
+  /** Reads a key file. Errors never quote its content. */
+  public static EncryptionKeys read(Path file) throws IOException {
+    byte[] content;
+    try (InputStream in = Files.newInputStream(file)) {
+      content = in.readNBytes(FILE_MAX + 1);
+    }
+    if (content.length > FILE_MAX) {
+      throw new EncryptionException(file + " is too long for a key file");
+    }
+    List<SecretKey> masters = new ArrayList<>();
+    List<String> lines = new String(content, ISO_8859_1).lines().map(String::strip).toList();
+    for (int i = 0; i < lines.size(); i++) {
+      String line = lines.get(i);
+      if (line.matches("\\p{XDigit}{64}")) {
+        masters.add(new SecretKeySpec(HexFormat.of().parseHex(line), "HmacSHA256"));
+      } else if (!line.isEmpty() && !line.startsWith("#")) {
+        throw new EncryptionException(
+            "Line " + (i + 1) + " of " + file + " is not a key of 64 hexadecimal digits");
+      }
+    }
+    if (masters.isEmpty()) {
+      throw new EncryptionException("There is no key in " + file);
+    }
+    return new EncryptionKeys(List.copyOf(masters), file);
+  }
+
+  /** Creates a key file, which must not exist, with a new key. Only its owner can read it. */
+  public static void generate(Path file) throws IOException {
+    writeWithNewKey(file, "");
+    syncParent(file);
+  }
+
+  /** Atomically puts a new key in front of those in a key file; keeps its owner and permissions. */
+  public static void rotate(Path link) throws IOException {
+    Path file = link.toRealPath();
+    read(file);
+    Path next = file.resolveSibling(file.getFileName() + ".new");
+    writeWithNewKey(next, Files.readString(file, ISO_8859_1));
+    try {
+      var view = Files.getFileAttributeView(next, PosixFileAttributeView.class);
+      if (view != null) {
+        PosixFileAttributes old = Files.readAttributes(file, PosixFileAttributes.class);
+        view.setOwner(old.owner());
+        view.setGroup(old.group());
+        view.setPermissions(old.permissions());
+      }
+      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException e) {
+      Files.deleteIfExists(next);
+      throw e;
+    }
+    syncParent(file);
+  }
+
+  private static void writeWithNewKey(Path file, String rest) throws IOException {
+    String text = HexFormat.of().formatHex(randomBytes(KEY)) + "\n" + rest;
+    try (FileChannel out = createPrivate(file)) {
+      for (ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(ISO_8859_1)); bytes.hasRemaining(); ) {
+        out.write(bytes);
+      }
+      out.force(true);
+    }
+  }
+
+  /** Creates a file, which must not exist, that only its owner can read. */
+  public static FileChannel createPrivate(Path file) throws IOException {
+    FileAttribute<?>[] attributes =
+        file.getFileSystem().supportedFileAttributeViews().contains("posix")
+            ? new FileAttribute<?>[] {
+              PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))
+            }
+            : new FileAttribute<?>[0];
+    return FileChannel.open(
+        file, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), attributes);
+  }
+
+  private static void syncParent(Path file) throws IOException {
+    new FileDisk().syncDirectory(file.toAbsolutePath().resolveSibling("."));
+  }
+
+  // ---- headers
+
+  /** Whether bytes begin like a header, even if two of them were changed. */
+  public static boolean isEncrypted(byte[] start) {
+    int equal = 0;
+    for (int i = 0; i < Math.min(start.length, MAGIC.length); i++) {
+      equal += start[i] == MAGIC[i] ? 1 : 0;
+    }
+    return equal >= MAGIC.length - 2;
+  }
+
+  /** Whether a whole file is at most a header, perhaps a torn one, and so holds no data. */
+  static boolean isBlank(byte[] start, long length) {
+    for (int i = 0; i < Math.min(start.length, MAGIC.length); i++) {
+      if (start[i] != MAGIC[i] && start[i] != 0) {
+        return false;
+      }
+    }
+    return length <= HEADER;
+  }
+
+  /** A header for the first key. */
+  byte[] newHeader() {
+    byte[] header = Arrays.copyOf(MAGIC, HEADER);
+    System.arraycopy(randomBytes(SALT), 0, header, MAGIC.length, SALT);
+    byte[] check = derive(masters.getFirst(), "check", header);
+    System.arraycopy(check, 0, header, CHECK_AT, HEADER - CHECK_AT);
+    return header;
+  }
+
+  /**
+   * The index of the master key that a file or message needs; 0 is the one that encrypts.
+   *
+   * @param start its first bytes
+   * @param name what errors call it
+   * @throws EncryptionException when it is not encrypted, or with none of these keys
+   */
+  public int indexOf(byte[] start, Object name) throws EncryptionException {
+    if (!isEncrypted(start)) {
+      throw new EncryptionException(
+          name
+              + " is not encrypted, or its header is damaged. To encrypt existing data, start"
+              + " once with 'encryption-migrate yes'.");
+    }
+    for (int i = 0; i < masters.size() && start.length >= HEADER; i++) {
+      byte[] check = Arrays.copyOf(derive(masters.get(i), "check", start), HEADER - CHECK_AT);
+      if (MessageDigest.isEqual(check, Arrays.copyOfRange(start, CHECK_AT, HEADER))) {
+        return i;
+      }
+    }
+    throw new EncryptionException(
+        name + " is encrypted with a key that is not in " + source + ", or its header is damaged");
+  }
+
+  /** The key of what follows a header. */
+  SecretKey keyOf(byte[] header, Object name) throws EncryptionException {
+    return new SecretKeySpec(derive(masters.get(indexOf(header, name)), "key", header), "AES");
+  }
+
+  private static byte[] derive(SecretKey master, String purpose, byte[] header) {
+    try {
+      Mac mac = Mac.getInstance("HmacSHA256");
+      mac.init(master);
+      mac.update(header, 0, CHECK_AT);
+      mac.update(purpose.getBytes(ISO_8859_1));
+      return mac.doFinal(new byte[] {1});
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  static Cipher newCipher() {
+    try {
+      return Cipher.getInstance("AES/GCM/NoPadding");
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  // ---- messages
+
+  /** Encrypts a message with AES-GCM. Its key is used only once, so the nonce is zero. */
+  public byte[] encrypt(byte[] message) throws EncryptionException {
+    byte[] sealed = Arrays.copyOf(newHeader(), HEADER + message.length + TAG);
+    try {
+      cipher(Cipher.ENCRYPT_MODE, sealed, "").doFinal(message, 0, message.length, sealed, HEADER);
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+    return sealed;
+  }
+
+  /**
+   * Reverses {@link #encrypt}.
+   *
+   * @param name what errors call it
+   */
+  public byte[] decrypt(byte[] sealed, Object name) throws EncryptionException {
+    try {
+      return cipher(Cipher.DECRYPT_MODE, sealed, name)
+          .doFinal(sealed, HEADER, sealed.length - HEADER);
+    } catch (AEADBadTagException e) {
+      throw new EncryptionException(name + " is damaged: its authentication has failed");
+    } catch (GeneralSecurityException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  private Cipher cipher(int mode, byte[] header, Object name)
+      throws EncryptionException, GeneralSecurityException {
+    Cipher cipher = newCipher();
+    cipher.init(mode, keyOf(header, name), new GCMParameterSpec(8 * TAG, new byte[NONCE]));
+    return cipher;
+  }
+}
