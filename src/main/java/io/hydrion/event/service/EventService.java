@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.EVENTS_SYNC_INTERVAL;
 import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.EventStores;
 import io.hydrion.event.store.StorePeers;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
@@ -129,7 +130,7 @@ public final class EventService implements AutoCloseable {
         throw new IOException("the server is shutting down");
       }
       restoreOld();
-      open = EventStore.open(directory(""), durability(), clock, disk);
+      open = EventStores.open(directory(""), durability(), clock, disk);
       replication.opened(open);
       StorePeers others = peers;
       if (others != null) {
@@ -177,7 +178,7 @@ public final class EventService implements AutoCloseable {
   /** Opens an empty store for a copy of another one. */
   EventStore newCopy() throws IOException {
     dropCopy();
-    return EventStore.open(directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk);
+    return EventStores.open(directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk);
   }
 
   void dropCopy() throws IOException {

@@ -117,8 +117,7 @@ public final class EventStore implements Closeable {
     return open(directory, durability, clock, new FileDisk());
   }
 
-  /** As above, on a disk of the caller's, such as an encrypted one. */
-  public static EventStore open(Path directory, SyncPolicy durability, Clock clock, Disk disk)
+  static EventStore open(Path directory, SyncPolicy durability, Clock clock, Disk disk)
       throws IOException {
     Environment environment = Environment.system(clock, disk);
     try {

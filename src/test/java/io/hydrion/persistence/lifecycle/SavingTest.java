@@ -465,6 +465,11 @@ class SavingTest {
       RandomInput input = super.openRandom(file);
       return new RandomInput() {
         @Override
+        public long size() throws IOException {
+          return input.size();
+        }
+
+        @Override
         public int read(long at, byte[] into, int off, int len) throws IOException {
           if (at >= max) {
             throw new IOException("Input/output error");

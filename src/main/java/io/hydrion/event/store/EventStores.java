@@ -1,0 +1,18 @@
+package io.hydrion.event.store;
+
+import io.hydrion.event.SyncPolicy;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+
+/** Opens stores in ways that are not part of the public API. */
+public final class EventStores {
+  private EventStores() {}
+
+  /** Opens a store on a disk of the caller's, such as an encrypted one. */
+  public static EventStore open(Path directory, SyncPolicy durability, Clock clock, Disk disk)
+      throws IOException {
+    return EventStore.open(directory, durability, clock, disk);
+  }
+}
