@@ -40,7 +40,13 @@ public final class Main {
     }
     PrintStream out = System.out;
     Tool[] tools = {
-      serve, new CheckRdb(out), new CheckLog(out, System.in), new Stress(out), new ClusterAdmin(out)
+      serve,
+      new CheckRdb(out),
+      new CheckLog(out, System.in),
+      new Keygen(out),
+      new Decrypt(out),
+      new Stress(out),
+      new ClusterAdmin(out)
     };
     System.exit(commandLine(out, tools).execute(words.toArray(String[]::new)));
   }
