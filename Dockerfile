@@ -32,4 +32,4 @@ HEALTHCHECK --interval=5s --timeout=3s --start-period=120s --retries=3 \
 ENTRYPOINT ["/opt/hydrion/hydrion"]
 # Clients of a container never come from its loopback address, so protected mode would refuse them all;
 # compose publishes the port on the host's loopback address only.
-CMD ["server", "--protected-mode", "no", "--bind", "*"]
+CMD ["server", "--protected-mode", "no", "--bind", "*", "--http-bind", "*"]

@@ -13,6 +13,8 @@ services:
     environment:
       HYDRION_CLUSTER_ENABLED: ${CLUSTER:-yes}
       HYDRION_CLUSTER_SECRET: ${CLUSTER_SECRET:-}
+      HYDRION_HTTP_BIND: "*"
+      HYDRION_HTTP_ALLOWED_HOSTS: hydrion # the name by which other containers reach it
     ports:
       - "127.0.0.1:6379-6478:6379"
       - "127.0.0.1:9080-9179:9080"

@@ -71,6 +71,8 @@ spec:
             - "no"
             - --bind
             - "*"
+            - --http-bind
+            - "*"
             - --dir
             - /data
             - --appendonly

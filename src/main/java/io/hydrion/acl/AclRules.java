@@ -187,11 +187,11 @@ public final class AclRules {
     return isRight;
   }
 
-  boolean isEnabled() {
+  public boolean isEnabled() {
     return isEnabled;
   }
 
-  boolean needsNoPassword() {
+  public boolean needsNoPassword() {
     return needsNoPassword;
   }
 

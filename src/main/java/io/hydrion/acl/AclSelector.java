@@ -234,7 +234,7 @@ final class AclSelector {
       throw RuleException.unknownName();
     } else if (command.parent() != null) {
       throw RuleException.of("Allowing first-arg of a subcommand is not supported");
-    } else if (argument.isEmpty()) {
+    } else if (argument.isEmpty() || hasSpaces(argument)) {
       throw RuleException.syntax();
     } else if (!command.subcommands().isEmpty()) {
       throw RuleException.unknownName();

@@ -110,7 +110,9 @@ public final class Users {
 
   /** The statements that define all users. */
   private List<String> lines() {
-    return byName.values().stream().map(user -> ConfigText.fromByteString("" + user)).toList();
+    return byName.values().stream()
+        .map(user -> QuotedWords.join(List.of(user.toString().split(" ", -1))))
+        .toList();
   }
 
   private AclRules unlimited() {
@@ -313,6 +315,9 @@ public final class Users {
    * An unlisted user for a client of another node, with {@link AclRules#permissions}; empty: all.
    */
   public User guest(String name, String permissions) throws RuleException {
+    if (AclSelector.hasSpaces(name)) {
+      throw RuleException.syntax();
+    }
     return permissions.isEmpty() ? node : new User(name, parse(permissions));
   }
 

@@ -35,6 +35,7 @@ public final class Main {
         commandLine(
             System.out,
             new Serve(System.out, System.err, System.in),
+            new CheckConfig(System.out, System.getenv()),
             new CheckRdb(System.out),
             new CheckLog(System.out, System.in),
             new Stress(System.out),

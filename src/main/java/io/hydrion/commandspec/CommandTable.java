@@ -122,6 +122,11 @@ public final class CommandTable {
         .orElse(null);
   }
 
+  /** Whether the command that had this lower-case name has been renamed or removed. */
+  public boolean isRenamed(String name) {
+    return renamedByName.containsKey(name);
+  }
+
   /** Whether any commands have been renamed or removed. */
   public boolean isRenaming() {
     return !renamedByName.isEmpty();

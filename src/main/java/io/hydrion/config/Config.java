@@ -69,7 +69,7 @@ public final class Config {
     return file;
   }
 
-  /** Warnings to show the user once, one per line, such as directives without effect. */
+  /** Warnings, such as directives without effect; a server logs them when it starts. */
   public List<String> warnings() {
     return warnings;
   }
@@ -101,7 +101,7 @@ public final class Config {
       return this;
     }
 
-    /** The addresses to listen on. */
+    /** The addresses to listen on; those for HTTP are in {@code http-bind}. */
     public Builder bind(String... addresses) {
       return set("bind", addresses);
     }
@@ -176,11 +176,14 @@ public final class Config {
      * @throws ConfigException when a file cannot be read or a statement is invalid
      */
     public Config build() {
+      return build(new ConfigLoader(baseDirectory.toAbsolutePath(), false));
+    }
+
+    Config build(ConfigLoader loader) {
       Path base = baseDirectory.toAbsolutePath();
       CommandLine line = CommandLine.parse(arguments);
       Path main = line.file() != null ? base.resolve(line.file()).normalize() : file;
       Path absolute = main == null ? null : base.resolve(main).normalize();
-      ConfigLoader loader = new ConfigLoader(base);
       if (absolute != null) {
         loader.file(absolute.toString(), null);
       }

@@ -13,6 +13,7 @@ import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.AccessMode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -35,6 +36,7 @@ final class ConfigLoader {
   private final @Nullable Origin[] origins = new Origin[values.length];
   private final Set<String> statementsWarnedOf = new HashSet<>();
   private final List<String> warnings = new ArrayList<>();
+  private final List<String> ignored = new ArrayList<>();
   private final Map<String, RenameCommand> renames = new LinkedHashMap<>();
   private final Map<String, UserStatement> users = new LinkedHashMap<>();
   private boolean savePointsGiven;
@@ -42,8 +44,12 @@ final class ConfigLoader {
 
   private final Path baseDirectory;
 
-  ConfigLoader(Path baseDirectory) {
+  /** Whether the configuration is only checked, so that no file or directory may be created. */
+  private final boolean isDryRun;
+
+  ConfigLoader(Path baseDirectory, boolean isDryRun) {
     this.baseDirectory = baseDirectory;
+    this.isDryRun = isDryRun;
     for (Directive<?> directive : Directive.all()) {
       values[directive.index()] = directive.defaultValue();
     }
@@ -132,9 +138,10 @@ final class ConfigLoader {
     origins[directive.index()] = line.origin();
   }
 
-  private static void applyUnknown(SourceLine line) {
+  private void applyUnknown(SourceLine line) {
     String name = line.name().toLowerCase(java.util.Locale.ROOT);
     if (Directives.IGNORED.contains(name) && line.words().size() == 2) {
+      ignored.add(describe(name, line.origin()) + " is obsolete");
       return;
     }
     if (name.indexOf('.') >= 0) {
@@ -166,6 +173,7 @@ final class ConfigLoader {
       case "sentinel" -> throw fault(line, "sentinel directive while not in sentinel mode");
       default -> {
         requireArguments(line, !arguments.isEmpty());
+        requireHonoured(directive, arguments, line.origin());
         if (statementsWarnedOf.add(directive.name())) {
           warnings.add(unsupported(directive, line.origin()));
         }
@@ -234,10 +242,14 @@ final class ConfigLoader {
     }
     for (Directive<?> directive : Directive.all()) {
       Origin origin = origins[directive.index()];
-      if (origin != null
-          && directive.support() == Directive.Support.ACCEPTED
-          && asksForMore(directive)) {
+      if (origin == null || !asksForMore(directive)) {
+        continue;
+      }
+      requireHonoured(directive, values[directive.index()], origin);
+      if (directive.support() == Directive.Support.ACCEPTED) {
         warnings.add(unsupported(directive, origin));
+      } else if (directive.support() == Directive.Support.STORED) {
+        ignored.add(describe(directive.name(), origin) + " makes no difference here");
       }
     }
     boolean[] explicit = new boolean[values.length];
@@ -253,6 +265,18 @@ final class ConfigLoader {
         List.copyOf(renames.values()),
         List.copyOf(users.values()),
         warnings);
+  }
+
+  private static void requireHonoured(Directive<?> directive, Object value, Origin origin) {
+    String refusal = directive.refusal(value);
+    if (refusal != null) {
+      throw new ConfigException(refusal, origin, directive.name());
+    }
+  }
+
+  /** The statements without effect that deserve no warning; complete after {@link #finish}. */
+  List<String> ignored() {
+    return List.copyOf(ignored);
   }
 
   /** What the cluster's file says of this node holds where nothing else has been said. */
@@ -278,7 +302,7 @@ final class ConfigLoader {
     derived.put("port", Integer.toString(self.port()));
     derived.put("cluster-announce-ip", self.ip());
     derived.put("cluster-seeds", seeds);
-    if (!self.data().isEmpty()) {
+    if (!self.data().isEmpty() && (!isDryRun || Files.exists(Path.of(self.data())))) {
       createDirectory(self.data());
       derived.put("dir", self.data());
     }
@@ -325,15 +349,16 @@ final class ConfigLoader {
   }
 
   private static String unsupported(Directive<?> directive, Origin origin) {
+    return describe(directive.name(), origin)
+        + " is known but not supported yet: it is accepted and has no effect";
+  }
+
+  private static String describe(String directive, Origin origin) {
     String where =
         origin.file() != null
             ? origin.file() + (origin.line() > 0 ? ":" + origin.line() : "")
             : origin.source();
-    return "Directive '"
-        + directive.name()
-        + "' ("
-        + where
-        + ") is known but not supported yet: it is accepted and has no effect";
+    return "Directive '" + directive + "' (" + where + ")";
   }
 
   /** Detects a log file that cannot be written now, since later the error could not be logged. */
@@ -344,7 +369,12 @@ final class ConfigLoader {
     }
     Path path = Path.of((String) values[DIR.index()]).resolve(logfile);
     try {
-      Files.newOutputStream(path, StandardOpenOption.CREATE, StandardOpenOption.APPEND).close();
+      if (isDryRun && !Files.exists(path)) {
+        Path parent = path.resolveSibling(".");
+        parent.getFileSystem().provider().checkAccess(parent, AccessMode.WRITE);
+      } else {
+        Files.newOutputStream(path, StandardOpenOption.CREATE, StandardOpenOption.APPEND).close();
+      }
     } catch (IOException e) {
       throw new ConfigException("Can't open the log file: " + OsErrors.text(e));
     }

@@ -36,7 +36,12 @@ public final class Directive<T> {
      * It requests a feature that does not exist yet: stored and shown, with a warning unless it is
      * the default.
      */
-    ACCEPTED
+    ACCEPTED,
+    /**
+     * It requests a safeguard that does not exist yet: any value but the default stops the start,
+     * and CONFIG SET refuses it.
+     */
+    REFUSED
   }
 
   private final String name;
@@ -83,6 +88,11 @@ public final class Directive<T> {
 
   Directive<T> accepted() {
     support = Support.ACCEPTED;
+    return this;
+  }
+
+  Directive<T> refused() {
+    support = Support.REFUSED;
     return this;
   }
 
@@ -194,6 +204,13 @@ public final class Directive<T> {
 
   Object defaultValue() {
     return defaultValue;
+  }
+
+  /** Why the server must not run with a value, as its kind stores it; null: it may. */
+  @Nullable String refusal(Object value) {
+    return support == Support.REFUSED && !value.equals(defaultValue)
+        ? "'" + name + "' is a security setting that Hydrion cannot honour"
+        : null;
   }
 
   /** A value as its kind stores it, in the declared type. */

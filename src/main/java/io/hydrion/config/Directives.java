@@ -21,8 +21,8 @@ import java.util.function.Function;
 public final class Directives {
   /*
    * A stored directive is kept and shown but has no effect; an accepted one belongs to a feature
-   * that does not exist yet. Those that Redis has only in some builds are included too, so that
-   * every file that Redis accepts works here.
+   * that does not exist yet; a refused one, to a safeguard that does not. Those that Redis has only in
+   * some builds are included too, so that every file that Redis accepts is understood here.
    */
   private static final long MIB = 1 << 20;
   private static final long INT_MAX = Integer.MAX_VALUE;
@@ -61,10 +61,9 @@ public final class Directives {
   public static final Directive<Integer> TCP_KEEPALIVE = integer("tcp-keepalive", 0, INT_MAX, 300);
   public static final Directive<Integer> TIMEOUT = integer("timeout", 0, INT_MAX, 0);
   public static final Directive<Boolean> PROTECTED_MODE = bool("protected-mode", "yes");
-  public static final Directive<String> BIND_SOURCE_ADDR =
-      textOrNone("bind-source-addr").accepted();
+  public static final Directive<String> BIND_SOURCE_ADDR = textOrNone("bind-source-addr").refused();
   public static final Directive<Long> SOCKET_MARK_ID =
-      unsigned("socket-mark-id", 0, UINT_MAX, 0).immutable().accepted();
+      unsigned("socket-mark-id", 0, UINT_MAX, 0).immutable().refused();
   public static final Directive<Long> MAX_NEW_CONNECTIONS_PER_CYCLE =
       unsigned("max-new-connections-per-cycle", 1, 1000, 10).accepted();
   public static final Directive<Long> MAX_NEW_TLS_CONNECTIONS_PER_CYCLE =
@@ -81,6 +80,11 @@ public final class Directives {
 
   public static final Directive<Integer> HTTP_PORT =
       integer("http-port", 0, 65535, 9080).immutable().hiddenName();
+  public static final Directive<List<String>> HTTP_BIND =
+      row("http-bind", new ListKinds.Addresses(), "127.0.0.1 -::1", ListKinds.Addresses::addresses)
+          .hiddenName();
+  public static final Directive<String> HTTP_ALLOWED_HOSTS =
+      text("http-allowed-hosts", "").hiddenName();
   public static final Directive<String> HTTP_CORS_ORIGIN =
       text("http-cors-origin", "").hiddenName();
   public static final Directive<Integer> HTTP_HEARTBEAT_INTERVAL =
@@ -170,7 +174,7 @@ public final class Directives {
   public static final Directive<Integer> WATCHDOG_PERIOD =
       integer("watchdog-period", 0, INT_MAX, 0).hiddenName().accepted();
   public static final Directive<Boolean> HIDE_USER_DATA_FROM_LOG =
-      bool("hide-user-data-from-log", "no").accepted();
+      bool("hide-user-data-from-log", "no").refused();
   public static final Directive<Boolean> ALWAYS_SHOW_LOGO =
       bool("always-show-logo", "no").immutable();
   public static final Directive<Boolean> SET_PROC_TITLE =
@@ -354,7 +358,7 @@ public final class Directives {
   public static final Directive<Integer> STREAM_IDMP_MAXSIZE =
       integer("stream-idmp-maxsize", 1, 10_000, 100);
   public static final Directive<String> SANITIZE_DUMP_PAYLOAD =
-      choice("sanitize-dump-payload", "no", "no", "yes", "clients").accepted();
+      choice("sanitize-dump-payload", "no", "no", "yes", "clients").stored(); // always done
 
   // ---- observation
 

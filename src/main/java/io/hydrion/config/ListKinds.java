@@ -6,7 +6,9 @@ import io.hydrion.config.value.OutputBufferLimits.Limit;
 import io.hydrion.config.value.SavePoint;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.CNumbers;
+import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.DoubleText;
+import io.hydrion.util.text.QuotedWords;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.nio.file.Files;
@@ -214,7 +216,8 @@ final class ListKinds {
       if (value.equals(byDefault)) {
         sink.drop(name);
       } else {
-        sink.line(name, name + " " + (addresses(value).isEmpty() ? "\"\"" : format(value)), true);
+        List<String> words = addresses(value).stream().map(ConfigText::toByteString).toList();
+        sink.line(name, name + " " + (words.isEmpty() ? "\"\"" : QuotedWords.join(words)), true);
       }
     }
   }

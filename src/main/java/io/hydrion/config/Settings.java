@@ -1,7 +1,9 @@
 package io.hydrion.config;
 
+import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.ENABLE_PROTECTED_CONFIGS;
+import static io.hydrion.config.Directives.HTTP_BIND;
 import static io.hydrion.config.Directives.HTTP_PORT;
 import static io.hydrion.config.Directives.IO_THREADS;
 import static io.hydrion.config.Directives.PORT;
@@ -100,6 +102,18 @@ public final class Settings {
   /** A path of the configuration, made absolute against {@code dir}. */
   public Path resolve(String path) {
     return get(DIR).resolve(path).normalize();
+  }
+
+  /**
+   * The addresses of the HTTP port; none when it is off. Unless {@code http-port} is set, it is off
+   * whenever the TCP port for RESP is.
+   */
+  public List<String> httpAddresses() {
+    boolean isOn =
+        isExplicit(HTTP_PORT)
+            ? get(HTTP_PORT) != 0 || isEphemeral(HTTP_PORT)
+            : get(PORT) != 0 && !get(BIND).isEmpty();
+    return isOn ? get(HTTP_BIND) : List.of();
   }
 
   /** How many threads run commands; by default one for each core. */
@@ -217,6 +231,10 @@ public final class Settings {
         after[directive.index()] = parse(directive, pairs.get(i + 1), old);
       } catch (Kind.BadValue e) {
         return failed(name, String.valueOf(e.getMessage()));
+      }
+      String refusal = directive.refusal(after[directive.index()]);
+      if (refusal != null) {
+        return failed(name, refusal);
       }
       if (directive.reapplied() || !after[directive.index()].equals(old)) {
         for (ApplyHook hook : hooks.getOrDefault(directive, List.of())) {

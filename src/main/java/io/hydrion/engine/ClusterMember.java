@@ -46,10 +46,7 @@ final class ClusterMember implements AutoCloseable {
       Engine engine, ForwardingTransport transport, Disk disk, boolean keepsFiles)
       throws IOException {
     Settings settings = engine.context.settings();
-    if (engine.admission.nodeSecret(true) == null) {
-      throw CLUSTER_SECRET.error(
-          "cluster-secret is needed when ACL rules restrict the default user or set its password");
-    }
+    requireSecret(engine);
     boolean isAnywhere = settings.isEphemeral(PORT) && settings.get(CLUSTER_PORT) == 0;
     Path temporary = keepsFiles ? null : Files.createTempDirectory("hydrion-cluster");
     Path directory = temporary == null ? settings.resolve(DIRECTORY) : temporary;
@@ -77,6 +74,14 @@ final class ClusterMember implements AutoCloseable {
           "cluster-enabled needs the libraries scalecube-cluster, ratis-server and"
               + " ratis-metrics-default: "
               + e.getMessage());
+    }
+  }
+
+  /** Refuses a configuration with which no other node could log in. */
+  static void requireSecret(Engine engine) {
+    if (engine.admission.nodeSecret(true) == null) {
+      throw CLUSTER_SECRET.error(
+          "cluster-secret is needed when ACL rules restrict the default user or set its password");
     }
   }
 

@@ -37,6 +37,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
+import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -101,6 +102,10 @@ public final class Server implements AutoCloseable {
       RandomGenerator random,
       Disk disk,
       @Nullable MetadataQuorum quorum) {
+    // Log4j shows only errors unless the application has configured it.
+    config
+        .warnings()
+        .forEach(line -> LOG.log(LOG.isWarnEnabled() ? Level.WARN : Level.ERROR, line));
     Server server = listen(new Settings(config), clock, random, disk, false, quorum);
     boolean started = false;
     try {
@@ -120,6 +125,12 @@ public final class Server implements AutoCloseable {
     }
   }
 
+  /** The parts of a server, which have neither ports nor files yet. */
+  static Engine newEngine(Settings settings, Clock clock, RandomGenerator random, Disk disk) {
+    return new Engine(
+        settings, parts -> commands(settings, parts), renamed(settings), clock, random, disk);
+  }
+
   private static Server listen(
       Settings settings,
       Clock clock,
@@ -127,10 +138,7 @@ public final class Server implements AutoCloseable {
       Disk disk,
       boolean isProcess,
       @Nullable MetadataQuorum quorum) {
-
-    Engine engine =
-        new Engine(
-            settings, parts -> commands(settings, parts), renamed(settings), clock, random, disk);
+    Engine engine = newEngine(settings, clock, random, disk);
     RespServer server = null;
     boolean listens = false;
     try {
@@ -236,7 +244,7 @@ public final class Server implements AutoCloseable {
     String mode = settings.get(CLUSTER_ENABLED) ? "cluster" : "standalone";
     if (settings.get(ALWAYS_SHOW_LOGO)) {
       LOG.info(
-          "Hydrion {}\n  Running in {} mode\n  Port: {}\n  PID: {}",
+          "Hydrion {}, running in {} mode, port: {}, PID: {}",
           Version.text(),
           mode,
           server.port(),
@@ -281,7 +289,7 @@ public final class Server implements AutoCloseable {
    */
   public void startGateway() throws IOException {
     boolean isConfigured = settings.isExplicit(HTTP_PORT);
-    boolean isWanted = settings.isEphemeral(HTTP_PORT) || settings.get(HTTP_PORT) != 0;
+    boolean isWanted = !settings.httpAddresses().isEmpty();
     if (isWanted && (isProcess || isConfigured)) {
       synchronized (gatewayLock) {
         if (!isGatewayDone) {

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.LOGLEVEL;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.LogLevel;
+import io.hydrion.util.text.Printable;
 import java.util.List;
 import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.core.appender.ConsoleAppender;
@@ -25,13 +26,25 @@ public final class ServerLog {
   private static final String ROLE = "hydrion.role";
 
   /**
+   * A message as one line, and its stack trace indented: both may quote a client, whose text must
+   * not pass for an entry. The layout must not add the stack trace once more.
+   */
+  private static final String MESSAGE =
+      "%replace{%m}{"
+          + Printable.CONTROL
+          + "}{?}%n"
+          + "%replace{%replace{%throwable}{(?!\\n)"
+          + Printable.CONTROL
+          + "}{?}}{(?m)^(?=.)}{\t}";
+
+  /**
    * Like Redis's lines: process, role, time, a sign for the level, message. In Redis the role C
    * stands for the process that writes a file; here that is a thread.
    */
   private static final String PATTERN =
       "%pid:%replace{%replace{%t:$${sys:hydrion.role:-M}}{^hydrion-(snapshot|rewrite|copy).*}{C}}{^.*:}{}"
-          + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#}"
-          + " %m%n%throwable";
+          + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#} "
+          + MESSAGE;
 
   /** Ratis and ScaleCube log verbosely. */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
@@ -53,7 +66,12 @@ public final class ServerLog {
             : builder
                 .newAppender("sink", "File")
                 .addAttribute("fileName", settings.resolve(file).toString());
-    builder.add(sink.add(builder.newLayout("PatternLayout").addAttribute("pattern", PATTERN)));
+    builder.add(
+        sink.add(
+            builder
+                .newLayout("PatternLayout")
+                .addAttribute("pattern", PATTERN)
+                .addAttribute("alwaysWriteExceptions", false)));
     builder.add(
         builder
             .newAppender("async", "Async")

@@ -1,5 +1,6 @@
 package io.hydrion.metrics;
 
+import io.hydrion.util.text.Printable;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,6 +19,8 @@ public final class ErrorStats {
    */
   static final int CODES_MAX = 128;
 
+  private static final int CODE_LENGTH_MAX = 30;
+
   private static final String DISABLED = "ERRORSTATS_DISABLED";
 
   private final Map<String, AtomicLong> byCode = new ConcurrentHashMap<>();
@@ -29,14 +32,24 @@ public final class ErrorStats {
     if (disabled) {
       return;
     }
-    int blank = error.indexOf(' ');
-    String code = blank < 0 ? error : error.substring(0, blank);
+    String code = code(error);
     AtomicLong counter = byCode.get(code);
     if (counter == null) {
       addCode(code);
     } else {
       counter.incrementAndGet();
     }
+  }
+
+  /** The first word of the reply; as in Redis, ERR if that is too long or the only one. */
+  private static String code(String error) {
+    for (int i = 0; i < error.length() && i <= CODE_LENGTH_MAX; i++) {
+      char c = error.charAt(i);
+      if (c == ' ' || c == '\r' || c == '\n') {
+        return error.substring(0, i);
+      }
+    }
+    return "ERR";
   }
 
   private synchronized void addCode(String code) {
@@ -51,7 +64,7 @@ public final class ErrorStats {
     LOG.warn(
         "Errorstats stopped adding new errors: there are too many codes, which scripts may have"
             + " made up. CONFIG RESETSTAT turns them on again.");
-    LOG.warn("Current errors code list: {}", String.join(", ", byCode().keySet()));
+    LOG.warn("Current errors code list: {}", Printable.line(String.join(", ", byCode().keySet())));
     byCode.clear();
     byCode.put(DISABLED, new AtomicLong(1));
   }

@@ -139,7 +139,7 @@ final class LuaToResp {
 
   private void writeTable(LuaTable table) {
     if (table.get(ScriptErrors.ERR) instanceof LuaString) {
-      out.error(ScriptErrors.text(table), !ScriptErrors.isCounted(table));
+      out.error(ScriptErrors.reply(table), !ScriptErrors.isCounted(table));
     } else if (table.get(OK) instanceof LuaString text) {
       out.simple(upToZero(text));
     } else if (table.get(DOUBLE) instanceof Double number) {

@@ -8,6 +8,8 @@ import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.Values;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
+import io.hydrion.util.text.ConfigText;
+import io.hydrion.util.text.Printable;
 import java.util.List;
 import java.util.Map;
 import org.apache.logging.log4j.Level;
@@ -195,7 +197,7 @@ final class RedisLibrary {
         text.append(text.isEmpty() ? "" : " ").append(Bytes.string(word.bytes(), 0, length));
       }
     }
-    LOG.log(LEVELS.get(index), "{}", text);
+    LOG.log(LEVELS.get(index), "{}", Printable.line(ConfigText.fromByteString(text.toString())));
     return LuaFunction.NONE;
   }
 }

@@ -29,7 +29,7 @@ final class ScriptErrors {
    */
   static LuaTable ofReply(LuaState lua, String reply) {
     LuaTable table = lua.newTable(0, 2);
-    table.put(ERR, LuaString.of(reply.indexOf(' ') < 0 ? "ERR " + reply : reply));
+    table.put(ERR, LuaString.of(upToZero(reply).indexOf(' ') < 0 ? "ERR " + reply : reply));
     return table;
   }
 
@@ -49,10 +49,25 @@ final class ScriptErrors {
     return LuaError.of(error, 0);
   }
 
-  /** The text of an error table. */
+  /** The text of an error table, up to its first zero byte. */
   static String text(LuaTable error) {
     LuaString text = Values.toString(error.get(ERR));
-    return text == null ? "ERR unknown error" : text.toString();
+    return text == null ? "ERR unknown error" : upToZero(text.toString());
+  }
+
+  private static String upToZero(String text) {
+    int zero = text.indexOf('\0');
+    return zero < 0 ? text : text.substring(0, zero);
+  }
+
+  /** The reply for an error table that a script returns: its text without trailing line ends. */
+  static String reply(LuaTable error) {
+    String all = text(error);
+    int end = all.length();
+    while (end > 0 && (all.charAt(end - 1) == '\r' || all.charAt(end - 1) == '\n')) {
+      end--;
+    }
+    return all.substring(0, end);
   }
 
   /**

@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.util.text.Printable;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -210,10 +211,11 @@ public final class ClientMemory {
           "Evicting client: id={} addr={} name={} tot-mem={}",
           session.id(),
           session.address(),
-          session
-              .labels()
-              .name()
-              .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX)),
+          Printable.line(
+              session
+                  .labels()
+                  .name()
+                  .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX))),
           holder.bytes);
       session.cutOff();
       if (session.waiter() != null) {

@@ -43,6 +43,17 @@ class DeploymentTest {
         .isEqualTo(service + ":" + new Settings(config).get(PORT));
     assertThat(new Settings(config).get(PROTECTED_MODE)).isFalse();
     assertThat(new Settings(config).get(BIND)).contains("*");
+    assertThat(new Settings(config).httpAddresses()).contains("*");
+  }
+
+  @Test
+  void image_servesThePortsThatItExposes() throws IOException {
+    List<String> lines = Files.readAllLines(Path.of("Dockerfile"));
+    List<String> arguments = texts(YAML.readTree(lines.getLast().substring("CMD ".length())));
+    assertThat(arguments.removeFirst()).isEqualTo("server");
+    Settings settings = new Settings(load(arguments, Map.of()));
+    assertThat(settings.get(BIND)).contains("*");
+    assertThat(settings.httpAddresses()).contains("*");
   }
 
   @Test

@@ -231,6 +231,7 @@ class RedisDifferentialTest {
   private static boolean comparable(Directive<?> directive) throws Exception {
     return !directive.statement()
         && !directive.name().startsWith("tls-")
+        && directive.support() != Directive.Support.REFUSED
         && !DIFFERENT_DEFAULT.contains(directive.name())
         && !NOT_TO_SET.contains(directive.name())
         && !redis.call("CONFIG", "GET", directive.name()).isEmpty();

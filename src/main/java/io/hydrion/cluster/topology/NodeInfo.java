@@ -1,5 +1,7 @@
 package io.hydrion.cluster.topology;
 
+import io.hydrion.util.text.Printable;
+
 /**
  * The details that a node announces about itself, which may change.
  *
@@ -20,6 +22,12 @@ public record NodeInfo(
     String zone,
     int weight,
     boolean refusesFailover) {
+  /** CLUSTER NODES and redirections show the names as they are. */
+  public NodeInfo {
+    host = Printable.host(host);
+    hostname = Printable.host(hostname);
+  }
+
   /** A node that may take over. */
   public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
     this(host, port, busPort, hostname, zone, weight, false);

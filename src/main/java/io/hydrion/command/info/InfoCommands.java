@@ -8,6 +8,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.metrics.MetricSink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -48,9 +49,10 @@ public final class InfoCommands {
     }
     InfoText info = new InfoText();
     new InfoSections(sources, info).report(wanted);
-    out.verbatim("txt", Bytes.utf8(info.text.toString()));
+    out.verbatim("txt", Bytes.of(info.text.toString()));
   }
 
+  /** The reply, with one character per byte. */
   private static final class InfoText implements MetricSink {
     final StringBuilder text = new StringBuilder(8192);
 
@@ -61,7 +63,11 @@ public final class InfoCommands {
 
     @Override
     public void field(String name, Object value) {
-      text.append(name).append(':').append(value).append("\r\n");
+      Object shown =
+          value instanceof Number
+              ? value
+              : Bytes.string(Bytes.utf8(Printable.line(value.toString())));
+      text.append(name).append(':').append(shown).append("\r\n");
     }
   }
 }

@@ -560,7 +560,7 @@ public final class InfoSections {
   }
 
   private void errorStats(String code, Number count) {
-    out.field("errorstat_" + code, "count=" + count);
+    out.field("errorstat_" + code.replace(':', '_').replace('#', '_'), "count=" + count);
     out.sample(Metric.ERRORS_TOTAL, count, "err", code);
   }
 

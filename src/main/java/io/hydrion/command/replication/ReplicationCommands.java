@@ -22,6 +22,7 @@ import io.hydrion.replication.Replicas;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
@@ -137,7 +138,9 @@ public final class ReplicationCommands {
   }
 
   private String follow(String host, int port) {
-    return replication.replicaOf(host, port) ? "OK" : "OK Already connected to specified master";
+    return replication.replicaOf(Printable.host(host), port)
+        ? "OK"
+        : "OK Already connected to specified master";
   }
 
   /** Changes the role without blocking other clients: changes of the old primary may be running. */
@@ -234,7 +237,7 @@ public final class ReplicationCommands {
               + request.length(value)
               + " bytes";
         }
-        replica.setAddress(request.text(value));
+        replica.setAddress(Printable.host(request.text(value)));
         return null;
       case "capa":
         if (request.is(value, "psync2")) {

@@ -31,6 +31,7 @@ import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
+import io.hydrion.util.text.Printable;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -294,7 +295,7 @@ public final class DebugCommands {
   }
 
   private static void log(Request request, RespWriter out) {
-    LOG.warn("DEBUG LOG: {}", request.text(2));
+    LOG.warn("DEBUG LOG: {}", Printable.line(request.text(2)));
     out.ok();
   }
 

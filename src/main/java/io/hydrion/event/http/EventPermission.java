@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Permission for one kind of event store operation. An HTTP or gRPC request is allowed if the
- * user's ACL rules and the server's state would allow the corresponding command.
+ * corresponding command has its usual name, and the user's ACL rules and the server's state would
+ * allow it.
  */
 enum EventPermission {
   APPEND("event.append", ""),
@@ -61,13 +62,16 @@ enum EventPermission {
     }
   }
 
-  /** As {@link #check}, for the ACL rules only. */
+  /** As {@link #check}, for {@code rename-command} and the ACL rules only. */
   void checkUser(Exchange exchange, @Nullable String stream) {
+    Backend backend = exchange.backend();
+    if (backend.context().commands().isRenamed(name)) {
+      throw new HttpException(403, "ERR unknown command '" + name + "'");
+    }
     User user = exchange.user();
     if (!user.isLimited()) {
       return;
     }
-    Backend backend = exchange.backend();
     CommandSpec command = command(backend);
     String key = stream == null ? "" : Bytes.string(Bytes.utf8(stream));
     Call call =

@@ -52,8 +52,7 @@ final class EventLoopServer extends VerticleBase {
     Router router = Router.router(vertx);
     HttpErrors.handle(router);
     Backend backend = gateway.backend();
-    HttpAuthenticator access =
-        new HttpAuthenticator(backend.settings(), backend.context().users(), backend.admission());
+    HttpAuthenticator access = new HttpAuthenticator(backend.settings(), backend.context().users());
     router.route().handler(access::check);
     gateway.routes().mount(router);
     return router;

@@ -1,21 +1,14 @@
 package io.hydrion.server.http;
 
-import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
-
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
-import io.hydrion.session.AdmissionControl;
 import io.hydrion.util.Bytes;
-import io.netty.util.NetUtil;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
-import io.vertx.core.http.HttpServerResponse;
-import io.vertx.core.net.HostAndPort;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -30,24 +23,15 @@ public final class HttpAuthenticator {
 
   private static final String WRONG_PASSWORD = "WRONGPASS invalid or missing auth token";
 
-  private static final String FOREIGN_PAGE =
-      "DENIED pages of other origins may not use this server: see http-cors-origin";
-
-  private static final String FOREIGN_HOST =
-      "DENIED Hydrion is running in protected mode: without a password, address it as localhost or"
-          + " by its IP address";
-
   private static final String DEFAULT = "default";
   private static final String USER = HttpAuthenticator.class.getName();
 
-  private final Settings settings;
   private final Users users;
-  private final AdmissionControl admission;
+  private final BrowserPolicy browsers;
 
-  HttpAuthenticator(Settings settings, Users users, AdmissionControl admission) {
-    this.settings = settings;
+  HttpAuthenticator(Settings settings, Users users) {
     this.users = users;
-    this.admission = admission;
+    browsers = new BrowserPolicy(settings);
   }
 
   /** Passes a request on to its route, or refuses it. The first handler of all requests. */
@@ -59,12 +43,19 @@ public final class HttpAuthenticator {
     if (query != null) {
       var unused = PathCommand.decode(query, true); // refuses malformed escapes
     }
-    if (!answersBrowser(context)) {
-      if (!isPublic(context.request())) {
-        context.put(USER, authenticate(context.request()));
-      }
-      context.next();
+    if (browsers.answers(context)) {
+      return;
     }
+    if (!isPublic(context.request())) {
+      context.put(USER, authenticate(context.request()));
+      if (!hasPassword(context)) {
+        browsers.checkHost(context.request());
+        BrowserPolicy.checkSource(context.request());
+      }
+    } else if (!users.needLogin()) {
+      browsers.checkHost(context.request());
+    }
+    context.next();
   }
 
   /** The page for browsers asks for the password itself. */
@@ -80,6 +71,14 @@ public final class HttpAuthenticator {
   /** The user that a request's commands run as. */
   public static User userOf(RoutingContext context) {
     return context.get(USER);
+  }
+
+  /**
+   * Whether a request has proved that it knows a password. A user without one accepts any token,
+   * which a web page can make up.
+   */
+  public static boolean hasPassword(RoutingContext context) {
+    return !userOf(context).rules().needsNoPassword() && credentials(context.request()) != null;
   }
 
   private User authenticate(HttpServerRequest request) {
@@ -134,61 +133,5 @@ public final class HttpAuthenticator {
     } catch (IllegalArgumentException e) {
       return null;
     }
-  }
-
-  // ---- browsers
-
-  /**
-   * Rejects browser requests from foreign origins, which could otherwise reach a server on the
-   * user's machine, and answers CORS preflight requests.
-   */
-  private boolean answersBrowser(RoutingContext context) {
-    HttpServerRequest request = context.request();
-    String origin = request.getHeader("origin");
-    HostAndPort host = request.authority();
-    if (admission.isProtected() && host != null && !isLocalName(host.host())) {
-      throw new HttpException(403, FOREIGN_HOST); // a page may point its own name to this machine
-    }
-    boolean isAllowed = origin != null && isAllowed(origin);
-    if (!isAllowed && isForeign(origin, host, request.getHeader("sec-fetch-site"))) {
-      throw new HttpException(403, FOREIGN_PAGE);
-    }
-    HttpServerResponse response = context.response();
-    if (isAllowed) {
-      response.putHeader("access-control-allow-origin", origin).putHeader("vary", "origin");
-      response.putHeader("access-control-expose-headers", "x-ttl");
-    }
-    if (!request.method().equals(HttpMethod.OPTIONS)) {
-      return false;
-    }
-    if (isAllowed) {
-      String headers = request.getHeader("access-control-request-headers");
-      response
-          .putHeader("access-control-allow-methods", "GET, HEAD, POST, PUT, DELETE")
-          .putHeader("access-control-allow-headers", headers == null ? "authorization" : headers)
-          .putHeader("access-control-max-age", "600");
-    }
-    response.setStatusCode(204).end();
-    return true;
-  }
-
-  private static boolean isForeign(
-      @Nullable String origin, @Nullable HostAndPort host, @Nullable String site) {
-    if (site != null) {
-      return site.equals("cross-site") || site.equals("same-site");
-    }
-    return origin != null && (host == null || !origin.endsWith("://" + host));
-  }
-
-  private boolean isAllowed(String origin) {
-    String allowed = settings.get(HTTP_CORS_ORIGIN);
-    return allowed.equals("*")
-        || (!allowed.isEmpty() && Arrays.asList(allowed.split(" ")).contains(origin));
-  }
-
-  private static boolean isLocalName(String host) {
-    return host.equalsIgnoreCase("localhost")
-        || NetUtil.isValidIpV4Address(host)
-        || NetUtil.isValidIpV6Address(host);
   }
 }

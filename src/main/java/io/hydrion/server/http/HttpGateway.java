@@ -1,8 +1,11 @@
 package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.HTTP_BIND;
+import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.TRANSPORT;
 
+import io.hydrion.config.ApplyHook;
 import io.hydrion.config.value.Transport;
 import io.hydrion.server.Backend;
 import io.hydrion.util.io.ListenAddress;
@@ -31,11 +34,13 @@ public final class HttpGateway implements AutoCloseable {
   private final Function<HttpGateway, Routes> routes;
   private final Vertx vertx;
   private volatile int port;
+  private List<String> bound;
   private Future<String> deployment = Future.failedFuture("not started");
 
   private HttpGateway(Backend backend, Function<HttpGateway, Routes> routes) {
     this.routes = routes;
     this.backend = backend;
+    bound = backend.settings().httpAddresses();
     workers = new LoopWorkers(backend);
     boolean usesEpoll = backend.settings().get(TRANSPORT) != Transport.NIO && Epoll.isAvailable();
     vertx =
@@ -58,7 +63,7 @@ public final class HttpGateway implements AutoCloseable {
   }
 
   /**
-   * Serves HTTP on the addresses of the RESP port.
+   * Serves HTTP on the addresses of {@code http-bind}.
    *
    * @param port 0 for any free one
    * @throws IOException when it cannot listen there
@@ -67,7 +72,8 @@ public final class HttpGateway implements AutoCloseable {
       throws IOException {
     HttpGateway gateway = new HttpGateway(backend, routes);
     try {
-      gateway.listen(port == 0 ? -1 : port).toCompletionStage().toCompletableFuture().join();
+      gateway.deployment = gateway.listen(port == 0 ? -1 : port);
+      gateway.deployment.toCompletionStage().toCompletableFuture().join();
     } catch (CompletionException e) {
       gateway.close();
       Throwable cause = e.getCause() == null ? e : e.getCause();
@@ -75,29 +81,32 @@ public final class HttpGateway implements AutoCloseable {
           "Failed listening on port " + port + " (HTTP): " + OsErrors.reason(cause), e);
     }
     LOG.info("HTTP port: {}", gateway.port());
-    backend.settings().onChange(BIND, settings -> gateway.relisten());
+    ApplyHook hook = settings -> gateway.relisten();
+    List.of(HTTP_BIND, BIND, PORT).forEach(each -> backend.settings().onChange(each, hook));
     return gateway;
   }
 
   private synchronized Future<String> listen(int wanted) {
-    List<ListenAddress> addresses =
-        backend.settings().get(BIND).stream().map(ListenAddress::of).toList();
-    deployment =
-        vertx.deployVerticle(
-            () -> new EventLoopServer(this, addresses, wanted),
-            new DeploymentOptions().setInstances(backend.settings().ioThreads()));
-    return deployment;
+    List<ListenAddress> addresses = bound.stream().map(ListenAddress::of).toList();
+    return vertx.deployVerticle(
+        () -> new EventLoopServer(this, addresses, wanted),
+        new DeploymentOptions().setInstances(backend.settings().ioThreads()));
   }
 
-  /** Moves the port to other addresses without waiting: a request may have asked for it. */
+  /**
+   * Moves the port to other addresses without waiting: a request may have asked for it. One move
+   * follows the other, so that no listener is forgotten.
+   */
   private synchronized @Nullable String relisten() {
-    deployment
-        .compose(vertx::undeploy)
-        .onComplete(
-            any ->
-                listen(port)
-                    .onFailure(
-                        failure -> LOG.warn("HTTP port {}: {}", port, failure.getMessage())));
+    List<String> wanted = backend.settings().httpAddresses();
+    if (!wanted.equals(bound)) {
+      bound = wanted;
+      deployment =
+          deployment
+              .compose(vertx::undeploy)
+              .transform(any -> listen(port))
+              .onFailure(failure -> LOG.warn("HTTP port {}: {}", port, failure.getMessage()));
+    }
     return null;
   }
 

@@ -3,6 +3,7 @@ package io.hydrion.util.text;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,6 +105,18 @@ public final class QuotedWords {
       }
     }
     return false;
+  }
+
+  /** Joins words, such that {@link #split} restores them; quotes only those that need it. */
+  public static String join(List<String> words) {
+    return words.stream()
+        .map(word -> isPlain(word) ? word : quote(word))
+        .collect(Collectors.joining(" "));
+  }
+
+  private static boolean isPlain(String word) {
+    return !word.isEmpty()
+        && word.chars().allMatch(c -> c > ' ' && c < 0x7f && c != '"' && c != '\'');
   }
 
   /** Quotes a word in printable ASCII, such that {@link #split} restores it. */

@@ -97,7 +97,7 @@ class HostileClientTest {
   void malformedRequests_areAnsweredInJson() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture()) {
       String end = " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-      assertThat(http.exchange("GET /set/a/%4" + end))
+      assertThat(http.exchange("POST /set/a/%4" + end))
           .contains(" 400 ")
           .contains("{\"error\":\"ERR ");
       for (String path : List.of("/ping?_token=%zz", "/all?from=%", "/streams/a?count=%")) {
@@ -127,7 +127,8 @@ class HostileClientTest {
           .isEmpty();
       assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n"))
           .endsWith("{\"result\":\"PONG\"}");
-      assertThat(http.get("/blpop/none/2.5")).isEqualTo("200 {\"result\":null}"); // it waits itself
+      assertThat(http.post("/blpop/none/2.5", ""))
+          .isEqualTo("200 {\"result\":null}"); // it waits itself
     }
   }
 
@@ -136,10 +137,10 @@ class HostileClientTest {
   void clientThatSendsNoMore_getsItsResponses() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture()) {
       String end = " HTTP/1.1\r\nHost: localhost\r\n\r\n";
-      assertThat(sendAndEnd(http, "GET /incr/a" + end + "GET /incr/a" + end))
+      assertThat(sendAndEnd(http, "POST /incr/a" + end + "POST /incr/a" + end))
           .contains("{\"result\":1}")
           .endsWith("{\"result\":2}");
-      assertThat(sendAndEnd(http, "GET /get/a" + end + "GET /blpop/list/0" + end))
+      assertThat(sendAndEnd(http, "GET /get/a" + end + "POST /blpop/list/0" + end))
           .endsWith("{\"result\":\"2\"}");
       assertThat(sendAndEnd(http, "GET /subscribe/streams/a" + end)).doesNotContain("data");
       assertThat(sendAndEnd(http, "GET /get/a HTTP/1.1\r\nHost: loc")).isEmpty();

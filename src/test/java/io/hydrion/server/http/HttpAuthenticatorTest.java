@@ -95,20 +95,6 @@ class HttpAuthenticatorTest {
     }
   }
 
-  /** A page may make its own host name point to the user's machine. */
-  @Test
-  void protectedMode_refusesOtherHostNames() throws IOException {
-    try (HttpServerFixture http = new HttpServerFixture()) {
-      String request = "GET /ping HTTP/1.1\r\nConnection: close\r\nHost: ";
-      assertThat(http.exchange(request + "example.com\r\n\r\n"))
-          .startsWith("HTTP/1.1 403 ")
-          .contains("{\"error\":\"DENIED ");
-      assertThat(http.exchange(request + "localhost:80\r\n\r\n")).startsWith("HTTP/1.1 200 ");
-      TestServers.settings(http.server).set("protected-mode", "no");
-      assertThat(http.exchange(request + "example.com\r\n\r\n")).startsWith("HTTP/1.1 200 ");
-    }
-  }
-
   @Test
   void transactionWithAForbiddenCommand_is403() {
     try (HttpServerFixture http = new HttpServerFixture()) {

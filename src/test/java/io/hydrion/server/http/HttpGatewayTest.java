@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -41,6 +43,29 @@ class HttpGatewayTest {
     }
   }
 
+  @Test
+  void bind_doesNotOpenItToOthers() {
+    try (HttpServerFixture http = new HttpServerFixture("bind", "127.0.0.1 127.0.0.2")) {
+      assertThat(accepts("127.0.0.2", http.server.port())).isTrue();
+      assertThat(accepts("127.0.0.2", http.server.httpPort())).isFalse();
+    }
+  }
+
+  @Test
+  void quickChangesOfAddresses_leaveNoListenerBehind() {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      int port = http.server.httpPort();
+      for (String host : List.of("127.0.0.2", "127.0.0.3", "127.0.0.4")) {
+        TestServers.settings(http.server).set("http-bind", host);
+      }
+      await().until(() -> accepts("127.0.0.4", port));
+      TestServers.settings(http.server).set("http-bind", "");
+      await().until(() -> !accepts("127.0.0.4", port));
+      assertThat(List.of("127.0.0.1", "127.0.0.2", "127.0.0.3"))
+          .noneMatch(host -> accepts(host, port));
+    }
+  }
+
   /** Even when the command comes by the port that moves. */
   @Test
   void changedAddresses_applyToHttpToo() {
@@ -48,7 +73,7 @@ class HttpGatewayTest {
       int port = http.server.httpPort();
       assertThat(accepts("127.0.0.2", port)).isFalse();
       try {
-        http.post("/", "[\"CONFIG\",\"SET\",\"bind\",\"127.0.0.2\"]");
+        http.post("/", "[\"CONFIG\",\"SET\",\"http-bind\",\"127.0.0.2\"]");
       } catch (UncheckedIOException e) {
         assertThat(e).hasMessageNotContaining("refused"); // it may close before the answer
       }

@@ -58,6 +58,7 @@ public final class RedisRoutes implements Routes {
         && method != HttpMethod.PUT) {
       throw new HttpException(405);
     }
+    SafeMethods.check(context, gateway.backend().context().commands());
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.body(
         body -> runOne(exchange, PathCommand.parse(request.path(), request.query(), body)));
@@ -128,28 +129,37 @@ public final class RedisRoutes implements Routes {
     boolean isBase64 = format(exchange.request()) == Format.BASE64;
     exchange.body(
         body -> {
-          OutputBuffer commands = new OutputBuffer(body.length + 64).command("MULTI");
+          OutputBuffer commands = new OutputBuffer(body.length + 64);
           int count = JsonCommandParser.commands(body, commands, true);
+          // MULTI may be renamed or forbidden, and then the commands would run one by one.
           exchange.run(
-              commands,
-              replies -> {
-                String refusal = refusal(replies, count);
+              new OutputBuffer(32).command("MULTI"),
+              begun -> {
+                JsonReplyWriter reply = new JsonReplyWriter(begun, new OutputBuffer(0), false);
+                if (reply.isError()) {
+                  throw new HttpException(400, reply.error());
+                }
                 exchange.run(
-                    new OutputBuffer(32).command(refusal == null ? "EXEC" : "DISCARD"),
-                    outcome -> respondToTransaction(exchange, isBase64, refusal, outcome));
+                    commands, queued -> finish(exchange, isBase64, refusal(queued, count)));
               });
         });
+  }
+
+  private static void finish(Exchange exchange, boolean isBase64, @Nullable String refusal) {
+    exchange.run(
+        new OutputBuffer(32).command(refusal == null ? "EXEC" : "DISCARD"),
+        outcome -> respondToTransaction(exchange, isBase64, refusal, outcome));
   }
 
   /** Why a transaction cannot run, although all its commands have been sent; null: it can. */
   private static @Nullable String refusal(byte[] replies, int count) {
     JsonReplyWriter reader = new JsonReplyWriter(replies, new OutputBuffer(0), false);
-    for (int i = -1; i < count; i++) {
+    for (int i = 0; i < count; i++) {
       if (!reader.hasNext()) {
         return NOT_ONE_REPLY_EACH;
       } else if (reader.isError()) {
         return reader.error();
-      } else if (!reader.isStatus(i < 0 ? "OK" : "QUEUED")) {
+      } else if (!reader.isStatus("QUEUED")) {
         return RefusedCommands.NOT_IN_TRANSACTION;
       }
       reader.skipLine();

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.net.Socket;
+import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
@@ -27,8 +28,11 @@ class MessageStreamTest {
 
   /** The lines of a stream, until it is closed. */
   private BufferedReader open(String path) throws IOException, InterruptedException {
+    String method = path.equals("/monitor") ? "POST" : "GET";
     HttpResponse<InputStream> response =
-        http.http.send(http.request(path).build(), BodyHandlers.ofInputStream());
+        http.http.send(
+            http.request(path).method(method, BodyPublishers.noBody()).build(),
+            BodyHandlers.ofInputStream());
     assertThat(response.statusCode()).isEqualTo(200);
     return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
   }
@@ -45,7 +49,7 @@ class MessageStreamTest {
     try (http) {
       try (BufferedReader events = open("/subscribe/chat/other")) {
         assertEvents(events, "subscribe,chat,1", "subscribe,other,2");
-        assertThat(http.get("/publish/chat/hello,%20you")).isEqualTo("200 {\"result\":1}");
+        assertThat(http.post("/publish/chat/hello,%20you", "")).isEqualTo("200 {\"result\":1}");
         http.post("/publish/chat", "grüße");
         assertEvents(events, "message,chat,hello, you", "message,chat,grüße");
         http.post("/publish/chat", "two\nlines");
@@ -55,7 +59,7 @@ class MessageStreamTest {
         assertThat(events.lines().limit(3))
             .containsExactly("", "data: message,chat,x", "data: id: 7");
       }
-      await().until(() -> http.get("/publish/chat/x").equals("200 {\"result\":0}"));
+      await().until(() -> http.post("/publish/chat/x", "").equals("200 {\"result\":0}"));
     }
   }
 
@@ -66,7 +70,7 @@ class MessageStreamTest {
         BufferedReader commands = open("/monitor")) {
       assertEvents(events, "psubscribe,ch*,1");
       assertEvents(commands, "\"OK\"");
-      http.get("/publish/chat/hello");
+      http.post("/publish/chat/hello", "");
       assertEvents(events, "pmessage,ch*,chat,hello");
       assertThat(commands.readLine())
           .startsWith("data: ")

@@ -44,7 +44,7 @@ class MetricsRoutesTest {
   void metrics_areThoseOfInfo() {
     try (HttpServerFixture http = new HttpServerFixture("slowlog-log-slower-than", "0")) {
       for (String path : List.of("/set/a/1", "/set/b/1/EX/100", "/get/a", "/get/none", "/nosuch")) {
-        http.get(path);
+        http.post(path, "");
       }
       var response = http.send(http.request("/metrics"));
       assertThat(response.headers().firstValue("content-type").orElse(""))

@@ -49,14 +49,14 @@ class RedisRoutesTest {
 
   @Test
   void commandAsPath_takesItsValueFromTheBody_andOptionsFromTheQuery() {
-    assertThat(HTTP.get("/set/foo/a%20b%2Fc")).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.post("/set/foo/a%20b%2Fc", "")).isEqualTo("200 {\"result\":\"OK\"}");
     assertThat(HTTP.get("/get/foo")).isEqualTo("200 {\"result\":\"a b/c\"}");
     assertThat(HTTP.post("/set/foo?EX=100&_token=any", "{\"x\":\"ü\"}"))
         .isEqualTo("200 {\"result\":\"OK\"}");
     assertThat(HTTP.get("/get/foo")).isEqualTo("200 {\"result\":\"{\\\"x\\\":\\\"ü\\\"}\"}");
     assertThat(HTTP.get("/ttl/foo")).isEqualTo("200 {\"result\":100}");
     assertThat(HTTP.post("/set/foo?NX", "other")).isEqualTo("200 {\"result\":null}");
-    assertThat(HTTP.get("/hset/h/%ff/1")).isEqualTo("200 {\"result\":1}");
+    assertThat(HTTP.post("/hset/h/%ff/1", "")).isEqualTo("200 {\"result\":1}");
     assertThat(HTTP.get("/hkeys/h")).isEqualTo("200 {\"result\":[\"\ufffd\"]}");
   }
 
@@ -123,7 +123,7 @@ class RedisRoutesTest {
     HTTP.post("/", "[\"SET\",\"foo\",\"bar\"]");
     String[] base64 = {"Upstash-Encoding", "base64"};
     assertThat(HTTP.get("/get/foo", base64)).isEqualTo("200 {\"result\":\"YmFy\"}");
-    assertThat(HTTP.get("/set/foo/bar", base64)).isEqualTo("200 {\"result\":\"OK\"}");
+    assertThat(HTTP.post("/set/foo/bar", "", base64)).isEqualTo("200 {\"result\":\"OK\"}");
     assertThat(HTTP.get("/mget/foo/none", base64)).isEqualTo("200 {\"result\":[\"YmFy\",null]}");
     String[] resp = {"Upstash-Response-Format", "resp2"};
     assertThat(HTTP.get("/get/foo", resp)).isEqualTo("200 $3\r\nbar\r\n");
@@ -198,7 +198,7 @@ class RedisRoutesTest {
       "dir", directory.toString(), "appendonly", "yes", "appendfsync", "always"
     };
     try (HttpServerFixture first = new HttpServerFixture(directives)) {
-      assertThat(first.get("/set/a/1")).isEqualTo("200 {\"result\":\"OK\"}");
+      assertThat(first.post("/set/a/1", "")).isEqualTo("200 {\"result\":\"OK\"}");
       assertThat(first.post("/pipeline", "[[\"INCR\",\"a\"],[\"INCR\",\"a\"]]"))
           .isEqualTo("200 [{\"result\":2},{\"result\":3}]");
     }
@@ -214,10 +214,14 @@ class RedisRoutesTest {
           client.send(HTTP.request("/ping").build(), BodyHandlers.ofString());
       assertThat(first.version()).isEqualTo(HttpClient.Version.HTTP_2);
       var waiting =
-          client.sendAsync(HTTP.request("/blpop/list/0").build(), BodyHandlers.ofString());
+          client.sendAsync(
+              HTTP.request("/blpop/list/0").POST(BodyPublishers.noBody()).build(),
+              BodyHandlers.ofString());
       await().until(() -> HTTP.get("/info/clients").contains("blocked_clients:1"));
       HttpResponse<String> push =
-          client.send(HTTP.request("/rpush/list/x").build(), BodyHandlers.ofString());
+          client.send(
+              HTTP.request("/rpush/list/x").POST(BodyPublishers.noBody()).build(),
+              BodyHandlers.ofString());
       assertThat(push.body()).isEqualTo("{\"result\":1}");
       assertThat(waiting.join().body()).isEqualTo("{\"result\":[\"list\",\"x\"]}");
     }

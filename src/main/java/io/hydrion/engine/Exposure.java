@@ -1,0 +1,216 @@
+package io.hydrion.engine;
+
+import static io.hydrion.config.Directives.BIND;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
+import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.ENABLE_DEBUG_COMMAND;
+import static io.hydrion.config.Directives.ENABLE_PROTECTED_CONFIGS;
+import static io.hydrion.config.Directives.HTTP_ALLOWED_HOSTS;
+import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
+import static io.hydrion.config.Directives.HTTP_PORT;
+import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.REPLICAOF;
+import static io.hydrion.config.Directives.REQUIREPASS;
+import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.TLS_REPLICATION;
+import static io.hydrion.config.Directives.UNIXSOCKET;
+import static io.hydrion.config.Directives.UNIXSOCKETPERM;
+
+import io.hydrion.acl.User;
+import io.hydrion.acl.Users;
+import io.hydrion.cluster.bus.ClusterTls;
+import io.hydrion.cluster.topology.Announcement;
+import io.hydrion.config.ConfigException;
+import io.hydrion.config.Directive;
+import io.hydrion.config.Settings;
+import io.hydrion.config.value.ProtectedAction;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.ListenAddress;
+import io.hydrion.util.text.ConfigText;
+import io.netty.util.NetUtil;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** What a server with some settings would open, and the risks of that. Immutable. */
+public final class Exposure {
+  /** Shorter passwords can be guessed. */
+  private static final int PASSWORD_LENGTH_MIN = 16;
+
+  private final Settings settings;
+  private final List<String> listeners = new ArrayList<>();
+  private final List<String> risks = new ArrayList<>();
+  private final Map<Integer, String> portNames = new HashMap<>();
+
+  /** The client ports that other machines can connect to. */
+  private final List<String> remote = new ArrayList<>();
+
+  private Exposure(Settings settings) {
+    this.settings = settings;
+  }
+
+  /**
+   * Makes the checks of a start, without opening a port or touching the data.
+   *
+   * @throws ConfigException when the server would not start
+   * @throws IOException when a certificate or a key cannot be used
+   */
+  public static Exposure of(Settings settings) throws IOException {
+    Exposure exposure = new Exposure(settings);
+    Engine engine =
+        Server.newEngine(settings, Clock.system(), Server.randomGenerator(), new FileDisk());
+    try {
+      if (settings.get(CLUSTER_ENABLED)) {
+        ClusterMember.requireSecret(engine);
+        var unused = ClusterTls.of(settings);
+      }
+      exposure.findListeners();
+      exposure.checkLogins(engine.context.users(), engine.admission.isProtected());
+      exposure.checkPeers();
+      exposure.checkSwitches();
+      exposure.checkFile();
+    } catch (IllegalArgumentException e) {
+      throw new IOException(e.getMessage(), e); // how Netty reports a bad certificate
+    } finally {
+      engine.close();
+    }
+    return exposure;
+  }
+
+  /** A line for each port and socket. */
+  public List<String> listeners() {
+    return List.copyOf(listeners);
+  }
+
+  /** A sentence for each risk. */
+  public List<String> risks() {
+    return List.copyOf(risks);
+  }
+
+  private void findListeners() {
+    List<String> bind = settings.get(BIND);
+    addClientPort("RESP", settings.get(PORT), bind);
+    addClientPort("HTTP", settings.get(HTTP_PORT), settings.httpAddresses());
+    if (settings.get(CLUSTER_ENABLED)) {
+      if (settings.get(PORT) != 0) {
+        addClientPort("RESP proxy", settings.get(CLUSTER_PROXY_PORT), bind);
+      }
+      addPort("cluster bus", Announcement.busPort(settings), bind);
+    }
+    String socket = settings.getOrNull(UNIXSOCKET);
+    if (socket != null) {
+      listeners.add("RESP: Unix socket " + settings.resolve(socket));
+      risk(
+          (settings.get(UNIXSOCKETPERM) & 2) != 0,
+          "unixsocketperm lets every user of this machine connect");
+    } else if (bind.isEmpty()) {
+      throw BIND.error("Configured to not listen anywhere, exiting.");
+    }
+  }
+
+  private void addClientPort(String name, int port, List<String> addresses) {
+    if (port != 0 && !addresses.isEmpty()) {
+      addPort(name, port, addresses);
+      if (!isLoopback(addresses)) {
+        remote.add(name);
+      }
+    }
+  }
+
+  private void addPort(String name, int port, List<String> addresses) {
+    listeners.add(name + ": port " + port + " on " + String.join(" ", addresses));
+    String other = portNames.put(port, name);
+    risk(other != null, other + " and " + name + " have the same port");
+  }
+
+  private static boolean isLoopback(List<String> addresses) {
+    for (String text : addresses) {
+      String host = ListenAddress.of(text).host();
+      InetAddress address = NetUtil.createInetAddressFromIpAddressString(host);
+      if (address == null ? !host.equalsIgnoreCase("localhost") : !address.isLoopbackAddress()) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  private void checkLogins(Users users, boolean isProtected) {
+    boolean isReachable = !remote.isEmpty() && !isProtected;
+    String who = isReachable ? "anybody on the network" : "any program on this machine";
+    for (User user : users.all()) {
+      risk(
+          user.rules().isEnabled() && user.rules().needsNoPassword() && !portNames.isEmpty(),
+          "user '" + user.name() + "' has no password: " + who + " can log in");
+    }
+    risk(
+        isReachable,
+        "passwords and data cross the network unencrypted: " + String.join(", ", remote));
+    String password = settings.getOrNull(REQUIREPASS);
+    if (password != null) {
+      byte[] bytes = Bytes.of(ConfigText.toByteString(password));
+      risk(
+          users.isDefaultOpen() || users.login("default", bytes) == null,
+          "requirepass has no effect: the ACL rules replace the default user");
+      risk(
+          bytes.length < PASSWORD_LENGTH_MIN,
+          "requirepass has fewer than " + PASSWORD_LENGTH_MIN + " characters");
+    }
+  }
+
+  private void checkPeers() {
+    if (settings.get(CLUSTER_ENABLED) && !isLoopback(settings.get(BIND))) {
+      risk(
+          settings.get(CLUSTER_SECRET).isEmpty(),
+          "without cluster-secret, whoever may be a client may also join as a node");
+      risk(!settings.get(TLS_CLUSTER), "without tls-cluster, nodes talk unencrypted");
+    }
+    risk(
+        !settings.get(REPLICAOF).isEmpty() && !settings.get(TLS_REPLICATION),
+        "without tls-replication, masterauth and the primary's data travel unencrypted");
+  }
+
+  private void checkSwitches() {
+    risk(
+        settings.get(ENABLE_DEBUG_COMMAND) == ProtectedAction.YES,
+        "enable-debug-command lets remote clients stall the server");
+    risk(
+        settings.get(ENABLE_PROTECTED_CONFIGS) == ProtectedAction.YES,
+        "enable-protected-configs lets remote clients write files anywhere");
+    if (!settings.httpAddresses().isEmpty()) {
+      risk(
+          settings.get(HTTP_CORS_ORIGIN).equals("*"),
+          "http-cors-origin lets every web page use the HTTP port");
+      risk(
+          List.of(settings.get(HTTP_ALLOWED_HOSTS).split(" ")).contains("*"),
+          "http-allowed-hosts lets web pages in by DNS rebinding");
+    }
+  }
+
+  private void checkFile() throws IOException {
+    Path file = settings.file();
+    boolean hasSecrets =
+        Directive.all().stream().anyMatch(each -> each.sensitive() && settings.isExplicit(each));
+    if (file != null
+        && hasSecrets
+        && file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+      risk(
+          Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ),
+          "every user of this machine can read " + file + ", and any secret in it");
+    }
+  }
+
+  private void risk(boolean exists, String text) {
+    if (exists) {
+      risks.add(text);
+    }
+  }
+}

@@ -1,0 +1,69 @@
+package io.hydrion.server.http.routes;
+
+import io.hydrion.commandspec.CommandFlags;
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.CommandTable;
+import io.hydrion.server.http.HttpAuthenticator;
+import io.hydrion.server.http.PathCommand;
+import io.hydrion.util.Bytes;
+import io.vertx.core.http.HttpMethod;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.util.Locale;
+import java.util.Set;
+
+/**
+ * Keeps GET and HEAD safe (RFC 9110, 9.2.1) for requests without a password: links, images,
+ * previews and crawlers send them without anybody's consent.
+ */
+final class SafeMethods {
+  /** Commands that are not flagged as read-only, because they read no keys. */
+  private static final Set<String> HARMLESS =
+      Set.of(
+          "ping",
+          "echo",
+          "time",
+          "info",
+          "role",
+          "lastsave",
+          "command",
+          "pubsub",
+          "subscribe",
+          "psubscribe",
+          "ssubscribe");
+
+  /** Read-only commands that do change something: idle times, or cursors. */
+  private static final Set<String> WITH_EFFECTS =
+      Set.of("touch", "table.cursor", "table.query_ro", "table.sql_ro");
+
+  private SafeMethods() {}
+
+  /** Refuses a request whose path is a command that its method must not run. */
+  static void check(RoutingContext context, CommandTable commands) {
+    HttpMethod method = context.request().method();
+    if ((method.equals(HttpMethod.GET) || method.equals(HttpMethod.HEAD))
+        && !HttpAuthenticator.hasPassword(context)
+        && !isSafe(context.request().path().substring(1).split("/", 3), commands)) {
+      context.response().putHeader("allow", "POST");
+      throw new HttpException(405, "ERR without a password, GET and HEAD only read: use POST");
+    }
+  }
+
+  private static boolean isSafe(String[] words, CommandTable commands) {
+    byte[] name = PathCommand.decode(words[0], false);
+    CommandSpec command = commands.find(name, 0, name.length);
+    if (command == null || HARMLESS.contains(command.name())) {
+      return true; // an unknown command gets its usual error
+    } else if (WITH_EFFECTS.contains(command.name())) {
+      return false;
+    }
+    if (!command.subcommands().isEmpty()) {
+      String second = words.length < 2 ? "" : Bytes.string(PathCommand.decode(words[1], false));
+      command = command.subcommands().get(second.toLowerCase(Locale.ROOT));
+    }
+    return command != null
+        && command.has(CommandFlags.READONLY)
+        && !command.has(CommandFlags.MAY_REPLICATE)
+        && !command.group().equals("scripting"); // a script can log, and keep the server busy
+  }
+}

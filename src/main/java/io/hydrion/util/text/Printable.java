@@ -1,0 +1,24 @@
+package io.hydrion.util.text;
+
+import java.util.regex.Pattern;
+
+/** Keeps a peer's text from forging lines and fields in reports and logs. */
+public final class Printable {
+  /** A regular expression for what ends a line for some reader, or controls a terminal. */
+  public static final String CONTROL = "[\\p{Cc}\\p{Zl}\\p{Zp}&&[^\\t]]";
+
+  private static final Pattern CONTROLS = Pattern.compile(CONTROL);
+  private static final Pattern NOT_OF_HOST = Pattern.compile("[^\\w.:%\\[\\]-]");
+
+  private Printable() {}
+
+  /** A text as one line, with a question mark for each control character. */
+  public static String line(String text) {
+    return CONTROLS.matcher(text).replaceAll("?");
+  }
+
+  /** A host name or IP address, with a question mark for each character that none has. */
+  public static String host(String text) {
+    return NOT_OF_HOST.matcher(text).replaceAll("?");
+  }
+}
