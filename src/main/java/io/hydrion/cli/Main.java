@@ -41,6 +41,7 @@ public final class Main {
     PrintStream out = System.out;
     Tool[] tools = {
       serve,
+      new CheckConfig(out, System.getenv()),
       new CheckRdb(out),
       new CheckLog(out, System.in),
       new Keygen(out),

@@ -284,7 +284,7 @@ public final class Engine implements AutoCloseable {
   private void start() {
     Settings settings = context.settings();
     context.users().start();
-    context.audit().start();
+
     context.users().onChange(context.audit()::userChanged);
     context.users().setClients(new UserConnections(context, clients));
     context.flags().listenToSettings();

@@ -1,42 +1,43 @@
 package io.hydrion.engine;
 
-import org.apache.logging.log4j.core.impl.Log4jLogEvent;
-import org.apache.logging.log4j.core.impl.ContextDataFactory;
-import org.apache.logging.log4j.core.config.builder.api.LayoutComponentBuilder;
-import org.apache.logging.log4j.core.config.builder.api.ComponentBuilder;
-import org.apache.logging.log4j.core.config.Configuration;
-import org.apache.logging.log4j.core.config.AppenderRef;
-import org.apache.logging.log4j.core.appender.rewrite.RewriteAppender;
-import org.apache.logging.log4j.core.appender.RollingFileAppender;
-import org.apache.logging.log4j.core.LogEvent;
-import org.apache.logging.log4j.core.Appender;
-import org.apache.logging.log4j.util.StringMap;
-import io.hydrion.config.value.LogFormat;
-import io.hydrion.audit.LogTags;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
-import static io.hydrion.config.Directives.LOGFILE_MAX_FILES;
-import static io.hydrion.config.Directives.LOGFILE_MAX_AGE;
-import static io.hydrion.config.Directives.LOGFILE_MAX_SIZE;
-import static io.hydrion.config.Directives.LOGFILE_FORMAT;
 import static io.hydrion.config.Directives.LOGFILE;
+import static io.hydrion.config.Directives.LOGFILE_FORMAT;
+import static io.hydrion.config.Directives.LOGFILE_MAX_AGE;
+import static io.hydrion.config.Directives.LOGFILE_MAX_FILES;
+import static io.hydrion.config.Directives.LOGFILE_MAX_SIZE;
 import static io.hydrion.config.Directives.LOGLEVEL;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import io.hydrion.audit.LogTags;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.LogFormat;
 import io.hydrion.config.value.LogLevel;
+import io.hydrion.util.text.Printable;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.apache.logging.log4j.Level;
+import org.apache.logging.log4j.core.Appender;
+import org.apache.logging.log4j.core.LogEvent;
 import org.apache.logging.log4j.core.appender.ConsoleAppender;
+import org.apache.logging.log4j.core.appender.RollingFileAppender;
+import org.apache.logging.log4j.core.appender.rewrite.RewriteAppender;
+import org.apache.logging.log4j.core.config.AppenderRef;
+import org.apache.logging.log4j.core.config.Configuration;
 import org.apache.logging.log4j.core.config.Configurator;
 import org.apache.logging.log4j.core.config.builder.api.AppenderComponentBuilder;
+import org.apache.logging.log4j.core.config.builder.api.ComponentBuilder;
 import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilder;
 import org.apache.logging.log4j.core.config.builder.api.ConfigurationBuilderFactory;
+import org.apache.logging.log4j.core.config.builder.api.LayoutComponentBuilder;
 import org.apache.logging.log4j.core.config.builder.impl.BuiltConfiguration;
+import org.apache.logging.log4j.core.impl.ContextDataFactory;
+import org.apache.logging.log4j.core.impl.Log4jLogEvent;
+import org.apache.logging.log4j.util.StringMap;
 
 /**
- * Configures the process's log by loglevel, logfile-format and logfile, for a server that has the process to
- * itself.
+ * Configures the process's log by loglevel, logfile-format and logfile, for a server that has the
+ * process to itself.
  */
 public final class ServerLog {
   private static final int QUEUE_LENGTH = 8192;
@@ -45,15 +46,26 @@ public final class ServerLog {
   private static final String ROLE = "hydrion.role";
 
   /**
+   * A message as one line, and its stack trace indented: both may quote a client, whose text must
+   * not pass for an entry. The layout must not add the stack trace once more.
+   */
+  private static final String MESSAGE =
+      "%replace{%m}{"
+          + Printable.CONTROL
+          + "}{?}%notEmpty{ [client=%X{hydrion.client.id} request=%X{http.request.id}]}"
+          + "%notEmpty{ [trace=%X{trace.id}]}%n"
+          + "%replace{%replace{%throwable}{(?!\\n)"
+          + Printable.CONTROL
+          + "}{?}}{(?m)^(?=.)}{\t}";
+
+  /**
    * Like Redis's lines: process, role, time, a sign for the level, message. In Redis the role C
    * stands for the process that writes a file; here that is a thread.
    */
   private static final String PATTERN =
       "%pid:%replace{%replace{%t:$${sys:hydrion.role:-M}}{^hydrion-(snapshot|rewrite|copy).*}{C}}{^.*:}{}"
-          + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#}"
-          + " %m"
-          + "%notEmpty{ [client=%X{hydrion.client.id} request=%X{http.request.id}]}"
-          + "%notEmpty{ [trace=%X{trace.id}]}%n%throwable";
+          + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#} "
+          + MESSAGE;
 
   /** Ratis and ScaleCube log verbosely. */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
@@ -80,15 +92,19 @@ public final class ServerLog {
     Configuration config = builder.build();
     Configurator.reconfigure(config);
     if (config.getAppender("sink") instanceof RollingFileAppender file) {
-      file.getManager().setTriggeringPolicy(
-          new LogRotationPolicy(settings.get(LOGFILE_MAX_SIZE), settings.get(LOGFILE_MAX_AGE) * 1000L));
+      file.getManager()
+          .setTriggeringPolicy(
+              new LogRotationPolicy(
+                  settings.get(LOGFILE_MAX_SIZE), settings.get(LOGFILE_MAX_AGE) * 1000L));
     }
     tagWithClients(config);
   }
 
   private static AppenderComponentBuilder sink(ConfigurationBuilder<?> builder, Settings settings) {
     if (settings.get(LOGFILE).isEmpty()) {
-      return builder.newAppender("sink", "Console").addAttribute("target", ConsoleAppender.Target.SYSTEM_OUT);
+      return builder
+          .newAppender("sink", "Console")
+          .addAttribute("target", ConsoleAppender.Target.SYSTEM_OUT);
     }
     Path file = settings.resolve(settings.get(LOGFILE));
     if (Files.exists(file, NOFOLLOW_LINKS) && !Files.isRegularFile(file, NOFOLLOW_LINKS)) {
@@ -109,7 +125,11 @@ public final class ServerLog {
 
   private static LayoutComponentBuilder layout(ConfigurationBuilder<?> builder, LogFormat format) {
     return switch (format) {
-      case PLAIN -> builder.newLayout("PatternLayout").addAttribute("pattern", PATTERN);
+      case PLAIN ->
+          builder
+              .newLayout("PatternLayout")
+              .addAttribute("pattern", PATTERN)
+              .addAttribute("alwaysWriteExceptions", false);
       case ECS ->
           builder
               .newLayout("JsonTemplateLayout")
@@ -119,7 +139,8 @@ public final class ServerLog {
     };
   }
 
-  private static ComponentBuilder<?> field(ConfigurationBuilder<?> builder, String name, String json) {
+  private static ComponentBuilder<?> field(
+      ConfigurationBuilder<?> builder, String name, String json) {
     return builder
         .newComponent("EventTemplateAdditionalField")
         .addAttribute("key", name)
@@ -130,7 +151,8 @@ public final class ServerLog {
   /** Adds the thread's client to each event, before that goes to the thread of the log. */
   private static void tagWithClients(Configuration config) {
     AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
-    Appender tagging = RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, null);
+    Appender tagging =
+        RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, null);
     tagging.start();
     config.addAppender(tagging);
     config.getRootLogger().removeAppender("async");
@@ -140,7 +162,9 @@ public final class ServerLog {
   private static LogEvent tag(LogEvent event) {
     StringMap fields = ContextDataFactory.createContextData();
     LogTags.describe(fields::putValue);
-    return fields.isEmpty() ? event : new Log4jLogEvent.Builder(event).setContextData(fields).build();
+    return fields.isEmpty()
+        ? event
+        : new Log4jLogEvent.Builder(event).setContextData(fields).build();
   }
 
   /** Says from now on whether the server is a replica. */
