@@ -17,6 +17,8 @@ RUN mvn -B -ntp -q -Dquick package && docker/runtime-image /opt/java \
  && ls /opt/hydrion/target/hydrion-*.aot
 
 FROM debian:bookworm-slim
+# The health check speaks TLS through openssl.
+RUN apt-get update && apt-get install -y --no-install-recommends openssl && rm -rf /var/lib/apt/lists/*
 RUN groupadd --system --gid 999 hydrion \
  && useradd --system --uid 999 --gid hydrion --home-dir /data --shell /usr/sbin/nologin hydrion \
  && install -d -o hydrion -g hydrion /data

@@ -48,7 +48,7 @@ class ArchitectureTest {
       words(
           """
           time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
-          config.value config protocol commandspec acl
+          config.value config protocol commandspec acl tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
           store.arena store.object store store.index store.hash store.list store.set store.zset store.stream
           store.array store.type

@@ -235,6 +235,23 @@ public final class Users {
   }
 
   /**
+   * The first enabled user among the names of a verified certificate. Null when there is none,
+   * which is logged as a failed login unless there are no names.
+   */
+  public @Nullable User loginByCertificate(List<String> names, String address) {
+    for (String name : names) {
+      User user = byName.get(name);
+      if (user != null && user.rules().isEnabled()) {
+        return user;
+      }
+    }
+    if (!names.isEmpty()) {
+      refusedLogin(names.getFirst(), "TLS", "addr=" + address);
+    }
+    return null;
+  }
+
+  /**
    * Logs a failed login that did not come through a client connection.
    *
    * @param by the means used to log in

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -36,13 +37,15 @@ public final class ClusterAdmin extends Tool {
   @Option(names = "--password", description = "default: $HYDRION_REQUIREPASS")
   private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
 
+  @Mixin private TlsOptions tls = new TlsOptions();
+
   public ClusterAdmin(PrintStream out) {
     super(out);
   }
 
   @Override
   @Nullable String validate() {
-    return task.equals("status") || task.equals("leave") ? null : "no task " + task;
+    return task.equals("status") || task.equals("leave") ? tls.validate() : "no task " + task;
   }
 
   @Override
@@ -56,7 +59,7 @@ public final class ClusterAdmin extends Tool {
   }
 
   private int leave() throws IOException {
-    try (RespConnection node = new RespConnection(host, port, password, Integer.MAX_VALUE)) {
+    try (RespConnection node = new RespConnection(host, port, tls, password, Integer.MAX_VALUE)) {
       out.println(node.call("CLUSTER", "LEAVE"));
       return 0;
     }
@@ -103,7 +106,7 @@ public final class ClusterAdmin extends Tool {
   private int status() throws IOException {
     String state;
     List<Line> lines;
-    try (RespConnection any = new RespConnection(host, port, password, TIMEOUT_MILLIS)) {
+    try (RespConnection any = new RespConnection(host, port, tls, password, TIMEOUT_MILLIS)) {
       state = fields(any.call("CLUSTER", "INFO")).getOrDefault("cluster_state", "?");
       lines = any.call("CLUSTER", "NODES").lines().map(Line::of).toList();
     }
@@ -131,7 +134,8 @@ public final class ClusterAdmin extends Tool {
   }
 
   private @Nullable Details details(Line line, Map<String, Line> byId) {
-    try (RespConnection node = new RespConnection(line.host, line.port, password, TIMEOUT_MILLIS)) {
+    try (RespConnection node =
+        new RespConnection(line.host, line.port, tls, password, TIMEOUT_MILLIS)) {
       node.call("READWRITE"); // from now on only this node's keys count
       String keys = node.call("DBSIZE");
       Map<String, String> role = fields(node.call("INFO", "replication"));

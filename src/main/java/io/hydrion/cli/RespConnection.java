@@ -26,6 +26,7 @@ import io.netty.handler.codec.redis.RedisDecoder;
 import io.netty.handler.codec.redis.RedisEncoder;
 import io.netty.handler.codec.redis.RedisMessage;
 import io.netty.handler.codec.redis.SimpleStringRedisMessage;
+import io.netty.handler.ssl.SslContext;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.EOFException;
 import java.io.IOException;
@@ -50,9 +51,11 @@ final class RespConnection implements AutoCloseable {
   private volatile CompletableFuture<String> reply = new CompletableFuture<>();
 
   /** Connects, and logs in unless the password is null. */
-  RespConnection(String host, int port, @Nullable String password, long timeoutMillis)
+  RespConnection(
+      String host, int port, TlsOptions tls, @Nullable String password, long timeoutMillis)
       throws IOException {
     this.timeoutMillis = timeoutMillis;
+    SslContext ssl = tls.context();
     ChannelFuture connected =
         new Bootstrap()
             .group(LOOP)
@@ -62,6 +65,9 @@ final class RespConnection implements AutoCloseable {
                 new ChannelInitializer<>() {
                   @Override
                   protected void initChannel(Channel channel) {
+                    if (ssl != null) {
+                      channel.pipeline().addLast(ssl.newHandler(channel.alloc(), host, port));
+                    }
                     channel
                         .pipeline()
                         .addLast(

@@ -19,6 +19,7 @@ import org.HdrHistogram.Histogram;
 import org.HdrHistogram.Recorder;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -67,6 +68,8 @@ public final class Stress extends Tool {
               + " events of a stream; default: ${DEFAULT-VALUE}")
   private int reads;
 
+  @Mixin private TlsOptions tls = new TlsOptions();
+
   private final Recorder appended = new Recorder(3);
   private final Recorder read = new Recorder(3);
   private final AtomicLong failures = new AtomicLong();
@@ -88,7 +91,7 @@ public final class Stress extends Tool {
     }
     return clients < 1 || size < 0 || reads < 0 || reads > 100 || !(seconds > 0)
         ? "an option has a value out of range"
-        : null;
+        : tls.validate();
   }
 
   @Override
@@ -104,17 +107,28 @@ public final class Stress extends Tool {
     }
   }
 
-  private EventClient open() throws URISyntaxException {
+  private EventClient open() throws URISyntaxException, IOException {
     String user = password == null ? null : ":" + password;
-    URI server = new URI(protocol, user, host, port == 0 ? 9080 : port, null, null, null);
+    URI server =
+        new URI(
+            protocol + (tls.isOn() ? "s" : ""),
+            user,
+            host,
+            port == 0 ? 9080 : port,
+            null,
+            null,
+            null);
     // With gRPC, many requests share a connection.
     return EventClient.open(
-        server, protocol.equals("http") ? clients : Math.min(clients, CONNECTIONS_MAX));
+        server,
+        protocol.equals("http") ? clients : Math.min(clients, CONNECTIONS_MAX),
+        tls.keys(),
+        tls.trust());
   }
 
   private StressClient client(@Nullable EventClient shared, String stream) throws IOException {
     return shared == null
-        ? new StressClient.Resp(host, port == 0 ? 6379 : port, password, stream)
+        ? new StressClient.Resp(host, port == 0 ? 6379 : port, tls, password, stream)
         : new StressClient.Remote(shared, stream);
   }
 

@@ -53,8 +53,9 @@ interface StressClient extends AutoCloseable {
   record Resp(RespConnection connection, String stream) implements StressClient {
     private static final int TIMEOUT_MILLIS = 60_000;
 
-    Resp(String host, int port, @Nullable String password, String stream) throws IOException {
-      this(new RespConnection(host, port, password, TIMEOUT_MILLIS), stream);
+    Resp(String host, int port, TlsOptions tls, @Nullable String password, String stream)
+        throws IOException {
+      this(new RespConnection(host, port, tls, password, TIMEOUT_MILLIS), stream);
     }
 
     @Override

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_TLS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_PROXY;
 import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
@@ -12,6 +13,8 @@ import static io.hydrion.config.Directives.CLUSTER_REQUIRE_FULL_COVERAGE;
 import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TLS_PORT;
+import static io.hydrion.config.Directives.TLS_REPLICATION;
 
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.ChangeRefusedException;
@@ -150,12 +153,16 @@ public final class Cluster implements AutoCloseable {
         CLUSTER_ANNOUNCE_HOSTNAME,
         CLUSTER_ANNOUNCE_PORT,
         CLUSTER_ANNOUNCE_BUS_PORT,
+        CLUSTER_ANNOUNCE_TLS_PORT,
         CLUSTER_REPLICA_NO_FAILOVER,
-        PORT);
+        PORT,
+        TLS_PORT,
+        TLS_REPLICATION);
     settings.addListener(this::refresh, CLUSTER_REQUIRE_FULL_COVERAGE);
     settings.addListener(() -> proxy.setOn(settings.get(CLUSTER_PROXY)), CLUSTER_PROXY);
     if (settings.get(CLUSTER_PROXY_PORT) != 0) {
-      settings.addListener(() -> proxy.exclude(settings.get(PORT)), PORT);
+      settings.addListener(
+          () -> proxy.exclude(settings.get(PORT), settings.get(TLS_PORT)), PORT, TLS_PORT);
     }
     settings.addListener(
         () -> proxy.setMaySplit(settings.get(CLUSTER_SPLIT_COMMANDS)), CLUSTER_SPLIT_COMMANDS);

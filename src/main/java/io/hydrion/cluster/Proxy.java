@@ -62,6 +62,8 @@ final class Proxy {
   /** How the address of the port for cluster clients ends; null: it serves all clients. */
   private volatile @Nullable String directPort;
 
+  private volatile @Nullable String directTlsPort;
+
   private final @Nullable ForwardingTransport transport;
 
   Proxy(Cluster cluster, Scheduler timers, @Nullable ForwardingTransport transport) {
@@ -74,9 +76,10 @@ final class Proxy {
     isOn = value;
   }
 
-  /** Stops forwarding for the clients of one TCP port. */
-  void exclude(int port) {
-    directPort = ":" + port;
+  /** Stops forwarding for the clients of two TCP ports; 0: none. */
+  void exclude(int port, int tlsPort) {
+    directPort = ":" + (port == 0 ? tlsPort : port);
+    directTlsPort = tlsPort == 0 ? null : ":" + tlsPort;
   }
 
   void setMaySplit(boolean value) {
@@ -85,12 +88,16 @@ final class Proxy {
 
   /** Whether a client relies on the nodes to route its commands. */
   boolean serves(Session session) {
-    String direct = directPort;
     return isOn
         && transport != null
         && !session.cluster().knowsCluster()
         && session.peer() == Session.Peer.CLIENT
-        && (direct == null || !session.localAddress().endsWith(direct));
+        && !cameTo(directPort, session)
+        && !cameTo(directTlsPort, session);
+  }
+
+  private static boolean cameTo(@Nullable String port, Session session) {
+    return port != null && session.localAddress().endsWith(port);
   }
 
   /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */

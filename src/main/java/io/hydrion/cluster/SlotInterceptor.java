@@ -135,8 +135,12 @@ final class SlotInterceptor implements CommandInterceptor {
     }
     return switch (verdict) {
       case RUN -> null;
-      case MOVED -> "MOVED " + address(routing.slot(), view.topology().owner(routing.slot()));
-      case ASK -> "ASK " + address(routing.slot(), view.topology().target(routing.slot()));
+      case MOVED ->
+          "MOVED "
+              + address(request.session(), routing.slot(), view.topology().owner(routing.slot()));
+      case ASK ->
+          "ASK "
+              + address(request.session(), routing.slot(), view.topology().target(routing.slot()));
       case TRY_AGAIN -> "TRYAGAIN Multiple keys request during rehashing of slot";
       case CROSS_SLOT -> CROSS_SLOT;
       case NOT_SERVED -> NOT_SERVED;
@@ -153,9 +157,9 @@ final class SlotInterceptor implements CommandInterceptor {
         && request.clock().nanos() - known.sinceNanos() < OUTDATED_NANOS_MAX;
   }
 
-  private String address(int slot, @Nullable Node node) {
+  private String address(Session session, int slot, @Nullable Node node) {
     assert node != null;
-    return slot + " " + Endpoint.of(settings).address(node.info());
+    return slot + " " + Endpoint.of(settings).address(node.info(), session.output().isEncrypted());
   }
 
   private static @Nullable String scriptError(Request request, Routing.Verdict verdict, int slot) {
@@ -203,6 +207,6 @@ final class SlotInterceptor implements CommandInterceptor {
         self != null && session.cluster().readsFromReplicas() && owner.id().equals(self.primary());
     return view.isSelf(owner) || view.isSelf(view.topology().target(slot)) || isReplica
         ? null
-        : "MOVED " + address(slot, owner);
+        : "MOVED " + address(session, slot, owner);
   }
 }

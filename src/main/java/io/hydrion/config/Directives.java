@@ -81,6 +81,8 @@ public final class Directives {
 
   public static final Directive<Integer> HTTP_PORT =
       integer("http-port", 0, 65535, 9080).immutable().hiddenName();
+  public static final Directive<String> HTTP_TLS =
+      choice("http-tls", "auto", "auto", "yes", "no").hiddenName();
   public static final Directive<String> HTTP_CORS_ORIGIN =
       text("http-cors-origin", "").hiddenName();
   public static final Directive<Integer> HTTP_HEARTBEAT_INTERVAL =
@@ -97,40 +99,40 @@ public final class Directives {
 
   // ---- tls
 
-  public static final Directive<Integer> TLS_PORT = integer("tls-port", 0, 65535, 0).accepted();
+  public static final Directive<Integer> TLS_PORT = integer("tls-port", 0, 65535, 0);
   public static final Directive<Integer> TLS_SESSION_CACHE_SIZE =
-      integer("tls-session-cache-size", 0, INT_MAX, 20480).stored();
+      integer("tls-session-cache-size", 0, INT_MAX, 20480);
   public static final Directive<Integer> TLS_SESSION_CACHE_TIMEOUT =
-      integer("tls-session-cache-timeout", 0, INT_MAX, 300).stored();
+      integer("tls-session-cache-timeout", 0, INT_MAX, 300);
   public static final Directive<Boolean> TLS_CLUSTER = bool("tls-cluster", "no");
-  public static final Directive<Boolean> TLS_REPLICATION = bool("tls-replication", "no").accepted();
+  public static final Directive<Boolean> TLS_REPLICATION = bool("tls-replication", "no");
   public static final Directive<String> TLS_AUTH_CLIENTS =
-      choice("tls-auth-clients", "yes", "no", "yes", "optional").accepted();
+      choice("tls-auth-clients", "yes", "no", "yes", "optional");
+  public static final Directive<String> TLS_AUTH_CLIENTS_USER =
+      choice("tls-auth-clients-user", "off", "off", "cn=CN", "uri=URI").hiddenName();
   public static final Directive<Boolean> TLS_PREFER_SERVER_CIPHERS =
-      bool("tls-prefer-server-ciphers", "no").accepted();
-  public static final Directive<Boolean> TLS_SESSION_CACHING =
-      bool("tls-session-caching", "yes").stored();
+      bool("tls-prefer-server-ciphers", "no");
+  public static final Directive<Boolean> TLS_SESSION_CACHING = bool("tls-session-caching", "yes");
   public static final Directive<String> TLS_CERT_FILE =
       textOrNone("tls-cert-file").reappliedAlways();
   public static final Directive<String> TLS_KEY_FILE = textOrNone("tls-key-file").reappliedAlways();
   public static final Directive<String> TLS_KEY_FILE_PASS =
       textOrNone("tls-key-file-pass").sensitiveValue();
   public static final Directive<String> TLS_CLIENT_CERT_FILE =
-      textOrNone("tls-client-cert-file").reappliedAlways().accepted();
+      textOrNone("tls-client-cert-file").reappliedAlways();
   public static final Directive<String> TLS_CLIENT_KEY_FILE =
-      textOrNone("tls-client-key-file").reappliedAlways().accepted();
+      textOrNone("tls-client-key-file").reappliedAlways();
   public static final Directive<String> TLS_CLIENT_KEY_FILE_PASS =
-      textOrNone("tls-client-key-file-pass").sensitiveValue().accepted();
+      textOrNone("tls-client-key-file-pass").sensitiveValue();
   public static final Directive<String> TLS_DH_PARAMS_FILE =
-      textOrNone("tls-dh-params-file").reappliedAlways().accepted();
+      textOrNone("tls-dh-params-file").stored();
   public static final Directive<String> TLS_CA_CERT_FILE =
       textOrNone("tls-ca-cert-file").reappliedAlways();
   public static final Directive<String> TLS_CA_CERT_DIR =
-      textOrNone("tls-ca-cert-dir").reappliedAlways().accepted();
-  public static final Directive<String> TLS_PROTOCOLS = textOrNone("tls-protocols").accepted();
-  public static final Directive<String> TLS_CIPHERS = textOrNone("tls-ciphers").accepted();
-  public static final Directive<String> TLS_CIPHERSUITES =
-      textOrNone("tls-ciphersuites").accepted();
+      textOrNone("tls-ca-cert-dir").reappliedAlways();
+  public static final Directive<String> TLS_PROTOCOLS = textOrNone("tls-protocols");
+  public static final Directive<String> TLS_CIPHERS = textOrNone("tls-ciphers");
+  public static final Directive<String> TLS_CIPHERSUITES = textOrNone("tls-ciphersuites");
 
   // ---- process
 
@@ -558,7 +560,7 @@ public final class Directives {
   public static final Directive<Integer> CLUSTER_ANNOUNCE_PORT =
       integer("cluster-announce-port", 0, 65535, 0);
   public static final Directive<Integer> CLUSTER_ANNOUNCE_TLS_PORT =
-      integer("cluster-announce-tls-port", 0, 65535, 0).stored();
+      integer("cluster-announce-tls-port", 0, 65535, 0);
   public static final Directive<Long> CLUSTER_NODE_TIMEOUT =
       number("cluster-node-timeout", 0, LONG_MAX, 1000);
   public static final Directive<String> CLUSTER_FILE =

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TLS_CLUSTER;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
@@ -65,6 +66,7 @@ final class ClusterMember implements AutoCloseable {
                       port,
                       settings,
                       engine.admission::nodeSecret,
+                      settings.get(TLS_CLUSTER) ? engine.tls : null,
                       engine.context.clock(),
                       engine.context.random(),
                       disk,

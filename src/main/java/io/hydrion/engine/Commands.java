@@ -96,7 +96,7 @@ public final class Commands {
             ListBatchMoves.TABLE,
             GenericCommands.TABLE,
             DumpCommands.TABLE,
-            new MigrateCommand(engine.context.sessions(), engine::network).table(),
+            new MigrateCommand(engine.context.sessions(), engine::migrationNetwork).table(),
             ExpireCommands.TABLE,
             ScanCommands.TABLE,
             ObjectCommands.TABLE,

@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SHARDS;
+import static io.hydrion.config.Directives.TLS_CLUSTER;
 
 import io.hydrion.acl.Users;
 import io.hydrion.cluster.Cluster;
@@ -67,6 +68,7 @@ import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
 import io.hydrion.table.service.TableService;
 import io.hydrion.time.Clock;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.SharedRandom;
 import io.hydrion.util.io.Disk;
@@ -85,6 +87,7 @@ public final class Engine implements AutoCloseable {
   // The parts that Commands, HttpRoutes and Server hand out.
   final ServerContext context;
   final AdmissionControl admission;
+  final Tls tls;
   final Pause pause;
   final CommandExecutor executor;
   final Transactions transactions;
@@ -128,6 +131,7 @@ public final class Engine implements AutoCloseable {
       Clock clock,
       RandomGenerator random,
       Disk disk) {
+    tls = new Tls(settings, clock);
     context = context(settings, clock, random);
     Sessions sessions = context.sessions();
     String runId = randomId();
@@ -152,7 +156,7 @@ public final class Engine implements AutoCloseable {
             sessions,
             cron,
             pause,
-            this::network,
+            () -> Tls.encryptsPeers(settings) ? tls.network() : network,
             disk,
             this::randomId);
     shutdown =
@@ -193,6 +197,7 @@ public final class Engine implements AutoCloseable {
         new Backend(
             context,
             admission,
+            tls,
             dispatcher,
             clients,
             reclaimer,
@@ -354,11 +359,12 @@ public final class Engine implements AutoCloseable {
         replication.ackTracker()::await);
   }
 
-  Network network() {
-    return network;
+  /** How MIGRATE connects: as in Redis, {@code tls-cluster} decides, also without a cluster. */
+  Network migrationNetwork() {
+    return context.settings().get(TLS_CLUSTER) ? tls.network() : network;
   }
 
-  /** Sets how this server connects to others. */
+  /** Sets how this server connects to others without TLS. */
   public void setNetwork(Network value) {
     network = value;
   }

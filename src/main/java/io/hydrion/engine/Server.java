@@ -7,8 +7,8 @@ import static io.hydrion.config.Directives.CLUSTER_LEAVE_ON_STOP;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.HTTP_PORT;
 import static io.hydrion.config.Directives.SAVE;
+import static io.hydrion.config.Directives.TLS_PORT;
 
-import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
@@ -23,7 +23,6 @@ import io.hydrion.util.SeededHash;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
-import io.hydrion.util.io.SocketNetwork;
 import io.hydrion.util.text.ConfigText;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -136,11 +135,8 @@ public final class Server implements AutoCloseable {
     try {
       server = new RespServer(engine.backend());
       engine.persistence.loading().begin(); // no command may run before the data has been loaded
-      ClusterTls tls = settings.get(CLUSTER_ENABLED) ? ClusterTls.of(settings) : null;
-      if (tls != null) {
-        engine.setNetwork(new SocketNetwork(tls.sockets()));
-      }
-      server.listen(tls);
+      engine.tls.start();
+      server.listen();
       Server hydrion = new Server(engine, server, isProcess);
       if (quorum != null) {
         engine.joinCluster(engine.sources.runId(), quorum, server.nodeLinks());
@@ -243,6 +239,9 @@ public final class Server implements AutoCloseable {
           ProcessHandle.current().pid());
     } else {
       LOG.info("Running mode={}, port={}.", mode, server.port());
+    }
+    if (settings.get(TLS_PORT) != 0) {
+      LOG.info("TLS port: {}", settings.get(TLS_PORT));
     }
     LOG.info("Server initialized");
   }

@@ -5,10 +5,12 @@ import static io.hydrion.config.Directives.MASTERUSER;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
+import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
 import io.hydrion.protocol.RespClient;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.ConfigText;
@@ -45,7 +47,10 @@ final class ReplicationHandshake {
    */
   record Answer(boolean isFull, String id, long offset) {}
 
-  ReplicationHandshake(RespClient client, Replication replication) {
+  private final boolean isEncrypted;
+
+  ReplicationHandshake(RespClient client, boolean isEncrypted, Replication replication) {
+    this.isEncrypted = isEncrypted;
     this.client = client;
     this.replication = replication;
     settings = replication.context().settings();
@@ -67,7 +72,8 @@ final class ReplicationHandshake {
     authenticate();
     checkNode();
     long announced = settings.get(REPLICA_ANNOUNCE_PORT);
-    long port = announced == 0 ? settings.get(PORT) : announced;
+    long port =
+        announced == 0 ? settings.get(Tls.peersUseTlsPort(settings) ? TLS_PORT : PORT) : announced;
     configure("listening-port", Long.toString(port));
     String address = settings.getOrNull(REPLICA_ANNOUNCE_IP);
     if (address != null) {
@@ -83,6 +89,9 @@ final class ReplicationHandshake {
     String password = nodePassword == null ? settings.getOrNull(MASTERAUTH) : nodePassword;
     if (password == null) {
       return;
+    }
+    if (!isEncrypted && Tls.encryptsPeers(settings)) {
+      throw new IOException("tls-replication has been turned on during the handshake");
     }
     String user = nodePassword == null ? settings.getOrNull(MASTERUSER) : Users.NODE;
     String secret = ConfigText.toByteString(password);

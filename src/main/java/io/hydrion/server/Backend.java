@@ -9,6 +9,7 @@ import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.AdmissionControl;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.Scheduler;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public record Backend(
     ServerContext context,
     AdmissionControl admission,
+    Tls tls,
     Dispatcher dispatcher,
     ClientLifecycle clients,
     Reclaimer reclaimer,

@@ -22,6 +22,11 @@ public interface ClientOutput {
     return null;
   }
 
+  /** Whether the client speaks RESP over TLS. */
+  default boolean isEncrypted() {
+    return false;
+  }
+
   /** Sends bytes after all that were sent before. */
   void send(byte[] bytes);
 

@@ -282,12 +282,12 @@ class ConfigTest {
   void unsupported_isWarnedOfOnceAndOnlyWhenItAsksForMore() throws Exception {
     Config config =
         load(
-            "tls-replication yes\ntls-replication yes\nsave 900 1\nsave 300 1\nreplicaof no one\n"
+            "daemonize yes\ndaemonize yes\nsave 900 1\nsave 300 1\nreplicaof no one\n"
                 + "cluster-enabled no\nloadmodule a.so\nloadmodule b.so\nset-proc-title no\n"
                 + "tls-port 0\nappendfsync always\n");
     assertThat(config.warnings())
         .hasSize(2)
-        .anyMatch(w -> w.contains("'tls-replication'") && w.contains("test.conf:2)"))
+        .anyMatch(w -> w.contains("'daemonize'") && w.contains("test.conf:2)"))
         .anyMatch(w -> w.contains("'loadmodule'"));
     assertThat(load("cluster-enabled no\nsave \"\"\n").warnings()).isEmpty();
   }

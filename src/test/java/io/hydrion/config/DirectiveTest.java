@@ -55,7 +55,7 @@ class DirectiveTest {
     assertThat(Directive.of("requirepass").sensitive()).isTrue();
     assertThat(Directive.of("databases").mutability()).isEqualTo(Directive.Mutability.IMMUTABLE);
     assertThat(Directive.of("dir").mutability()).isEqualTo(Directive.Mutability.PROTECTED);
-    assertThat(Directive.of("tls-replication").support()).isEqualTo(Directive.Support.ACCEPTED);
+    assertThat(Directive.of("daemonize").support()).isEqualTo(Directive.Support.ACCEPTED);
     assertThat(Directive.of("maxmemory").support()).isEqualTo(Directive.Support.SUPPORTED);
     assertThat(Directive.of("include").statement()).isTrue();
   }

@@ -11,7 +11,6 @@ import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
-import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.bus.PeerAuthenticator;
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.controller.Controller;
@@ -38,6 +37,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Settings;
 import io.hydrion.time.Clock;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -196,6 +196,7 @@ public final class ClusterAgent implements AutoCloseable {
    *
    * @param info what this node says about itself; with bus port 0, it announces the actual one
    * @param port where it listens for others; 0: any free one
+   * @param tls null: the bus is not encrypted
    * @param directory holds the state that must survive a restart
    */
   public ClusterAgent(
@@ -203,6 +204,7 @@ public final class ClusterAgent implements AutoCloseable {
       int port,
       Settings settings,
       PeerAuthenticator authenticator,
+      @Nullable Tls tls,
       Clock clock,
       RandomGenerator random,
       Disk disk,
@@ -220,7 +222,7 @@ public final class ClusterAgent implements AutoCloseable {
     id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
     isNew = identity.cluster() == null;
-    bus = new ClusterBus(id, authenticator, ClusterTls.of(settings), clock);
+    bus = new ClusterBus(id, authenticator, tls, clock);
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);

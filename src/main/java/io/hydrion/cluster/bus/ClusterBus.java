@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
 import io.hydrion.time.Clock;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.io.ListenAddress;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
@@ -111,7 +112,7 @@ public final class ClusterBus implements AutoCloseable {
   private final byte[] name;
   private final Clock clock;
   private final PeerAuthenticator authenticator;
-  private final @Nullable ClusterTls tls;
+  private final @Nullable Tls tls;
   private final MultiThreadIoEventLoopGroup loops;
   private final Map<Kind, Service> services = new ConcurrentHashMap<>();
   private final Map<String, Connection> connections = new ConcurrentHashMap<>();
@@ -123,8 +124,7 @@ public final class ClusterBus implements AutoCloseable {
   /** Confined to the event loop. */
   private long nextWarningMillis = Long.MIN_VALUE;
 
-  public ClusterBus(
-      String id, PeerAuthenticator authenticator, @Nullable ClusterTls tls, Clock clock) {
+  public ClusterBus(String id, PeerAuthenticator authenticator, @Nullable Tls tls, Clock clock) {
     name = id.getBytes(UTF_8);
     this.clock = clock;
     this.authenticator = authenticator;
@@ -212,10 +212,10 @@ public final class ClusterBus implements AutoCloseable {
       boolean accepts, java.util.function.Supplier<SimpleChannelInboundHandler<ByteBuf>> last) {
     return new ChannelInitializer<>() {
       @Override
-      protected void initChannel(SocketChannel channel) {
+      protected void initChannel(SocketChannel channel) throws IOException {
         ChannelPipeline pipeline = channel.pipeline();
         if (tls != null) {
-          pipeline.addLast(tls.handler(channel.alloc(), accepts));
+          tls.secure(channel, accepts ? Tls.Role.NODE_SERVER : Tls.Role.NODE_CLIENT);
         }
         pipeline.addLast(
             new BusHandshake(authenticator, accepts, ClusterBus.this::warnOfRefusal),
@@ -316,7 +316,7 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   private void fail(ChannelHandlerContext context, Throwable failure) {
-    if (failure.getCause() instanceof SSLException) {
+    if (failure instanceof SSLException) {
       warnOfRefusal(context.channel().remoteAddress());
     } else if (!(failure instanceof IOException)) {
       LOG.warn("Closing the connection to node {}", context.channel().remoteAddress(), failure);

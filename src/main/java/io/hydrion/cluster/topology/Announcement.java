@@ -5,14 +5,18 @@ import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_TLS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import static io.hydrion.config.Directives.CLUSTER_ZONE;
 import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Addresses;
 
 /** The information that a node announces to the others, based on its settings. */
@@ -22,10 +26,13 @@ public final class Announcement {
   private Announcement() {}
 
   public static NodeInfo of(Settings settings) {
-    int port = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
+    int plainPort = portOr(CLUSTER_ANNOUNCE_PORT, settings, settings.get(PORT));
+    int tlsPort = portOr(CLUSTER_ANNOUNCE_TLS_PORT, settings, settings.get(TLS_PORT));
     return new NodeInfo(
         host(settings),
-        port,
+        Tls.peersUseTlsPort(settings) ? tlsPort : plainPort,
+        plainPort,
+        tlsPort,
         portOr(CLUSTER_ANNOUNCE_BUS_PORT, settings, busPort(settings)),
         settings.get(CLUSTER_ANNOUNCE_HOSTNAME),
         settings.get(CLUSTER_ZONE),
@@ -35,7 +42,10 @@ public final class Announcement {
 
   /** The port on which this node listens for others. */
   public static int busPort(Settings settings) {
-    return portOr(CLUSTER_PORT, settings, settings.get(PORT) + BUS_PORT_DISTANCE);
+    boolean followsTls =
+        settings.get(TLS_PORT) != 0 && (settings.get(TLS_CLUSTER) || settings.get(PORT) == 0);
+    return portOr(
+        CLUSTER_PORT, settings, settings.get(followsTls ? TLS_PORT : PORT) + BUS_PORT_DISTANCE);
   }
 
   private static int portOr(Directive<Integer> directive, Settings settings, int otherwise) {

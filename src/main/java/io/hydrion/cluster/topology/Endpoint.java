@@ -33,7 +33,7 @@ public enum Endpoint {
   }
 
   /** The host and port in a redirection. */
-  public String address(NodeInfo node) {
-    return host(node) + ":" + node.port();
+  public String address(NodeInfo node, boolean isEncrypted) {
+    return host(node) + ":" + node.clientPort(isEncrypted);
   }
 }

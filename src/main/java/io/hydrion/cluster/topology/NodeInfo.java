@@ -4,7 +4,9 @@ package io.hydrion.cluster.topology;
  * The details that a node announces about itself, which may change.
  *
  * @param host an IP address that clients can reach
- * @param port for RESP
+ * @param port where other nodes speak RESP to it: one of the next two
+ * @param plainPort for clients without TLS; 0: none
+ * @param tlsPort for clients with TLS; 0: none
  * @param busPort for other nodes
  * @param hostname as announced; empty: none
  * @param zone its failure domain, such as a data center; empty: unknown
@@ -15,22 +17,39 @@ package io.hydrion.cluster.topology;
 public record NodeInfo(
     String host,
     int port,
+    int plainPort,
+    int tlsPort,
     int busPort,
     String hostname,
     String zone,
     int weight,
     boolean refusesFailover) {
-  /** A node that may take over. */
+  /** A node that names only one port has no other. */
+  public NodeInfo {
+    if (plainPort == 0 && tlsPort == 0) {
+      plainPort = port;
+    }
+  }
+
+  /** A node without TLS that may take over. */
   public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
-    this(host, port, busPort, hostname, zone, weight, false);
+    this(host, port, port, 0, busPort, hostname, zone, weight, false);
   }
 
   public NodeInfo withBusPort(int value) {
-    return new NodeInfo(host, port, value, hostname, zone, weight, refusesFailover);
+    return new NodeInfo(
+        host, port, plainPort, tlsPort, value, hostname, zone, weight, refusesFailover);
   }
 
   public NodeInfo withWeight(int value) {
-    return new NodeInfo(host, port, busPort, hostname, zone, value, refusesFailover);
+    return new NodeInfo(
+        host, port, plainPort, tlsPort, busPort, hostname, zone, value, refusesFailover);
+  }
+
+  /** The port that a client is told: that of its own kind, if there is one. */
+  public int clientPort(boolean isEncrypted) {
+    int same = isEncrypted ? tlsPort : plainPort;
+    return same == 0 ? port : same;
   }
 
   /** Where other nodes reach it, as {@code host:port}. */

@@ -160,7 +160,7 @@ final class ClusterReport {
     request.session().cluster().setKnowsCluster(true);
     StringBuilder text = new StringBuilder();
     for (Node node : cluster.view().topology().nodes()) {
-      text.append(line(cluster.view(), node)).append('\n');
+      text.append(line(cluster.view(), node, isEncrypted(request))).append('\n');
     }
     out.verbatim("txt", Bytes.of(text.toString()));
   }
@@ -174,18 +174,22 @@ final class ClusterReport {
     } else {
       List<Node> replicas = cluster.view().topology().replicas(primary.id());
       out.array(replicas.size());
-      replicas.forEach(replica -> out.bulk(line(cluster.view(), replica)));
+      replicas.forEach(replica -> out.bulk(line(cluster.view(), replica, isEncrypted(request))));
     }
   }
 
+  private static boolean isEncrypted(Request request) {
+    return request.session().output().isEncrypted();
+  }
+
   /** A node as a line of CLUSTER NODES. */
-  private static String line(TopologyView view, Node node) {
+  private static String line(TopologyView view, Node node, boolean isEncrypted) {
     Topology topology = view.topology();
     NodeInfo info = node.info();
     Node primary = node.primary() == null ? null : topology.node(node.primary());
     boolean isSelf = view.isSelf(node);
     StringBuilder line = new StringBuilder(node.id()).append(' ').append(info.host());
-    line.append(':').append(info.port()).append('@').append(info.busPort());
+    line.append(':').append(info.clientPort(isEncrypted)).append('@').append(info.busPort());
     if (!info.hostname().isEmpty()) {
       line.append(',').append(info.hostname());
     }
@@ -262,16 +266,16 @@ final class ClusterReport {
       out.array(2 + nodes.size());
       out.integer(range.first);
       out.integer(range.last);
-      nodes.forEach(node -> address(node, out));
+      nodes.forEach(node -> address(node, isEncrypted(request), out));
     }
   }
 
-  private void address(Node node, RespWriter out) {
+  private void address(Node node, boolean isEncrypted, RespWriter out) {
     Endpoint endpoint = Endpoint.of(settings);
     NodeInfo info = node.info();
     out.array(4);
     host(endpoint, info, out);
-    out.integer(info.port());
+    out.integer(info.clientPort(isEncrypted));
     out.bulk(node.id());
     boolean hasIp = endpoint != Endpoint.IP;
     boolean hasHostname = endpoint != Endpoint.HOSTNAME && !info.hostname().isEmpty();
@@ -319,11 +323,18 @@ final class ClusterReport {
   private void describe(Cluster cluster, Node node, RespWriter out) {
     NodeInfo info = node.info();
     boolean hasHostname = !info.hostname().isEmpty();
-    out.map(hasHostname ? 8 : 7);
+    int ports = Integer.signum(info.plainPort()) + Integer.signum(info.tlsPort());
+    out.map(ports + (hasHostname ? 7 : 6));
     out.bulk("id");
     out.bulk(node.id());
-    out.bulk("port");
-    out.integer(info.port());
+    if (info.plainPort() != 0) {
+      out.bulk("port");
+      out.integer(info.plainPort());
+    }
+    if (info.tlsPort() != 0) {
+      out.bulk("tls-port");
+      out.integer(info.tlsPort());
+    }
     out.bulk("ip");
     out.bulk(info.host());
     out.bulk("endpoint");

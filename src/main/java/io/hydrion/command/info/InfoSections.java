@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.MAXCLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.TLS_PORT;
 import static io.hydrion.config.Directives.TRANSPORT;
 import static io.hydrion.config.Directives.UNIXSOCKET;
 
@@ -190,7 +191,7 @@ public final class InfoSections {
     out.put(Metric.PROCESS_ID, ProcessHandle.current().pid());
     out.field("process_supervised", "no");
     out.field("run_id", sources.runId());
-    out.field("tcp_port", settings.get(PORT));
+    out.field("tcp_port", settings.get(settings.get(PORT) == 0 ? TLS_PORT : PORT));
     out.field("server_time_usec", micros);
     out.put(Metric.UPTIME_IN_SECONDS, uptime);
     out.field("uptime_in_days", uptime / 86400);
@@ -238,13 +239,16 @@ public final class InfoSections {
 
   private void listeners() {
     int number = 0;
+    String addresses = ",bind=" + String.join(",bind=", settings.get(BIND));
     if (settings.get(PORT) != 0) {
-      String addresses = ",bind=" + String.join(",bind=", settings.get(BIND));
       out.field("listener" + number++, "name=tcp" + addresses + ",port=" + settings.get(PORT));
     }
     String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
-      out.field("listener" + number, "name=unix,bind=" + path);
+      out.field("listener" + number++, "name=unix,bind=" + path);
+    }
+    if (settings.get(TLS_PORT) != 0) {
+      out.field("listener" + number, "name=tls" + addresses + ",port=" + settings.get(TLS_PORT));
     }
   }
 

@@ -14,6 +14,9 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.file.FileSystemOptions;
+import io.vertx.core.http.HttpClientOptions;
+import io.vertx.core.net.KeyCertOptions;
+import io.vertx.core.net.TrustOptions;
 import java.io.IOException;
 import java.net.URI;
 import java.util.Base64;
@@ -24,6 +27,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,11 +89,24 @@ public abstract sealed class EventClient implements AutoCloseable
    * Creates a client. Connections are opened on demand, and each subscription has one of its own.
    *
    * @param server {@code http://HOST:PORT} or {@code grpc://HOST:PORT}; {@code https} and {@code
-   *     grpcs} for a server behind a proxy with TLS. A password goes before the host: {@code
-   *     grpc://[USER]:PASSWORD@HOST:PORT}
+   *     grpcs} with TLS. A password goes before the host: {@code grpc://[USER]:PASSWORD@HOST:PORT}
    * @param connections the maximum number of connections for requests
    */
   public static EventClient open(URI server, int connections) {
+    return open(server, connections, null, null);
+  }
+
+  /**
+   * As above, for a server that wants a certificate or has a private authority.
+   *
+   * @param keys the certificate to present; null: none
+   * @param trust the authorities to accept; null: those of the JDK
+   */
+  public static EventClient open(
+      URI server,
+      int connections,
+      @Nullable KeyManagerFactory keys,
+      @Nullable TrustManagerFactory trust) {
     if (connections < 1) {
       throw new IllegalArgumentException("connections: " + connections);
     }
@@ -96,9 +114,16 @@ public abstract sealed class EventClient implements AutoCloseable
       throw new IllegalArgumentException(
           "no scheme and host in " + server.getRawSchemeSpecificPart());
     }
+    HttpClientOptions tls = new HttpClientOptions();
+    if (keys != null) {
+      tls.setKeyCertOptions(KeyCertOptions.wrap(keys));
+    }
+    if (trust != null) {
+      tls.setTrustOptions(TrustOptions.wrap(trust));
+    }
     return switch (server.getScheme()) {
-      case "http", "https" -> new HttpEventClient(server, connections);
-      case "grpc", "grpcs" -> new GrpcEventClient(server, connections);
+      case "http", "https" -> new HttpEventClient(server, connections, tls);
+      case "grpc", "grpcs" -> new GrpcEventClient(server, connections, tls);
       default -> throw new IllegalArgumentException("neither HTTP nor gRPC: " + server.getScheme());
     };
   }

@@ -38,9 +38,11 @@ final class GrpcEventClient extends EventClient {
   private final AtomicInteger turn = new AtomicInteger();
 
   private final AppendStream appends;
+  private final HttpClientOptions tls;
 
-  GrpcEventClient(URI server, int connections) {
+  GrpcEventClient(URI server, int connections, HttpClientOptions tls) {
     super(server);
+    this.tls = tls;
     this.connections = new GrpcClient[connections];
     Arrays.setAll(this.connections, i -> connection());
     appends =
@@ -58,7 +60,7 @@ final class GrpcEventClient extends EventClient {
     return GrpcClient.client(
         vertx,
         new GrpcClientOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX),
-        new HttpClientOptions()
+        new HttpClientOptions(tls)
             .setDefaultHost(server.getHost())
             .setDefaultPort(port())
             .setSsl(isEncrypted())

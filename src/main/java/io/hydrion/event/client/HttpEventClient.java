@@ -47,10 +47,10 @@ final class HttpEventClient extends EventClient {
   private final HttpClient requests;
   private final HttpClient subscriptions;
 
-  HttpEventClient(URI server, int connections) {
+  HttpEventClient(URI server, int connections, HttpClientOptions tls) {
     super(server);
     HttpClientOptions options =
-        new HttpClientOptions()
+        new HttpClientOptions(tls)
             .setDefaultHost(server.getHost())
             .setDefaultPort(port())
             .setSsl(isEncrypted())

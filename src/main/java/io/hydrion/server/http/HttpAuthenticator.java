@@ -17,6 +17,7 @@ import io.vertx.ext.web.handler.HttpException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -84,6 +85,13 @@ public final class HttpAuthenticator {
 
   private User authenticate(HttpServerRequest request) {
     Credentials given = credentials(request);
+    List<String> names = HttpClientConnection.of(request).certifiedNames();
+    if (given == null && !names.isEmpty()) {
+      User certified = users.loginByCertificate(names, "" + request.remoteAddress());
+      if (certified != null) {
+        return certified;
+      }
+    }
     if (given == null && !users.needLogin()) {
       return users.defaultUser();
     }

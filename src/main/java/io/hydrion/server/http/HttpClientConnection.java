@@ -9,6 +9,8 @@ import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.resp.SessionAddresses;
 import io.hydrion.session.Session;
+import io.hydrion.tls.Tls;
+import io.hydrion.tls.TlsPeer;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
@@ -29,6 +31,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -60,6 +63,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private @Nullable Worker worker;
   private @Nullable SessionAddresses addresses;
   private @Nullable String refusal;
+  private List<String> certifiedNames = List.of();
   private boolean isRefused;
   private int requests;
   private volatile boolean hasRequests;
@@ -109,9 +113,32 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     worker = workers.of(ctx.channel().eventLoop());
     addresses = SessionAddresses.of(ctx.channel());
     refusal = admit();
+    if (backend.tls().encryptsHttp() && !secure(ctx.channel())) {
+      isRefused = true;
+      ctx.close();
+      return;
+    }
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
+  }
+
+  /** Begins TLS; false when the client gets no handshake. */
+  private boolean secure(Channel socket) {
+    if (refusal != null && !backend.tls().mayExplain(socket, refusal)) {
+      return false;
+    }
+    try {
+      backend.tls().secure(socket, Tls.Role.HTTP_SERVER);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The names of users in the client's certificate. */
+  List<String> certifiedNames() {
+    return certifiedNames;
   }
 
   @Override
@@ -152,6 +179,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       closeWhenAnswered(ctx, -1);
     } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
       ctx.close(); // a write has failed
+    } else if (event instanceof TlsPeer peer) {
+      certifiedNames = peer.userNames();
     } else {
       ctx.fireUserEventTriggered(event);
     }

@@ -74,7 +74,7 @@ public final class HttpGateway implements AutoCloseable {
       throw new IOException(
           "Failed listening on port " + port + " (HTTP): " + OsErrors.reason(cause), e);
     }
-    LOG.info("HTTP port: {}", gateway.port());
+    LOG.info("HTTP port: {}{}", gateway.port(), backend.tls().encryptsHttp() ? " (TLS)" : "");
     backend.settings().onChange(BIND, settings -> gateway.relisten());
     return gateway;
   }

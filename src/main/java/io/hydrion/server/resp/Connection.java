@@ -3,6 +3,7 @@ package io.hydrion.server.resp;
 import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
+import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
@@ -16,6 +17,7 @@ import io.hydrion.session.ClientOutput;
 import io.hydrion.session.OutputBufferLimiter;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
+import io.hydrion.tls.TlsPeer;
 import io.hydrion.util.Bytes;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -119,6 +121,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** No commands run and nothing is read until replies have been sent. */
   private boolean stalled;
 
+  private volatile boolean isEncrypted;
+
   private final OutputBufferLimiter outputGuard;
 
   /**
@@ -182,7 +186,18 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (event == ChannelInputShutdownEvent.INSTANCE) {
       ended = true;
       closeIfEnded();
+    } else if (event instanceof TlsPeer peer && !isEncrypted) {
+      isEncrypted = true;
+      User user = backend.context().users().loginByCertificate(peer.userNames(), session.address());
+      if (user != null) {
+        session.login(user);
+      }
     }
+  }
+
+  @Override
+  public boolean isEncrypted() {
+    return isEncrypted;
   }
 
   /**

@@ -2,10 +2,10 @@ package io.hydrion.server.resp;
 
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
-import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.config.Settings;
 import io.hydrion.session.ClientOutput;
+import io.hydrion.tls.Tls;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
@@ -13,9 +13,9 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
+import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Connections to the RESP ports of other nodes, made when first needed. The clients of an event
@@ -29,7 +29,7 @@ final class NodeLinks implements ForwardingTransport {
 
   private final Transports transport;
   private final Settings settings;
-  private final @Nullable ClusterTls tls;
+  private final Tls tls;
   private final Map<Key, NodeLink> shared = new ConcurrentHashMap<>();
 
   /** The connections of clients that block or watch keys. */
@@ -39,8 +39,7 @@ final class NodeLinks implements ForwardingTransport {
 
   private record Key(EventLoop loop, String host, int port, boolean isResp3) {}
 
-  NodeLinks(
-      EventLoopGroup loops, Transports transport, Settings settings, @Nullable ClusterTls tls) {
+  NodeLinks(EventLoopGroup loops, Transports transport, Settings settings, Tls tls) {
     this.tls = tls;
     otherClientsLoop = (EventLoop) loops.iterator().next();
     this.transport = transport;
@@ -73,9 +72,9 @@ final class NodeLinks implements ForwardingTransport {
         .handler(
             new ChannelInitializer<Channel>() {
               @Override
-              protected void initChannel(Channel channel) {
-                if (tls != null) {
-                  channel.pipeline().addLast(tls.handler(channel.alloc(), false));
+              protected void initChannel(Channel channel) throws IOException {
+                if (Tls.encryptsPeers(settings)) {
+                  tls.secure(channel, Tls.Role.NODE_CLIENT);
                 }
                 channel.pipeline().addLast(link);
               }

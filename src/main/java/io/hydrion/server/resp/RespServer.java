@@ -7,18 +7,20 @@ import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.TCP_BACKLOG;
 import static io.hydrion.config.Directives.TCP_KEEPALIVE;
 import static io.hydrion.config.Directives.TIMEOUT;
+import static io.hydrion.config.Directives.TLS_PORT;
 import static io.hydrion.config.Directives.TRANSPORT;
 import static io.hydrion.config.Directives.UNIXSOCKET;
 import static io.hydrion.config.Directives.UNIXSOCKETPERM;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.cluster.ForwardingTransport;
-import io.hydrion.cluster.bus.ClusterTls;
+import io.hydrion.config.ApplyHook;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.Worker;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.server.Backend;
 import io.hydrion.session.Session;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.io.OsErrors;
@@ -29,6 +31,8 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
@@ -78,7 +82,6 @@ public final class RespServer implements AutoCloseable {
   private @Nullable Channel unixListener;
   private @Nullable Path unixSocket;
   private volatile int port;
-  private volatile @Nullable ClusterTls tls;
 
   /** Creates the event loops; {@link #listen} starts accepting connections. */
   public RespServer(Backend backend) {
@@ -116,13 +119,9 @@ public final class RespServer implements AutoCloseable {
     }
   }
 
-  /** Accepts connections on all configured addresses, the port and the Unix socket. */
-  public void listen(@Nullable ClusterTls clusterTls) throws IOException {
-    tls = clusterTls;
-    int wanted = settings.get(PORT);
-    if (wanted != 0 || settings.isEphemeral(PORT)) {
-      listen(settings.get(BIND), wanted);
-    }
+  /** Accepts connections on all configured addresses, the ports and the Unix socket. */
+  public void listen() throws IOException {
+    listenTcp(settings.isEphemeral(PORT));
     String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
       listenUnix(settings.resolve(path));
@@ -132,25 +131,47 @@ public final class RespServer implements AutoCloseable {
     settings.update(PORT, Integer.toString(port));
 
     settings.onChange(BIND, s -> relisten("Failed to bind to specified addresses."));
-    settings.onChange(PORT, s -> relisten("Unable to listen on this port. Check server logs."));
+    ApplyHook portHook = s -> relisten("Unable to listen on this port. Check server logs.");
+    settings.onChange(PORT, portHook);
+    settings.onChange(TLS_PORT, portHook);
     backend.timers().every(CHECK_MILLIS, this::checkClients);
   }
 
-  private synchronized void listen(List<String> hosts, int wanted) throws IOException {
+  /**
+   * @param isAnyPort whether {@code port 0} means any free one
+   */
+  private synchronized void listenTcp(boolean isAnyPort) throws IOException {
     port = 0;
+    if (settings.get(PORT) != 0 || isAnyPort) {
+      port = listenOnAll(settings.get(PORT), false);
+    }
+    boolean hasTls = settings.get(TLS_PORT) != 0;
+    if (hasTls) {
+      listenOnAll(settings.get(TLS_PORT), true);
+    }
     int proxyPort = settings.get(CLUSTER_ENABLED) ? settings.get(CLUSTER_PROXY_PORT) : 0;
-    for (String host : hosts) {
-      listen(ListenAddress.of(host), port != 0 ? port : wanted);
-      if (!listeners.isEmpty()) {
-        port = ((InetSocketAddress) listeners.getFirst().localAddress()).getPort();
-        if (proxyPort != 0) {
-          listen(ListenAddress.of(host), proxyPort);
-        }
+    if (proxyPort != 0 && !listeners.isEmpty()) {
+      listenOnAll(proxyPort, hasTls);
+    }
+    if (hasTls) {
+      backend.tls().portOpened();
+    }
+  }
+
+  /** Opens a port on all configured addresses, and returns its number; 0 without addresses. */
+  private int listenOnAll(int wanted, boolean isTls) throws IOException {
+    int first = listeners.size();
+    int actual = 0;
+    for (String host : settings.get(BIND)) {
+      listen(ListenAddress.of(host), actual != 0 ? actual : wanted, isTls, actual != 0);
+      if (listeners.size() > first) {
+        actual = ((InetSocketAddress) listeners.get(first).localAddress()).getPort();
       }
     }
-    if (listeners.isEmpty() && !hosts.isEmpty()) {
+    if (actual == 0 && !settings.get(BIND).isEmpty()) {
       throw new IOException("Failed listening on port " + wanted + " (TCP), aborting.");
     }
+    return actual;
   }
 
   /**
@@ -159,11 +180,8 @@ public final class RespServer implements AutoCloseable {
    */
   private @Nullable String relisten(String refusal) {
     closeListeners();
-    port = 0;
     try {
-      if (settings.get(PORT) != 0) {
-        listen(settings.get(BIND), settings.get(PORT));
-      }
+      listenTcp(false);
       return null;
     } catch (IOException e) {
       closeListeners();
@@ -184,10 +202,11 @@ public final class RespServer implements AutoCloseable {
     return port;
   }
 
-  private void listen(ListenAddress address, int wantedPort) throws IOException {
+  private void listen(ListenAddress address, int wantedPort, boolean isTls, boolean isOpenElsewhere)
+      throws IOException {
     InetSocketAddress socket = new InetSocketAddress(address.host(), wantedPort);
     try {
-      listeners.add(bind(transport.serverChannel(), socket, true));
+      listeners.add(bind(transport.serverChannel(), socket, isTls));
     } catch (IOException e) {
       String message =
           "Could not create server TCP listening socket "
@@ -200,7 +219,7 @@ public final class RespServer implements AutoCloseable {
         LOG.debug(message);
         return;
       }
-      if (address.isOptional() && !listeners.isEmpty() && address.isIpv6()) {
+      if (address.isOptional() && isOpenElsewhere && address.isIpv6()) {
         return; // this server's IPv4 wildcard socket also accepts IPv6 connections
       }
       LOG.warn(message);
@@ -234,7 +253,7 @@ public final class RespServer implements AutoCloseable {
     return permissions;
   }
 
-  private Channel bind(Class<? extends ServerChannel> type, SocketAddress address, boolean tcp)
+  private Channel bind(Class<? extends ServerChannel> type, SocketAddress address, boolean isTls)
       throws IOException {
     ServerBootstrap bootstrap =
         new ServerBootstrap()
@@ -246,10 +265,10 @@ public final class RespServer implements AutoCloseable {
                 new ChannelInitializer<Channel>() {
                   @Override
                   protected void initChannel(Channel channel) {
-                    accept(channel);
+                    accept(channel, isTls);
                   }
                 });
-    if (tcp) {
+    if (address instanceof InetSocketAddress) {
       bootstrap
           .option(ChannelOption.SO_BACKLOG, settings.get(TCP_BACKLOG))
           .option(ChannelOption.SO_REUSEADDR, true)
@@ -263,7 +282,7 @@ public final class RespServer implements AutoCloseable {
     return future.channel();
   }
 
-  private void accept(Channel channel) {
+  private void accept(Channel channel, boolean isTls) {
     SessionAddresses addresses = SessionAddresses.of(channel);
     LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
     // Nodes announce an address of the network, also to clients and replicas on their own machine.
@@ -280,10 +299,36 @@ public final class RespServer implements AutoCloseable {
                     channel
                         .pipeline()
                         .addLast(Connection.begin(backend, context, channel, addresses)));
-    if (refusal != null) {
+    if (isTls && !secure(channel, refusal)) {
+      channel.close();
+    } else if (refusal != null) {
       refuse(channel, refusal);
-    } else if (tls != null) {
-      channel.pipeline().addFirst(new TlsDetector(tls));
+    } else if (!isTls && settings.get(CLUSTER_ENABLED) && Tls.encryptsPeers(settings)) {
+      channel.pipeline().addFirst(new TlsDetector(backend.tls()));
+    }
+  }
+
+  /** Begins TLS; false when the client gets no handshake. */
+  private boolean secure(Channel channel, @Nullable String refusal) {
+    if (refusal != null && !backend.tls().mayExplain(channel, refusal)) {
+      return false;
+    }
+    try {
+      backend.tls().secure(channel, Tls.Role.RESP_SERVER);
+    } catch (IOException e) {
+      return false;
+    }
+    if (refusal != null) {
+      channel.pipeline().addLast(new CloseOnError());
+    }
+    return true;
+  }
+
+  /** Ends the pipeline of a refused client, whose failures would otherwise be logged. */
+  private static final class CloseOnError extends ChannelInboundHandlerAdapter {
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+      ctx.close();
     }
   }
 
@@ -356,6 +401,6 @@ public final class RespServer implements AutoCloseable {
 
   /** Connections to the RESP ports of other nodes, on the same event loops. */
   public ForwardingTransport nodeLinks() {
-    return new NodeLinks(loops, transport, settings, tls);
+    return new NodeLinks(loops, transport, settings, backend.tls());
   }
 }

@@ -25,6 +25,10 @@ public interface Network {
     /** Sets how long further reads may wait before they throw a SocketTimeoutException. */
     void setReadTimeout(int millis) throws IOException;
 
+    default boolean isEncrypted() {
+      return false;
+    }
+
     /** The local address. */
     SocketAddress localAddress();
 

@@ -10,14 +10,19 @@ import java.net.SocketAddress;
 import java.net.UnknownHostException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 
 /** The real network: blocking TCP sockets, used by virtual threads. */
 public final class SocketNetwork implements Network {
   private static final int PORT_MAX = 65_535;
 
-  private final @Nullable SSLSocketFactory tls;
+  /** Turns a connected socket into an encrypted one. */
+  @FunctionalInterface
+  public interface Handshake {
+    Socket secure(Socket socket, String host) throws IOException;
+  }
+
+  private final @Nullable Handshake tls;
 
   /** Makes plain connections. */
   public SocketNetwork() {
@@ -25,7 +30,7 @@ public final class SocketNetwork implements Network {
   }
 
   /** Makes encrypted connections. */
-  public SocketNetwork(SSLSocketFactory tls) {
+  public SocketNetwork(Handshake tls) {
     this.tls = tls;
   }
 
@@ -45,7 +50,7 @@ public final class SocketNetwork implements Network {
       socket.connect(new InetSocketAddress(host, port), timeoutMillis);
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(timeoutMillis);
-      Socket data = tls == null ? socket : tls.createSocket(socket, host, port, true);
+      Socket data = tls == null ? socket : tls.secure(socket, host);
       return new SocketLink(socket, data, timeoutMillis);
     } catch (IOException | RuntimeException e) {
       socket.close();
@@ -61,6 +66,7 @@ public final class SocketNetwork implements Network {
     private final InputStream in;
     private final OutputStream out;
     private final int timeoutMillis;
+    private final boolean isEncrypted;
 
     /** Closes {@code socket}, never {@code data}: closing a TLS socket waits for a stuck write. */
     SocketLink(Socket socket, Socket data, int timeoutMillis) throws IOException {
@@ -68,6 +74,12 @@ public final class SocketNetwork implements Network {
       in = data.getInputStream();
       out = data.getOutputStream();
       this.timeoutMillis = timeoutMillis;
+      isEncrypted = !data.equals(socket);
+    }
+
+    @Override
+    public boolean isEncrypted() {
+      return isEncrypted;
     }
 
     @Override

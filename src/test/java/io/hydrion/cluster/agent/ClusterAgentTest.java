@@ -67,6 +67,7 @@ class ClusterAgentTest {
             0,
             own,
             isLocal -> "s3cret",
+            null,
             Clock.system(),
             new SplittableRandom(ports.get() * 31 + name.hashCode()),
             new FileDisk(),

@@ -12,6 +12,7 @@ import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.tls.Tls;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -40,7 +41,7 @@ class ClusterBusTest {
     open.forEach(ClusterBus::close);
   }
 
-  private ClusterBus bus(String secret, ClusterTls tls) throws IOException {
+  private ClusterBus bus(String secret, Tls tls) throws IOException {
     ClusterBus bus = new ClusterBus("node" + open.size(), isLocal -> secret, tls, clock);
     open.add(bus);
     bus.listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
@@ -144,8 +145,8 @@ class ClusterBusTest {
 
   @Test
   void tls_needsACertificateOfTheSameAuthority() throws Exception {
-    ClusterTls ours = tls("ours");
-    ClusterTls others = tls("others");
+    Tls ours = tls("ours");
+    Tls others = tls("others");
 
     assertThat(text(ask(bus("s", ours), bus("s", ours), Kind.HELLO, "you").get()))
         .isEqualTo("to you");
@@ -156,9 +157,11 @@ class ClusterBusTest {
   }
 
   /** A certificate that is its own authority. */
-  private ClusterTls tls(String name) throws Exception {
+  private Tls tls(String name) throws Exception {
     Config.Builder config = Config.builder();
     new Certificates(directory).directives(name).forEach(config::set);
-    return ClusterTls.of(new Settings(config.build()));
+    Tls tls = new Tls(new Settings(config.build()), clock);
+    tls.start();
+    return tls;
   }
 }

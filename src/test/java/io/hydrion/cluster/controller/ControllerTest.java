@@ -151,7 +151,8 @@ class ControllerTest {
     start(0, 1);
     run(5);
     wipe(topology.owner(0));
-    infos.put("new", new NodeInfo("node0", 1, 2, "", "", 1, true)); // all nodes here claim data
+    infos.put(
+        "new", new NodeInfo("node0", 1, 1, 0, 2, "", "", 1, true)); // all nodes here claim data
     run(15);
     assertThat(topology.node("node0")).isNotNull();
   }
@@ -160,7 +161,7 @@ class ControllerTest {
   void replicaWithNoFailover_neitherTakesOver_norIsEmptied() throws Exception {
     Node replica = startPair();
     Node primary = topology.owner(0);
-    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 2, "", "", 1, true));
+    infos.put(replica.id(), new NodeInfo(replica.id(), 1, 1, 0, 2, "", "", 1, true));
     alive.remove(primary.id());
     run(10);
     assertThat(topology.hasSlots(primary.id())).isTrue();

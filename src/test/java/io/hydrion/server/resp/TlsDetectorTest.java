@@ -4,9 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.cluster.Certificates;
-import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.time.Clock;
+import io.hydrion.tls.Tls;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
@@ -19,9 +20,11 @@ class TlsDetectorTest {
   void close_dropsRepliesThatWereNotFlushed(@TempDir Path directory) throws Exception {
     Config.Builder config = Config.builder();
     new Certificates(directory).directives("ours").forEach(config::set);
-    ClusterTls tls = ClusterTls.of(new Settings(config.build()));
+    Tls tls = new Tls(new Settings(config.build()), Clock.system());
+    tls.start();
     EmbeddedChannel server = new EmbeddedChannel(new TlsDetector(tls));
-    EmbeddedChannel client = new EmbeddedChannel(tls.handler(server.alloc(), false));
+    EmbeddedChannel client = new EmbeddedChannel();
+    tls.secure(client, Tls.Role.NODE_CLIENT);
     for (int round = 0; round < 3; round++) {
       transfer(client, server);
       transfer(server, client);

@@ -1,0 +1,101 @@
+package io.hydrion.cli;
+
+import io.hydrion.tls.CertifiedKey;
+import io.hydrion.tls.Pem;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** How a tool connects with TLS; the options are named as those of redis-cli. */
+final class TlsOptions {
+  @Option(names = "--tls", description = "connect with TLS")
+  private boolean isOn;
+
+  @Option(names = "--cacert", description = "the server's authority; default: those of the JDK")
+  private @Nullable Path authority;
+
+  @Option(names = "--cert", description = "the certificate to present")
+  private @Nullable Path certificate;
+
+  @Option(names = "--key", description = "its key; a password is in $HYDRION_TLS_KEY_FILE_PASS")
+  private @Nullable Path key;
+
+  private @Nullable SslContext context;
+
+  boolean isOn() {
+    return isOn;
+  }
+
+  /** What is wrong with the options; null: nothing. */
+  @Nullable String validate() {
+    if (!isOn && (authority != null || certificate != null || key != null)) {
+      return "--cacert, --cert and --key need --tls";
+    }
+    return (certificate == null) == (key == null) ? null : "--cert and --key need each other";
+  }
+
+  /** For RESP; null without TLS. Any certificate of an authority that is named is accepted. */
+  synchronized @Nullable SslContext context() throws IOException {
+    if (isOn && context == null) {
+      context =
+          SslContextBuilder.forClient()
+              .keyManager(keys())
+              .trustManager(trust())
+              .endpointIdentificationAlgorithm(authority == null ? "HTTPS" : null)
+              .build();
+    }
+    return context;
+  }
+
+  /** The certificate to present; null: none. */
+  @Nullable KeyManagerFactory keys() throws IOException {
+    if (certificate == null || key == null) {
+      return null;
+    }
+    CertifiedKey own =
+        CertifiedKey.read(certificate, key, System.getenv("HYDRION_TLS_KEY_FILE_PASS"));
+    try {
+      KeyStore store = emptyStore();
+      store.setKeyEntry("own", own.key(), new char[0], own.chain().toArray(X509Certificate[]::new));
+      KeyManagerFactory keys =
+          KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+      keys.init(store, new char[0]);
+      return keys;
+    } catch (GeneralSecurityException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** The authorities to trust; null: those of the JDK. */
+  @Nullable TrustManagerFactory trust() throws IOException {
+    if (authority == null) {
+      return null;
+    }
+    try {
+      KeyStore store = emptyStore();
+      for (X509Certificate each : Pem.certificates(authority)) {
+        store.setCertificateEntry("authority" + store.size(), each);
+      }
+      TrustManagerFactory trust =
+          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+      trust.init(store);
+      return trust;
+    } catch (GeneralSecurityException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
+    KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+    store.load(null, null);
+    return store;
+  }
+}

@@ -1,0 +1,61 @@
+package io.hydrion.tls;
+
+import io.hydrion.util.text.ConfigText;
+import java.security.cert.CertificateParsingException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import javax.naming.NamingException;
+import javax.naming.directory.Attribute;
+import javax.naming.ldap.LdapName;
+import javax.naming.ldap.Rdn;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+
+/**
+ * The other end of a connection whose handshake is complete.
+ *
+ * @param userNames what its certificate has in the field that {@code tls-auth-clients-user} names,
+ *     with a character for each byte; empty without a certificate
+ */
+public record TlsPeer(List<String> userNames) {
+  private static final Integer URI_NAME = 6; // the tag of GeneralName in RFC 5280
+
+  static TlsPeer of(SSLSession session, String field) {
+    if (field.equals("off")) {
+      return new TlsPeer(List.of());
+    }
+    try {
+      X509Certificate certificate = (X509Certificate) session.getPeerCertificates()[0];
+      List<String> names = field.equals("CN") ? commonName(certificate) : uris(certificate);
+      return new TlsPeer(names.stream().map(ConfigText::toByteString).toList());
+    } catch (SSLPeerUnverifiedException | NamingException | CertificateParsingException e) {
+      return new TlsPeer(List.of());
+    }
+  }
+
+  /** The first, if there are several. */
+  private static List<String> commonName(X509Certificate certificate) throws NamingException {
+    for (Rdn part : new LdapName(certificate.getSubjectX500Principal().getName()).getRdns()) {
+      Attribute name = part.toAttributes().get("CN");
+      if (name != null && name.get() instanceof String text) {
+        return List.of(text);
+      }
+    }
+    return List.of();
+  }
+
+  private static List<String> uris(X509Certificate certificate) throws CertificateParsingException {
+    List<String> uris = new ArrayList<>();
+    Collection<List<?>> names = certificate.getSubjectAlternativeNames();
+    if (names != null) {
+      for (List<?> name : names) {
+        if (URI_NAME.equals(name.get(0)) && name.get(1) instanceof String uri) {
+          uris.add(uri);
+        }
+      }
+    }
+    return uris;
+  }
+}

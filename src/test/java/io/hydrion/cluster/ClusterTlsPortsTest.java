@@ -1,0 +1,94 @@
+package io.hydrion.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cli.ClusterAdmin;
+import io.hydrion.config.Config;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.tls.TestAuthority;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
+
+/** Nodes that have a plain port and a TLS port. */
+class ClusterTlsPortsTest extends TwoNodes {
+  private static TestAuthority ours;
+  private final List<Integer> tlsPorts = new ArrayList<>();
+
+  @BeforeAll
+  static void createCertificates(@TempDir Path files) throws Exception {
+    ours = new TestAuthority(files);
+  }
+
+  @Override
+  Config.Builder configure(Config.Builder config) {
+    try {
+      tlsPorts.add(RealRedis.freePort());
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    ours.directives(tlsPorts.getLast()).forEach(config::set);
+    return config.set("tls-cluster", "yes").set("repl-diskless-sync-delay", "0");
+  }
+
+  @Test
+  void clients_areToldPortsOfTheirOwnKind() throws Exception {
+    try (Jedis plain = connect(first);
+        Jedis secure = ours.connect(tlsPorts.get(0))) {
+      assertThat(call(secure, "SET a forwarded")).isEqualTo("OK");
+      assertNames(plain, second.port());
+      assertNames(secure, tlsPorts.get(1));
+      assertThat(call(plain, "CLUSTER SHARDS"))
+          .contains("port, " + second.port() + ", tls-port, " + tlsPorts.get(1));
+      call(second, "CONFIG SET cluster-announce-tls-port 7");
+      await().atMost(PATIENCE).until(() -> call(secure, "GET a").endsWith(":7"));
+    }
+  }
+
+  private static void assertNames(Jedis client, int port) {
+    assertThat(call(client, "CLUSTER SLOTS")).contains("[127.0.0.1, " + port + ",");
+    assertThat(call(client, "CLUSTER NODES")).contains("127.0.0.1:" + port + "@");
+    assertThat(call(client, "GET a")).isEqualTo("MOVED " + slot("a") + " 127.0.0.1:" + port);
+  }
+
+  @Test
+  void nodeWithoutPlainPort_replicates_andIsShown() throws Exception {
+    Hydrion unused = join(Map.of("port", "0"));
+    call(second, "SET a 1");
+    try (Jedis replica = ours.connect(tlsPorts.getLast())) {
+      replica.clusterReplicate(id(second));
+      replica.readonly();
+      await().atMost(PATIENCE).until(() -> call(replica, "GET a").equals("1"));
+      assertThat(call(second, "INFO replication")).contains(",port=" + tlsPorts.getLast() + ",");
+    }
+    ByteArrayOutputStream said = new ByteArrayOutputStream();
+    String options =
+        "status --port %d --tls --cacert %s --cert %s --key %s"
+            .formatted(
+                tlsPorts.get(0),
+                ours.file("ca.crt"),
+                ours.file("alice.crt"),
+                ours.file("alice.key"));
+    int status =
+        new ClusterAdmin(new PrintStream(said, true, UTF_8)).run(List.of(options.split(" ")));
+    assertThat(said.toString(UTF_8)).contains("127.0.0.1:" + tlsPorts.getLast());
+    assertThat(status).isZero();
+  }
+
+  @Test
+  void tlsCluster_cannotChange() {
+    assertThat(call(first, "CONFIG SET tls-cluster no")).contains("Unable to update TLS");
+  }
+}
