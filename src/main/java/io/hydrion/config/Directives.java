@@ -104,6 +104,8 @@ public final class Directives {
       integer("tls-session-cache-size", 0, INT_MAX, 20480);
   public static final Directive<Integer> TLS_SESSION_CACHE_TIMEOUT =
       integer("tls-session-cache-timeout", 0, INT_MAX, 300);
+  public static final Directive<Integer> TLS_HANDSHAKE_TIMEOUT =
+      integer("tls-handshake-timeout", 1, INT_MAX, 10).hiddenName();
   public static final Directive<Boolean> TLS_CLUSTER = bool("tls-cluster", "no");
   public static final Directive<Boolean> TLS_REPLICATION = bool("tls-replication", "no");
   public static final Directive<String> TLS_AUTH_CLIENTS =

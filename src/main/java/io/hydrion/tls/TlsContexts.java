@@ -10,6 +10,7 @@ import static io.hydrion.config.Directives.TLS_CLIENT_CERT_FILE;
 import static io.hydrion.config.Directives.TLS_CLIENT_KEY_FILE;
 import static io.hydrion.config.Directives.TLS_CLIENT_KEY_FILE_PASS;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.TLS_HANDSHAKE_TIMEOUT;
 import static io.hydrion.config.Directives.TLS_KEY_FILE;
 import static io.hydrion.config.Directives.TLS_KEY_FILE_PASS;
 import static io.hydrion.config.Directives.TLS_PREFER_SERVER_CIPHERS;
@@ -51,7 +52,6 @@ import javax.net.ssl.SSLSocketFactory;
 
 /** The keys, authorities and options of one configuration, ready for use. Immutable. */
 final class TlsContexts {
-  private static final long HANDSHAKE_MILLIS_MAX = 10_000;
   private static final String TLS_1_2 = "TLSv1.2";
   private static final String TLS_1_3 = "TLSv1.3";
 
@@ -63,6 +63,7 @@ final class TlsContexts {
   private final List<String> protocols;
   private final List<String> suites = new ArrayList<>();
   private final boolean prefersOwnOrder;
+  private final long handshakeMillisMax;
   private final SslProvider provider;
 
   // Each has its own sessions, so that none is resumed under another rule for certificates.
@@ -85,6 +86,7 @@ final class TlsContexts {
             : key(settings, TLS_CLIENT_CERT_FILE, TLS_CLIENT_KEY_FILE, TLS_CLIENT_KEY_FILE_PASS);
     authorities = authorities(settings);
     protocols = protocols(settings.get(TLS_PROTOCOLS));
+    handshakeMillisMax = settings.get(TLS_HANDSHAKE_TIMEOUT) * 1000L;
     prefersOwnOrder = settings.get(TLS_PREFER_SERVER_CIPHERS);
     List<String> newer = CipherSuites.ofCiphersuites(settings.get(TLS_CIPHERSUITES));
     suites.addAll(newer);
@@ -242,7 +244,7 @@ final class TlsContexts {
           case NODE_CLIENT -> outgoing;
         };
     SslHandler handler = context.newHandler(allocator);
-    handler.setHandshakeTimeoutMillis(HANDSHAKE_MILLIS_MAX);
+    handler.setHandshakeTimeoutMillis(handshakeMillisMax);
     SSLParameters parameters = handler.engine().getSSLParameters();
     if (context.isServer() && parameters.getUseCipherSuitesOrder() != prefersOwnOrder) {
       parameters.setUseCipherSuitesOrder(prefersOwnOrder);

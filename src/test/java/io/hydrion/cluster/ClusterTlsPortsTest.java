@@ -88,6 +88,21 @@ class ClusterTlsPortsTest extends TwoNodes {
   }
 
   @Test
+  void bus_isStillAnnouncedWhereItIs_whenTheTlsPortMoves() throws Exception {
+    int port = RealRedis.freePort() - 10_000; // the bus is 10000 above it
+    Config.Builder config = configure(Config.builder().bind("127.0.0.1").set("port", "0"));
+    config.set("tls-port", "" + port).set("cluster-enabled", "yes");
+    try (Hydrion node = Hydrion.start(config.build());
+        Jedis client = ours.connect(port)) {
+      assertThat(node.clusterPort()).isEqualTo(port + 10_000);
+      int moved = RealRedis.freePort();
+      client.configSet("tls-port", "" + moved);
+      await().atMost(PATIENCE).until(() -> client.clusterNodes().contains(":" + moved + "@"));
+      assertThat(client.clusterNodes()).contains("@" + node.clusterPort());
+    }
+  }
+
+  @Test
   void tlsCluster_cannotChange() {
     assertThat(call(first, "CONFIG SET tls-cluster no")).contains("Unable to update TLS");
   }

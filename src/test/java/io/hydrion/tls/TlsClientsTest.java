@@ -271,7 +271,9 @@ class TlsClientsTest {
 
   @Test
   void unfinishedHandshake_hasADeadline() throws Exception {
-    Tls tls = new Tls(new Settings(ours.config(1).build()), Clock.system());
+    Tls tls =
+        new Tls(
+            new Settings(ours.config(1, "tls-handshake-timeout", "30").build()), Clock.system());
     tls.start();
     EmbeddedChannel channel = new EmbeddedChannel();
     channel.freezeTime();
@@ -279,7 +281,7 @@ class TlsClientsTest {
     assertThat(channel.pipeline().get(SslHandler.class).engine())
         .matches(
             engine -> engine instanceof ReferenceCountedOpenSslEngine == OpenSsl.isAvailable());
-    channel.advanceTimeBy(9, TimeUnit.SECONDS);
+    channel.advanceTimeBy(29, TimeUnit.SECONDS);
     channel.runPendingTasks();
     assertThat(channel.isOpen()).isTrue();
     channel.advanceTimeBy(1, TimeUnit.SECONDS);

@@ -2,6 +2,7 @@ package io.hydrion.cluster.agent;
 
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_FILE;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
@@ -298,8 +299,11 @@ public final class ClusterAgent implements AutoCloseable {
     phase = transition.apply(phase);
   }
 
+  /** The bus stays where it is when CONFIG SET moves the port that it was derived from. */
   private NodeInfo withPort(NodeInfo of) {
-    return hasAnyPort ? of.withBusPort(bus.port()) : of;
+    return hasAnyPort || settings.get(CLUSTER_ANNOUNCE_BUS_PORT) == 0
+        ? of.withBusPort(bus.port())
+        : of;
   }
 
   /** The id of this node: 40 hexadecimal digits. */
