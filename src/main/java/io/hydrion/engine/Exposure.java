@@ -13,13 +13,13 @@ import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
+import static io.hydrion.config.Directives.TLS_PORT;
 import static io.hydrion.config.Directives.TLS_REPLICATION;
 import static io.hydrion.config.Directives.UNIXSOCKET;
 import static io.hydrion.config.Directives.UNIXSOCKETPERM;
 
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
-import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Directive;
@@ -71,9 +71,9 @@ public final class Exposure {
     try {
       if (settings.get(CLUSTER_ENABLED)) {
         ClusterMember.requireSecret(engine);
-        var unused = ClusterTls.of(settings);
       }
-      exposure.findListeners();
+      engine.tls.start();
+      exposure.findListeners(engine.tls.encryptsHttp());
       exposure.checkLogins(engine.context.users(), engine.admission.isProtected());
       exposure.checkPeers();
       exposure.checkSwitches();
@@ -96,13 +96,16 @@ public final class Exposure {
     return List.copyOf(risks);
   }
 
-  private void findListeners() {
+  private void findListeners(boolean encryptsHttp) {
     List<String> bind = settings.get(BIND);
     addClientPort("RESP", settings.get(PORT), bind);
-    addClientPort("HTTP", settings.get(HTTP_PORT), settings.httpAddresses());
+    addClientPort("RESP over TLS", settings.get(TLS_PORT), bind);
+    addClientPort(
+        encryptsHttp ? "HTTP over TLS" : "HTTP", settings.get(HTTP_PORT), settings.httpAddresses());
     if (settings.get(CLUSTER_ENABLED)) {
-      if (settings.get(PORT) != 0) {
-        addClientPort("RESP proxy", settings.get(CLUSTER_PROXY_PORT), bind);
+      if (settings.get(PORT) != 0 || settings.get(TLS_PORT) != 0) {
+        String name = settings.get(TLS_PORT) == 0 ? "RESP proxy" : "RESP proxy over TLS";
+        addClientPort(name, settings.get(CLUSTER_PROXY_PORT), bind);
       }
       addPort("cluster bus", Announcement.busPort(settings), bind);
     }
@@ -151,9 +154,10 @@ public final class Exposure {
           user.rules().isEnabled() && user.rules().needsNoPassword() && !portNames.isEmpty(),
           "user '" + user.name() + "' has no password: " + who + " can log in");
     }
+    List<String> plain = remote.stream().filter(name -> !name.endsWith("TLS")).toList();
     risk(
-        isReachable,
-        "passwords and data cross the network unencrypted: " + String.join(", ", remote));
+        isReachable && !plain.isEmpty(),
+        "passwords and data cross the network unencrypted: " + String.join(", ", plain));
     String password = settings.getOrNull(REQUIREPASS);
     if (password != null) {
       byte[] bytes = Bytes.of(ConfigText.toByteString(password));

@@ -2,6 +2,7 @@ package io.hydrion.cluster.agent;
 
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ACKS;
+import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_BUS_PORT;
 import static io.hydrion.config.Directives.CLUSTER_FILE;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
@@ -11,7 +12,6 @@ import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
-import io.hydrion.cluster.bus.ClusterTls;
 import io.hydrion.cluster.bus.PeerAuthenticator;
 import io.hydrion.cluster.bus.SerialExecutor;
 import io.hydrion.cluster.controller.Controller;
@@ -39,6 +39,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Settings;
 import io.hydrion.time.Clock;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -197,6 +198,7 @@ public final class ClusterAgent implements AutoCloseable {
    *
    * @param info what this node says about itself; with bus port 0, it announces the actual one
    * @param port where it listens for others; 0: any free one
+   * @param tls null: the bus is not encrypted
    * @param directory holds the state that must survive a restart
    */
   public ClusterAgent(
@@ -204,6 +206,7 @@ public final class ClusterAgent implements AutoCloseable {
       int port,
       Settings settings,
       PeerAuthenticator authenticator,
+      @Nullable Tls tls,
       Clock clock,
       RandomGenerator random,
       Disk disk,
@@ -221,7 +224,7 @@ public final class ClusterAgent implements AutoCloseable {
     id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
     isNew = identity.cluster() == null;
-    bus = new ClusterBus(id, authenticator, ClusterTls.of(settings), clock);
+    bus = new ClusterBus(id, authenticator, tls, clock);
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);
@@ -298,8 +301,11 @@ public final class ClusterAgent implements AutoCloseable {
     phase = transition.apply(phase);
   }
 
+  /** The bus stays where it is when CONFIG SET moves the port that it was derived from. */
   private NodeInfo withPort(NodeInfo of) {
-    return hasAnyPort ? of.withBusPort(bus.port()) : of;
+    return hasAnyPort || settings.get(CLUSTER_ANNOUNCE_BUS_PORT) == 0
+        ? of.withBusPort(bus.port())
+        : of;
   }
 
   /** The id of this node: 40 hexadecimal digits. */

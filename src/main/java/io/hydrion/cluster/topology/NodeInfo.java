@@ -6,7 +6,9 @@ import io.hydrion.util.text.Printable;
  * The details that a node announces about itself, which may change.
  *
  * @param host an IP address that clients can reach
- * @param port for RESP
+ * @param port where other nodes speak RESP to it: one of the next two
+ * @param plainPort for clients without TLS; 0: none
+ * @param tlsPort for clients with TLS; 0: none
  * @param busPort for other nodes
  * @param hostname as announced; empty: none
  * @param zone its failure domain, such as a data center; empty: unknown
@@ -17,28 +19,41 @@ import io.hydrion.util.text.Printable;
 public record NodeInfo(
     String host,
     int port,
+    int plainPort,
+    int tlsPort,
     int busPort,
     String hostname,
     String zone,
     int weight,
     boolean refusesFailover) {
-  /** CLUSTER NODES and redirections show the names as they are. */
+  /** CLUSTER NODES and redirections show the names as they are. A lone port is a plain one. */
   public NodeInfo {
     host = Printable.host(host);
     hostname = Printable.host(hostname);
+    if (plainPort == 0 && tlsPort == 0) {
+      plainPort = port;
+    }
   }
 
-  /** A node that may take over. */
+  /** A node without TLS that may take over. */
   public NodeInfo(String host, int port, int busPort, String hostname, String zone, int weight) {
-    this(host, port, busPort, hostname, zone, weight, false);
+    this(host, port, port, 0, busPort, hostname, zone, weight, false);
   }
 
   public NodeInfo withBusPort(int value) {
-    return new NodeInfo(host, port, value, hostname, zone, weight, refusesFailover);
+    return new NodeInfo(
+        host, port, plainPort, tlsPort, value, hostname, zone, weight, refusesFailover);
   }
 
   public NodeInfo withWeight(int value) {
-    return new NodeInfo(host, port, busPort, hostname, zone, value, refusesFailover);
+    return new NodeInfo(
+        host, port, plainPort, tlsPort, busPort, hostname, zone, value, refusesFailover);
+  }
+
+  /** The port that a client is told: that of its own kind, if there is one. */
+  public int clientPort(boolean isEncrypted) {
+    int same = isEncrypted ? tlsPort : plainPort;
+    return same == 0 ? port : same;
   }
 
   /** Where other nodes reach it, as {@code host:port}. */

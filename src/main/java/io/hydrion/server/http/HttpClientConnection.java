@@ -1,19 +1,19 @@
 package io.hydrion.server.http;
 
-import io.vertx.ext.web.handler.HttpException;
-import io.hydrion.util.io.Addresses;
-import java.net.InetAddress;
-import io.hydrion.audit.RequestIds;
-import io.hydrion.audit.Actor;
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.audit.Actor;
+import io.hydrion.audit.RequestIds;
 import io.hydrion.execution.Worker;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.resp.SessionAddresses;
 import io.hydrion.session.Session;
+import io.hydrion.tls.Tls;
+import io.hydrion.tls.TlsPeer;
+import io.hydrion.util.io.Addresses;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelDuplexHandler;
@@ -30,10 +30,13 @@ import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.http.impl.HttpServerConnection;
+import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -66,6 +69,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private @Nullable SessionAddresses addresses;
   private @Nullable InetAddress ip;
   private @Nullable String refusal;
+  private List<String> certifiedNames = List.of();
   private boolean isRefused;
   private int requests;
   private volatile boolean hasRequests;
@@ -125,9 +129,32 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (refusal != null) { // no limit counts it, so it must not stay
       var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
     }
+    if (backend.tls().encryptsHttp() && !secure(ctx.channel())) {
+      isRefused = true;
+      ctx.close();
+      return;
+    }
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
+  }
+
+  /** Begins TLS; false when the client gets no handshake. */
+  private boolean secure(Channel socket) {
+    if (refusal != null && !backend.tls().mayExplain(socket, refusal)) {
+      return false;
+    }
+    try {
+      backend.tls().secure(socket, Tls.Role.HTTP_SERVER);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The names of users in the client's certificate. */
+  List<String> certifiedNames() {
+    return certifiedNames;
   }
 
   @Override
@@ -168,6 +195,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       closeWhenAnswered(ctx, -1);
     } else if (event == ChannelOutputShutdownEvent.INSTANCE && !isRefused) {
       ctx.close(); // a write has failed
+    } else if (event instanceof TlsPeer peer) {
+      certifiedNames = peer.userNames();
     } else {
       ctx.fireUserEventTriggered(event);
     }

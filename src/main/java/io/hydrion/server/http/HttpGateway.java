@@ -80,7 +80,7 @@ public final class HttpGateway implements AutoCloseable {
       throw new IOException(
           "Failed listening on port " + port + " (HTTP): " + OsErrors.reason(cause), e);
     }
-    LOG.info("HTTP port: {}", gateway.port());
+    LOG.info("HTTP port: {}{}", gateway.port(), backend.tls().encryptsHttp() ? " (TLS)" : "");
     ApplyHook hook = settings -> gateway.relisten();
     List.of(HTTP_BIND, BIND, PORT).forEach(each -> backend.settings().onChange(each, hook));
     return gateway;

@@ -1,21 +1,21 @@
 package io.hydrion.server.http;
 
-import io.hydrion.session.Session;
-import io.vertx.core.http.HttpMethod;
-import io.hydrion.audit.LogTags;
 import static io.hydrion.config.Directives.LOGFILE_FORMAT;
 
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
 import io.hydrion.audit.Actor;
+import io.hydrion.audit.LogTags;
 import io.hydrion.audit.RequestIds;
 import io.hydrion.config.value.LogFormat;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.limits.Logins;
 import io.hydrion.limits.RateLimiter;
 import io.hydrion.server.http.HttpAuthenticator.Credentials;
+import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Handler;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
@@ -96,7 +96,8 @@ public final class RequestGuard {
     logins.countDelayed();
     if (connection.isLoginWaiting) { // HTTP/2 would allow a hundred guesses at once
       retryAfter(context.response(), delay);
-      throw new HttpException(429, "RATELIMIT too many failed logins from this address, retry in " + delay + " ms");
+      throw new HttpException(
+          429, "RATELIMIT too many failed logins from this address, retry in " + delay + " ms");
     }
     connection.isLoginWaiting = true;
     context.request().pause();
@@ -125,8 +126,11 @@ public final class RequestGuard {
 
   /** Leaves out the path, which may have keys, values and the password. */
   private static void log(RoutingContext context) {
-    tagged(context,
-        () -> LOG.debug("HTTP {} {}", context.request().method(), context.response().getStatusCode()));
+    tagged(
+        context,
+        () ->
+            LOG.debug(
+                "HTTP {} {}", context.request().method(), context.response().getStatusCode()));
   }
 
   // ---- logins
@@ -215,13 +219,19 @@ public final class RequestGuard {
         connection.loginFingerprint = fingerprint;
         logins.succeeded(actorOf(context), method(context));
       }
+    } else if (connection.loginFingerprint == 0
+        && connection.certifiedNames().contains(HttpAuthenticator.userOf(context).name())) {
+      connection.loginFingerprint = 1;
+      logins.succeeded(actorOf(context), "certificate");
     }
   }
 
   /** What is never refused, like PING and INFO. */
   private static boolean isMonitoring(HttpServerRequest request) {
     return request.path().equals("/metrics")
-        || (HttpErrors.isGrpc(request) && request.method().equals(HttpMethod.POST) && request.path().equals("/grpc.health.v1.Health/Check"));
+        || (HttpErrors.isGrpc(request)
+            && request.method().equals(HttpMethod.POST)
+            && request.path().equals("/grpc.health.v1.Health/Check"));
   }
 
   private static void retryAfter(HttpServerResponse response, long millis) {
