@@ -21,6 +21,9 @@ public final class AclLog {
   /** How many of the newest entries are searched for a similar one. */
   private static final int SEARCHED_MAX = 10;
 
+  /** Longer names of keys, channels and users, and descriptions of clients, are cut. */
+  public static final int TEXT_MAX = 4096;
+
   /** Where a command was refused. */
   public enum Context {
     TOPLEVEL,
@@ -82,16 +85,22 @@ public final class AclLog {
       long nowMillis) {
     counts[reason.ordinal()]++;
     if (settings.get(ACLLOG_MAX_LEN) > 0) {
-      Entry old = takeSimilar(reason, context, object, user, nowMillis);
+      String what = cut(object);
+      String who = cut(user);
+      Entry old = takeSimilar(reason, context, what, who, nowMillis);
       long count = old == null ? 1 : old.count + 1;
       long id = old == null ? nextId++ : old.id;
       long created = old == null ? nowMillis : old.createdMillis;
       entries.addFirst(
-          new Entry(count, reason, context, object, user, client.get(), id, created, nowMillis));
+          new Entry(count, reason, context, what, who, cut(client.get()), id, created, nowMillis));
     }
     while (entries.size() > settings.get(ACLLOG_MAX_LEN)) {
       entries.removeLast();
     }
+  }
+
+  private static String cut(String text) {
+    return text.length() <= TEXT_MAX ? text : text.substring(0, TEXT_MAX) + "...";
   }
 
   private @Nullable Entry takeSimilar(

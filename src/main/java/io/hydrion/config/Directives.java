@@ -60,6 +60,8 @@ public final class Directives {
       integer("tcp-backlog", 0, INT_MAX, 511).immutable();
   public static final Directive<Integer> TCP_KEEPALIVE = integer("tcp-keepalive", 0, INT_MAX, 300);
   public static final Directive<Integer> TIMEOUT = integer("timeout", 0, INT_MAX, 0);
+  public static final Directive<Integer> AUTH_TIMEOUT =
+      integer("auth-timeout", 0, INT_MAX, 30).hiddenName();
   public static final Directive<Boolean> PROTECTED_MODE = bool("protected-mode", "yes");
   public static final Directive<String> BIND_SOURCE_ADDR =
       textOrNone("bind-source-addr").accepted();

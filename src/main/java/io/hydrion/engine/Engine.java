@@ -131,7 +131,8 @@ public final class Engine implements AutoCloseable {
     context = context(settings, clock, random);
     Sessions sessions = context.sessions();
     String runId = randomId();
-    admission = new AdmissionControl(settings, context.users(), sessions);
+    admission =
+        new AdmissionControl(settings, context.users(), sessions, context.clientMemory().logins());
     pause = new Pause(clock, cron, context.flags());
     executor = new CommandExecutor(context, pause, cron);
     eviction = new Eviction(context, executor, cron);
@@ -240,7 +241,7 @@ public final class Engine implements AutoCloseable {
         new Watches(keyspace, keyListeners),
         new BlockedClients(keyspace),
         new PubSub(),
-        new ClientMemory(settings, sessions, budget),
+        new ClientMemory(settings, sessions, budget, clock),
         new Journal(),
         new Telemetry(
             settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys));

@@ -27,7 +27,10 @@ public final class Authorization {
       String object =
           i == 0
               ? request.command().fullName()
-              : Bytes.string(request.bytes(), request.offset(i), request.length(i));
+              : Bytes.string(
+                  request.bytes(),
+                  request.offset(i),
+                  Math.min(request.length(i), AclLog.TEXT_MAX + 1));
       log(session, request, denial.reason(), context, object, user.name());
     }
     return denial;

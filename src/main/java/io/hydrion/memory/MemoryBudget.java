@@ -31,8 +31,10 @@ public final class MemoryBudget implements AutoCloseable {
     DATABASES(Charge.TRANSIENT),
     /** RESP connections and their buffers. */
     CLIENTS(Charge.TRANSIENT),
-    /** The bodies of HTTP and gRPC requests and responses. */
+    /** HTTP and gRPC connections, with their requests and responses. */
     HTTP(Charge.TRANSIENT),
+    /** Connections that have not logged in. They have a fixed share, and displace nothing. */
+    UNAUTHENTICATED(Charge.EXEMPT),
     /** The data of running scripts, and what functions keep between calls. */
     LUA(Charge.TRANSIENT),
 
@@ -210,7 +212,10 @@ public final class MemoryBudget implements AutoCloseable {
    */
   public long allowance(Part part) {
     long heap = Heap.capacity();
-    long others = sampledTransient - (part.isExact() ? 0 : bytes(part));
+    // The clients of both ports share one allowance.
+    long others =
+        sampledTransient
+            - (part == Part.CLIENTS ? bytes(Part.HTTP) : part.isExact() ? 0 : bytes(part));
     long left = heap - storeBytes() - sampledResident - others;
     return Math.min(Math.max(left, heap / 8), allowanceMax());
   }

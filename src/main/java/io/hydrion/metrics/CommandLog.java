@@ -49,6 +49,7 @@ public final class CommandLog {
 
   private static final int ARGUMENTS_MAX = 32;
   private static final int ARGUMENT_BYTES_MAX = 128;
+  private static final int NAME_MAX = 1024;
 
   /** A logged command; {@code seconds} is when it ran, since the epoch. */
   public record Item(
@@ -81,8 +82,9 @@ public final class CommandLog {
   }
 
   private synchronized void add(List<byte[]> command, Session by, long nowMillis, long value) {
-    items.addFirst(
-        new Item(nextId++, nowMillis / 1000, value, command, by.address(), by.labels().name()));
+    String name = by.labels().name();
+    String shown = name.length() <= NAME_MAX ? name : name.substring(0, NAME_MAX) + "...";
+    items.addFirst(new Item(nextId++, nowMillis / 1000, value, command, by.address(), shown));
     trim();
   }
 

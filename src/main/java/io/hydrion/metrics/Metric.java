@@ -135,6 +135,8 @@ public enum Metric {
   EXPIRE_CYCLE_CPU_MILLISECONDS(COUNTER, "expire_cycle_cpu_time_ms_total", "In active expiry"),
   EVICTED_KEYS(COUNTER, "evicted_keys_total", "Evicted keys"),
   EVICTED_CLIENTS(COUNTER, "evicted_clients_total", "Clients closed for their memory"),
+  EVICTED_UNAUTHENTICATED_CLIENTS(
+      COUNTER, "evicted_unauthenticated_clients_total", "Closed before their login"),
   EVICTED_SCRIPTS(COUNTER, "evicted_scripts_total", "Scripts dropped from the cache"),
   TOTAL_EVICTION_EXCEEDED_TIME(COUNTER, "eviction_exceeded_time_ms_total", "Above maxmemory"),
   KEYSPACE_HITS(COUNTER, "keyspace_hits_total", "Lookups that found a key"),

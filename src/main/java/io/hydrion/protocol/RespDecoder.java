@@ -72,6 +72,14 @@ public final class RespDecoder {
     return error;
   }
 
+  /**
+   * The memory for the positions of the incomplete command's arguments, here and in its batch: for
+   * short arguments, more than their bytes. Other threads get a rough value.
+   */
+  public long memory() {
+    return open <= KEPT_OPEN_MAX ? 0 : 8L * Integer.BYTES * open;
+  }
+
   /** How many arguments of the incomplete command are complete. */
   public int openArguments() {
     return open;

@@ -1,6 +1,7 @@
 package io.hydrion.server;
 
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.log.LogFailure;
 import io.hydrion.persistence.log.LogWaiter;
@@ -9,7 +10,6 @@ import io.hydrion.session.ClientOutput;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayDeque;
@@ -69,13 +69,15 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private volatile int repliesBytes;
 
   private volatile long heldBytes;
+  private volatile boolean lacksMemory;
 
   /** Commands passed in one call, and their replies so far. */
   private static final class Call {
     final byte[] request;
     final int length;
     final CompletableFuture<byte[]> result = new CompletableFuture<>();
-    final ByteArrayOutputStream replies = new ByteArrayOutputStream();
+    byte[] replies = Bytes.EMPTY;
+    int repliesLength;
     int at;
     long position;
 
@@ -129,6 +131,11 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   /** Sets how many bytes wait elsewhere to be sent to the client; they count as its memory. */
   public void setHeldBytes(long bytes) {
     heldBytes = bytes;
+  }
+
+  /** Whether the client has been closed because the heap had no room for its replies. */
+  public boolean lacksMemory() {
+    return lacksMemory;
   }
 
   public Session session() {
@@ -197,32 +204,56 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   /** Takes replies to a call. */
   private void take(Call call, byte[] bytes, int length, @Nullable PendingReplies pending) {
-    ByteArrayOutputStream replies = call.replies;
+    long needed = (long) call.repliesLength + length;
     if (pending != null) {
       if (call.pendingReplies == null) {
         call.pendingReplies = new PendingReplies();
       }
-      call.pendingReplies.add(pending, replies.size());
+      call.pendingReplies.add(pending, call.repliesLength);
     }
     if (repliesMax != 0) {
-      if (replies.size() + (long) length > repliesMax) {
+      if (needed > repliesMax) {
         session.cutOff();
       }
       if (session.isCutOff()) {
         return;
       }
-      if (length > UNCOUNTED_MAX) {
-        repliesBytes = replies.size() + length;
+      if (needed > UNCOUNTED_MAX) {
+        repliesBytes = (int) needed;
         backend.context().clientMemory().update(session);
       }
     }
-    replies.write(bytes, 0, length);
+    long grown =
+        Math.max(
+            needed,
+            Math.min(
+                2L * call.replies.length, repliesMax == 0 ? Integer.MAX_VALUE - 128 : repliesMax));
+    if (needed <= call.replies.length || resize(call, Math.toIntExact(grown))) {
+      System.arraycopy(bytes, 0, call.replies, call.repliesLength, length);
+      call.repliesLength += length;
+    }
+  }
+
+  /** Moves a call's replies to an array of this length; closes a limited client without room. */
+  private boolean resize(Call call, int length) {
+    byte[] array = repliesMax == 0 ? new byte[length] : BufferPool.tryAllocate(length);
+    if (array == null) {
+      lacksMemory = true;
+      session.cutOff();
+      return false;
+    }
+    System.arraycopy(call.replies, 0, array, 0, call.repliesLength);
+    call.replies = array;
+    return true;
   }
 
   /** Completes a call once its changes are safe in the log. */
   private void completeWhenSafe(Call call) {
     repliesBytes = 0;
-    byte[] replies = call.replies.toByteArray();
+    if (call.replies.length > call.repliesLength && !session.isCutOff()) {
+      boolean unused = resize(call, call.repliesLength);
+    }
+    byte[] replies = call.replies;
     PendingReplies pending = call.pendingReplies;
     if (session.isCutOff() || (session.isClosing() && replies.length == 0)) {
       fail(call);

@@ -20,8 +20,10 @@ public final class AdmissionControl {
   private final Settings settings;
   private final Users users;
   private final Sessions sessions;
+  private final PendingLogins logins;
 
-  public AdmissionControl(Settings settings, Users users, Sessions sessions) {
+  public AdmissionControl(Settings settings, Users users, Sessions sessions, PendingLogins logins) {
+    this.logins = logins;
     this.settings = settings;
     this.users = users;
     this.sessions = sessions;
@@ -29,15 +31,17 @@ public final class AdmissionControl {
 
   /**
    * Admits a connection unless there are too many, or it is remote and remote clients are refused.
+   * It takes the place of one that has not logged in, if need be.
    *
    * @param begin adds the session, so that the next connection is counted after this one
    * @return null, or the error for a refused client
    */
   public synchronized @Nullable String admit(boolean isLoopback, Runnable begin) {
     String refusal = null;
-    if (sessions.size() >= settings.get(MAXCLIENTS)) {
+    boolean isForbidden = !isLoopback && isProtected();
+    if (sessions.size() >= settings.get(MAXCLIENTS) && (isForbidden || !logins.closeOldest())) {
       refusal = "ERR max number of clients reached";
-    } else if (!isLoopback && isProtected()) {
+    } else if (isForbidden) {
       refusal = PROTECTED;
     }
     if (refusal == null) {
@@ -52,6 +56,7 @@ public final class AdmissionControl {
   public void begin(Session session) {
     if (users.needLogin()) {
       session.logout(users.defaultUser());
+      logins.begin(session, true);
     } else {
       session.login(users.defaultUser());
     }

@@ -1,17 +1,20 @@
 package io.hydrion.session;
 
+import static io.hydrion.config.Directives.AUTH_TIMEOUT;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
 
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.time.Clock;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -48,6 +51,11 @@ public final class ClientMemory {
   private final Settings settings;
   private final Sessions sessions;
   private final MemoryBudget budget;
+  private final PendingLogins logins;
+
+  /** Stand for connections that hold memory besides that of their clients. */
+  private final Set<Session> tracked = ConcurrentHashMap.newKeySet();
+
   private final AtomicLong total = new AtomicLong();
 
   /** The part of the total that clients of the HTTP port hold. */
@@ -66,13 +74,29 @@ public final class ClientMemory {
 
   private volatile long bufferLimit = Long.MAX_VALUE;
 
-  public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget) {
+  public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget, Clock clock) {
+    logins = new PendingLogins(clock);
     this.budget = budget;
     this.settings = settings;
     this.sessions = sessions;
     budget.register(
         Part.CLIENTS, () -> total.get() - http.get() + (long) CLIENT_BYTES * sessions.size());
     budget.register(Part.HTTP, http::get);
+    budget.register(Part.UNAUTHENTICATED, logins::bytes);
+  }
+
+  /** The connections that have not logged in, whose memory is counted apart. */
+  public PendingLogins logins() {
+    return logins;
+  }
+
+  /** Counts a session that is not among the {@link Sessions}, until {@link #forget}. */
+  public void track(Session session) {
+    tracked.add(session);
+  }
+
+  private Stream<Session> holders() {
+    return Stream.concat(sessions.all().stream(), tracked.stream());
   }
 
   /** Sets how many bytes are available for buffers; clients get a third of them. */
@@ -97,11 +121,15 @@ public final class ClientMemory {
 
   public void resetCount() {
     evicted.set(0);
+    logins.resetCount();
   }
 
   /** Updates what a client holds; closes clients if the sum is now too high. */
   public void update(Session session) {
     count(session);
+    if (session.pendingLogin() != null) {
+      return;
+    }
     long now = total.get();
     boolean mayHelp = now > exhaustedUpTo || (!session.isNoEvict() && session.heldBytes.get() > 0);
     if ((now > 0 && now > bound()) || (mayHelp && now > wantedLimit())) {
@@ -120,10 +148,14 @@ public final class ClientMemory {
     return bytes > bound() / 8;
   }
 
-  /** Recomputes what all clients hold. */
+  /** Recomputes what all clients hold, and closes those that have not logged in in time. */
   public void updateAll() {
     closing.removeIf(session -> session.waiter() == null);
-    sessions.all().forEach(this::count);
+    int seconds = settings.get(AUTH_TIMEOUT);
+    if (seconds > 0) {
+      logins.closeOverdue(seconds * 1000L);
+    }
+    holders().forEach(this::count);
     if (total.get() > limit()) {
       makeRoom();
     }
@@ -131,15 +163,23 @@ public final class ClientMemory {
 
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
+    tracked.remove(session);
+    session.endPendingLogin();
     add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
   }
 
   private void count(Session session) {
     long bytes =
         session.buffers().queryCapacity
+            + session.decoder().memory()
             + session.queuedBytes()
             + session.namesBytes()
             + session.output().pendingBytes();
+    PendingLogins.Login login = session.pendingLogin();
+    if (login != null) {
+      login.hold(bytes);
+      return;
+    }
     long old = session.heldBytes.get();
     while (old != bytes && old != GONE) {
       if (session.heldBytes.compareAndSet(old, bytes)) {
@@ -172,7 +212,7 @@ public final class ClientMemory {
   }
 
   private synchronized void makeRoom() {
-    sessions.all().forEach(this::count);
+    holders().forEach(this::count);
     long wanted = wantedLimit();
     evict(wanted, true);
     evict(bound(), false);
@@ -186,12 +226,16 @@ public final class ClientMemory {
     }
     // When slow readers have used up the allowance, a client that is sending a value is not at
     // fault.
-    long unsent = sessions.all().stream().mapToLong(each -> each.output().pendingBytes()).sum();
+    long unsent =
+        holders()
+            .filter(each -> each.pendingLogin() == null)
+            .mapToLong(each -> each.output().pendingBytes())
+            .sum();
     boolean readersFirst = !sparing && unsent > total.get() / 2;
     Comparator<Holder> order =
         Comparator.comparingLong(holder -> readersFirst ? holder.unsent : holder.bytes);
     List<Holder> largestFirst =
-        sessions.all().stream()
+        holders()
             .filter(
                 session ->
                     !sparing || (!session.isNoEvict() && session.peer() == Session.Peer.CLIENT))

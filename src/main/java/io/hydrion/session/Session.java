@@ -98,6 +98,7 @@ public final class Session {
   final AtomicLong heldBytes = new AtomicLong();
 
   private volatile boolean cutOff;
+  private volatile PendingLogins.@Nullable Login pendingLogin;
 
   private volatile @Nullable Transaction transaction;
   private volatile @Nullable BlockedClient waiter;
@@ -222,8 +223,27 @@ public final class Session {
   /** Makes a user the client's, which has logged in or, as the default user, need not. */
   public void login(User user) {
     account = user;
+    endPendingLogin();
     setAuthenticated(true);
     updatePermissions();
+  }
+
+  /** Null once the client has logged in for the first time, or if it need not. */
+  public PendingLogins.@Nullable Login pendingLogin() {
+    return pendingLogin;
+  }
+
+  void setPendingLogin(PendingLogins.Login value) {
+    pendingLogin = value;
+  }
+
+  /** Frees the client from the limits of those that have not logged in. */
+  public void endPendingLogin() {
+    PendingLogins.Login login = pendingLogin;
+    if (login != null) {
+      pendingLogin = null;
+      login.end();
+    }
   }
 
   /** Gives this session of a script the user of the client that runs the script. */

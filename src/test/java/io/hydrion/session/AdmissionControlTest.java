@@ -14,7 +14,8 @@ class AdmissionControlTest {
 
   private final Settings settings = new Settings(Config.builder().set("maxclients", "1").build());
   private final Sessions sessions = new Sessions();
-  private final AdmissionControl admission = new AdmissionControl(settings, users(), sessions);
+  private final AdmissionControl admission =
+      new AdmissionControl(settings, users(), sessions, new PendingLogins(Clock.system()));
 
   private Users users() {
     Users users = new Users(settings, NO_COMMANDS, Clock.system());

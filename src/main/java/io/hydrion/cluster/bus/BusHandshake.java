@@ -60,7 +60,7 @@ final class BusHandshake extends ByteToMessageDecoder {
   @Override
   public void handlerAdded(ChannelHandlerContext context) {
     Channel channel = context.channel();
-    var unused =
+    var deadline =
         channel
             .eventLoop()
             .schedule(
@@ -71,6 +71,7 @@ final class BusHandshake extends ByteToMessageDecoder {
                 },
                 TIMEOUT_SECONDS,
                 TimeUnit.SECONDS);
+    channel.closeFuture().addListener(closed -> deadline.cancel(false)); // it holds the channel
     SslHandler tls = channel.pipeline().get(SslHandler.class);
     if (accepts && tls != null) {
       tls.handshakeFuture().addListener(done -> challenge(context));

@@ -54,6 +54,11 @@ public final class ClusterBus implements AutoCloseable {
 
   private static final int BODY_MAX = 20 << 20; // a page that ends with the largest event
   private static final int HEADER = 1 + Long.BYTES;
+  private static final int NAME_MAX = 256;
+
+  /** What an unsent answer takes besides its bytes. */
+  private static final int ANSWER_BYTES = 256;
+
   private static final int CONNECT_MILLIS = 1000;
 
   /** How many messages wait for a connection, and how many questions for an answer. */
@@ -108,6 +113,7 @@ public final class ClusterBus implements AutoCloseable {
 
   private record Peer(String id, boolean isOutgoing, long sinceMillis) {}
 
+  private final AcceptedLinks accepted = new AcceptedLinks();
   private final byte[] name;
   private final Clock clock;
   private final PeerAuthenticator authenticator;
@@ -214,15 +220,56 @@ public final class ClusterBus implements AutoCloseable {
       @Override
       protected void initChannel(SocketChannel channel) {
         ChannelPipeline pipeline = channel.pipeline();
+        if (accepts) {
+          accepted.accepted(channel);
+        }
         if (tls != null) {
           pipeline.addLast(tls.handler(channel.alloc(), accepts));
         }
         pipeline.addLast(
             new BusHandshake(authenticator, accepts, ClusterBus.this::warnOfRefusal),
-            new LengthFieldBasedFrameDecoder(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
+            new Frames(accepts),
             last.get());
       }
     };
+  }
+
+  /** Splits the input into messages, and reports what an accepted connection holds. */
+  private final class Frames extends LengthFieldBasedFrameDecoder {
+    private final boolean accepts;
+
+    Frames(boolean accepts) {
+      super(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES);
+      this.accepts = accepts;
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext context, Object event) throws Exception {
+      if (accepts && event == BusHandshake.DONE) {
+        accepted.authenticated(context.channel());
+      }
+      super.userEventTriggered(context, event);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object bytes) throws Exception {
+      super.channelRead(context, bytes);
+      report(context.channel());
+    }
+
+    @Override
+    public void channelWritabilityChanged(ChannelHandlerContext context) {
+      report(context.channel());
+      context.fireChannelWritabilityChanged();
+    }
+
+    void report(Channel channel) {
+      ChannelOutboundBuffer unsent = channel.unsafe().outboundBuffer();
+      if (accepts && unsent != null) {
+        long output = unsent.totalPendingWriteBytes() + (long) ANSWER_BYTES * unsent.size();
+        accepted.hold(channel, actualReadableBytes() + output);
+      }
+    }
   }
 
   private void warnOfRefusal(SocketAddress other) {
@@ -239,7 +286,9 @@ public final class ClusterBus implements AutoCloseable {
 
   /** Records who is at the other end; false if that is known already. */
   private boolean identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
-    Peer peer = new Peer(new String(body(frame), UTF_8), isOutgoing, clock.millis());
+    String id =
+        frame.toString(frame.readerIndex(), Math.min(frame.readableBytes(), NAME_MAX), UTF_8);
+    Peer peer = new Peer(id, isOutgoing, clock.millis());
     boolean isNew = peers.putIfAbsent(channel, peer) == null;
     if (isNew) {
       channel.closeFuture().addListener(closed -> peers.remove(channel));
@@ -307,11 +356,18 @@ public final class ClusterBus implements AutoCloseable {
 
   private static void answer(
       Channel channel, long number, byte @Nullable [] body, @Nullable Throwable failure) {
+    if (!channel.isOpen()) {
+      return;
+    }
     if (failure == null && body != null) {
       channel.writeAndFlush(frame(channel, Kind.ANSWER, number, body));
     } else {
       channel.writeAndFlush(
           frame(channel, Kind.FAILURE, number, String.valueOf(failure).getBytes(UTF_8)));
+    }
+    Frames frames = channel.pipeline().get(Frames.class);
+    if (frames != null && !channel.isWritable()) {
+      channel.eventLoop().execute(() -> frames.report(channel));
     }
   }
 

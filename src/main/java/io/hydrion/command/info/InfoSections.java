@@ -485,6 +485,7 @@ public final class InfoSections {
     out.put(Metric.EXPIRE_CYCLE_CPU_MILLISECONDS, sources.expiry().nanos() / 1_000_000);
     out.put(Metric.EVICTED_KEYS, sources.eviction().evictedKeys());
     out.put(Metric.EVICTED_CLIENTS, context.clientMemory().evictedClients());
+    out.put(Metric.EVICTED_UNAUTHENTICATED_CLIENTS, context.clientMemory().logins().closedCount());
     out.put(Metric.EVICTED_SCRIPTS, sources.scripts().evicted());
     out.put(Metric.TOTAL_EVICTION_EXCEEDED_TIME, now.exceededMs());
     out.put(Metric.CURRENT_EVICTION_EXCEEDED_TIME, now.exceededNowMs());

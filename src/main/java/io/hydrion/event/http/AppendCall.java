@@ -46,7 +46,7 @@ final class AppendCall {
 
   void begin() {
     call.request.pause();
-    call.receiveEach(message -> take(EventMessages.batch(message)));
+    call.receiveEach(message -> take(EventMessages.batch(message), message.length));
     call.request.endHandler(
         end -> {
           hasEnded = true;
@@ -55,7 +55,7 @@ final class AppendCall {
     call.request.fetch(PENDING_MAX);
   }
 
-  private void take(List<Proto.AppendRequest> appends) {
+  private void take(List<Proto.AppendRequest> appends, int messageBytes) {
     int count = appends.size();
     Batch batch =
         new Batch(Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1));
@@ -65,6 +65,7 @@ final class AppendCall {
     submitted =
         opened.whenCompleteAsync(
             (store, failure) -> {
+              call.exchange.holdInput(-messageBytes); // the store counts what waits there
               if (failure == null) {
                 submit(store, appends, batch);
               } else {

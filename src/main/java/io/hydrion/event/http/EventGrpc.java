@@ -25,7 +25,6 @@ import io.vertx.grpc.common.GrpcMessageDecoder;
 import io.vertx.grpc.common.GrpcMessageEncoder;
 import io.vertx.grpc.common.ServiceMethod;
 import io.vertx.grpc.common.ServiceName;
-import io.vertx.grpc.health.HealthService;
 import io.vertx.grpc.reflection.ReflectionService;
 import io.vertx.grpc.server.GrpcServer;
 import io.vertx.grpc.server.GrpcServerOptions;
@@ -35,6 +34,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -49,8 +49,8 @@ public final class EventGrpc implements Routes {
   /** Created on the first call, since most servers never receive one. */
   private @Nullable GrpcServer server;
 
-  /** The exchange of the call that {@link #server} is passing to its handler. */
-  private @Nullable Exchange arriving;
+  /** The request of the call that {@link #server} is passing to its handler. */
+  private @Nullable CountedRequest arriving;
 
   public EventGrpc(HttpGateway gateway, EventService events) {
     this.gateway = gateway;
@@ -79,13 +79,23 @@ public final class EventGrpc implements Routes {
       made = server(context.vertx());
       server = made;
     }
-    arriving = Exchange.begin(context, gateway);
-    made.handle(context.request());
+    boolean isReflection = context.request().path().startsWith("/grpc.reflection.");
+    CountedRequest request = new CountedRequest(Exchange.begin(context, gateway), isReflection);
+    arriving = request;
+    made.handle(request);
     arriving = null;
   }
 
   private GrpcServer server(Vertx vertx) {
-    ServiceDescriptor descriptor = EventMessages.service();
+    return GrpcServer.server(
+            vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
+        .addService(service(EventMessages.service(), this::serve))
+        .addService(service(GrpcHealth.SERVICE, GrpcHealth::serve))
+        .addService(ReflectionService.v1());
+  }
+
+  private Service service(
+      ServiceDescriptor descriptor, BiConsumer<MethodDescriptor, GrpcCall> handler) {
     ServiceName name = ServiceName.create(descriptor.getFullName());
     ServiceBuilder service = Service.service(name, descriptor);
     for (MethodDescriptor method : descriptor.getMethods()) {
@@ -93,13 +103,11 @@ public final class EventGrpc implements Routes {
           ServiceMethod.server(
               name, method.getName(), GrpcMessageEncoder.IDENTITY, GrpcMessageDecoder.IDENTITY);
       service.bind(
-          bound, request -> serve(method, new GrpcCall(Objects.requireNonNull(arriving), request)));
+          bound,
+          request ->
+              handler.accept(method, new GrpcCall(Objects.requireNonNull(arriving), request)));
     }
-    return GrpcServer.server(
-            vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
-        .addService(service.build())
-        .addService(HealthService.create(vertx).register(name, () -> Future.succeededFuture(true)))
-        .addService(ReflectionService.v1());
+    return service.build();
   }
 
   private void serve(MethodDescriptor method, GrpcCall call) {

@@ -79,9 +79,8 @@ public final class EventRoutes implements Routes {
   private void append(RoutingContext context) {
     String stream = stream(context);
     begin(context, EventPermission.APPEND, stream)
-        .body(
-            body -> {
-              JsonNode json = JsonBody.object(body);
+        .json(
+            json -> {
               NewEvent event =
                   new NewEvent(
                       text(json, "eventId", "event_id"),
@@ -184,9 +183,8 @@ public final class EventRoutes implements Routes {
   private void saveSnapshot(RoutingContext context) {
     String stream = stream(context);
     begin(context, EventPermission.SAVE_SNAPSHOT, stream)
-        .body(
-            body -> {
-              JsonNode json = JsonBody.object(body);
+        .json(
+            json -> {
               long version = number(json.path("version"), "version");
               byte[] data = data(json);
               respondEmpty(
@@ -214,12 +212,18 @@ public final class EventRoutes implements Routes {
     await(
         context,
         events.call(store -> RequiredReads.snapshot(store, stream)),
-        snapshot -> exchange.respondJson(200, json(snapshot)));
+        snapshot -> {
+          if (exchange.makeRoom(2L * snapshot.data().length)) {
+            exchange.respondJson(200, json(snapshot));
+          } else {
+            context.fail(503, OutputBuffer.outOfMemory());
+          }
+        });
   }
 
   private static OutputBuffer json(StoredSnapshot snapshot) {
     byte[] data = snapshot.data();
-    OutputBuffer json = new OutputBuffer(data.length * 2 + 64);
+    OutputBuffer json = new OutputBuffer(data.length / 3 * 4 + 128);
     json.add("{\"version\":" + snapshot.version() + ",\"time\":" + snapshot.timeMillis());
     json.add(",\"data\":").base64(data, 0, data.length);
     return json.add('}');

@@ -2,8 +2,11 @@ package io.hydrion.event.http;
 
 import io.hydrion.event.proto.EventMessages;
 import io.hydrion.server.http.Exchange;
+import io.hydrion.util.Bytes;
+import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcMessage;
 import io.vertx.grpc.common.GrpcStatus;
@@ -21,7 +24,10 @@ import org.jspecify.annotations.Nullable;
  * nothing is sent once it has ended or been cancelled. Belongs to an event loop.
  */
 final class GrpcCall {
-  /** Takes a message; throws an {@link IOException} when it is malformed. */
+  /**
+   * Takes a message, which counts as the client's input; throws an {@link IOException} when it is
+   * malformed.
+   */
   interface Receiver {
     void take(byte[] message) throws IOException;
   }
@@ -33,15 +39,23 @@ final class GrpcCall {
           "a message has more than " + EventMessages.MESSAGE_MAX + " bytes",
           null);
 
+  /** A compressed message is checked for room once it turns out to be longer than this. */
+  private static final int SMALL_BYTES = 256 * 1024;
+
+  /** A message is copied when it is taken, when it is parsed, and for the store. */
+  private static final int COPIES = 3;
+
   final Exchange exchange;
+  private final CountedRequest input;
   final GrpcServerRequest<Buffer, Buffer> request;
   private final GrpcServerResponse<Buffer, Buffer> response;
   private @Nullable GrpcMessage only;
   private boolean hasSentHeaders;
   private boolean isOver;
 
-  GrpcCall(Exchange exchange, GrpcServerRequest<Buffer, Buffer> request) {
-    this.exchange = exchange;
+  GrpcCall(CountedRequest input, GrpcServerRequest<Buffer, Buffer> request) {
+    this.input = input;
+    exchange = input.exchange;
     this.request = request;
     response = request.response();
     exchange.onEnd(() -> isOver = true);
@@ -79,14 +93,18 @@ final class GrpcCall {
   }
 
   private void deliver(GrpcMessage message, Receiver receiver) {
+    input.taken(message.payload().length());
+    only = null; // it counts no more
     if (isOver || exchange.isClosing()) {
       return;
     }
     try {
+      exchange.requireRoom((long) COPIES * message.payload().length());
       byte[] bytes = decompress(message);
       if (bytes.length > EventMessages.MESSAGE_MAX) {
         fail(TOO_LONG);
       } else {
+        exchange.holdInput(bytes.length);
         receiver.take(bytes);
       }
     } catch (IOException e) {
@@ -99,13 +117,18 @@ final class GrpcCall {
   }
 
   /** Stops one byte beyond the longest message; Vert.x would continue until memory runs out. */
-  private static byte[] decompress(GrpcMessage message) throws IOException {
+  private byte[] decompress(GrpcMessage message) throws IOException {
     byte[] payload = message.payload().getBytes();
     if ("identity".equals(message.encoding())) {
       return payload;
     }
     try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(payload))) {
-      return in.readNBytes((int) EventMessages.MESSAGE_MAX + 1);
+      byte[] first = in.readNBytes(SMALL_BYTES);
+      if (first.length < SMALL_BYTES) {
+        return first;
+      }
+      exchange.requireRoom((long) COPIES * EventMessages.MESSAGE_MAX);
+      return Bytes.concat(first, in.readNBytes((int) EventMessages.MESSAGE_MAX + 1 - SMALL_BYTES));
     }
   }
 
@@ -121,15 +144,17 @@ final class GrpcCall {
   /** Sends a message; succeeds when it has been sent. */
   Future<Void> write(byte[] message) {
     hasSentHeaders = true;
-    return isOver
-        ? Future.failedFuture("the call has ended")
-        : response.write(Buffer.buffer(message));
+    return isOver ? Future.failedFuture("the call has ended") : response.write(wrap(message));
+  }
+
+  private static Buffer wrap(byte[] message) {
+    return BufferInternal.buffer(Unpooled.wrappedBuffer(message));
   }
 
   void end(byte[] lastMessage) {
     if (!isOver) {
       isOver = true;
-      exchange.send(Buffer.buffer(lastMessage), response::end);
+      exchange.send(wrap(lastMessage), response::end);
     }
   }
 
@@ -144,7 +169,7 @@ final class GrpcCall {
     fail(EventFailure.of(failure));
   }
 
-  private void fail(EventFailure failure) {
+  void fail(EventFailure failure) {
     if (!isOver) {
       isOver = true;
       failure.send(response, hasSentHeaders);

@@ -66,7 +66,11 @@ public final class Dispatcher {
     RespWriter out = worker.out();
     out.setResp3(session.isResp3());
     if (!session.isAuthenticated()) {
-      decoder.setAuthenticated(!context.users().needLogin());
+      boolean needsLogin = context.users().needLogin();
+      decoder.setAuthenticated(!needsLogin);
+      if (!needsLogin) {
+        session.endPendingLogin(); // the password has been removed meanwhile
+      }
     }
     worker.begin(session, end - from, a.length - end);
     eviction.makeRoom(worker); // clients' buffers count too, and reads make them grow

@@ -25,6 +25,10 @@ final class EventLoopServer extends VerticleBase {
   /** How much an HTTP/2 client may send before it is read. */
   private static final int WINDOW = 1 << 20;
 
+  /** The limits of {@link RequestDecoder}. */
+  static final HttpServerOptions DECODING =
+      new HttpServerOptions().setMaxInitialLineLength(FIRST_LINE_MAX).setMaxHeaderSize(HEADERS_MAX);
+
   private final HttpGateway gateway;
   private final List<ListenAddress> addresses;
   private int port;
@@ -61,9 +65,7 @@ final class EventLoopServer extends VerticleBase {
 
   private Future<Void> listen(Router router, ListenAddress address) {
     HttpServerOptions options =
-        new HttpServerOptions()
-            .setMaxInitialLineLength(FIRST_LINE_MAX)
-            .setMaxHeaderSize(HEADERS_MAX)
+        new HttpServerOptions(DECODING)
             .setHandle100ContinueAutomatically(true)
             .setInitialSettings(
                 new Http2Settings()
@@ -77,6 +79,7 @@ final class EventLoopServer extends VerticleBase {
     HttpServer server =
         vertx
             .createHttpServer(options)
+            .connectionHandler(made -> HttpClientConnection.of(made).memory().connected(made))
             .requestHandler(request -> HttpClientConnection.of(request).serve(request, router))
             .invalidRequestHandler(HttpErrors::refuseInvalid);
     return server

@@ -2,6 +2,7 @@ package io.hydrion.server.http;
 
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
 import io.hydrion.server.Backend;
@@ -15,6 +16,7 @@ import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,8 +24,13 @@ import org.jspecify.annotations.Nullable;
  * event loop of its connection. Failures become error responses.
  */
 public final class Exchange {
-  /** Up to this size, bodies are not counted as the client's memory. */
-  private static final int UNCOUNTED_MAX = 64 * 1024;
+  /** Each time that a body has grown by this much, the client's timeout starts again. */
+  private static final int PROGRESS_BYTES = 64 * 1024;
+
+  /** Room after a body, for the rest of its command. */
+  private static final int TRAILING_BYTES = 2048;
+
+  private static final Pattern LENGTH = Pattern.compile("\\d{1,18}");
 
   private final RoutingContext context;
   private final HttpClientConnection connection;
@@ -34,6 +41,12 @@ public final class Exchange {
   private final User user;
   private boolean isRunning;
   private boolean hasEnded;
+
+  /** What {@link #holdInput} has counted. */
+  private long inputBytes;
+
+  /** The buffer that the body is read into, which is counted as input. */
+  private @Nullable OutputBuffer received;
 
   /** What {@link #hold} has counted. */
   @GuardedBy("this")
@@ -54,9 +67,12 @@ public final class Exchange {
       throw new HttpException(503, "ERR max number of clients reached");
     }
     session = acquired;
-    session.session().isHttp = true;
     session.session().login(user);
-    context.addEndHandler(any -> end());
+    context.addEndHandler(
+        any -> {
+          holdInput(-inputBytes);
+          end();
+        });
   }
 
   /** Starts the exchange of a request. */
@@ -96,9 +112,34 @@ public final class Exchange {
     }
   }
 
+  /** Counts more, or less, of the request as the client's memory, until the response ends. */
+  public void holdInput(long bytes) {
+    if (!hasEnded) {
+      inputBytes += bytes;
+      connection.memory().addInput(bytes);
+    }
+  }
+
+  /** As {@link #holdInput}, for as long as Vert.x keeps the request: a client may prolong that. */
+  public void holdWithRequest(long bytes) {
+    connection.memory().addToRequest(context.request(), bytes);
+  }
+
+  /** Makes room on the heap, by eviction if need be; false when there is none. */
+  public boolean makeRoom(long bytes) {
+    return connection.makeRoom(bytes);
+  }
+
+  /** As {@link #makeRoom}, but fails the request. */
+  public void requireRoom(long bytes) {
+    if (isClosing() || !makeRoom(bytes)) {
+      throw OutputBuffer.outOfMemory();
+    }
+  }
+
   /** Whether the server has closed the client. Any thread may call it. */
   public boolean isClosing() {
-    return session.session().isClosing();
+    return session.session().isClosing() || connection.memory().isCutOff();
   }
 
   /** Runs a step on the client's event loop. Any thread may call it. */
@@ -125,34 +166,84 @@ public final class Exchange {
 
   // ---- the request
 
-  /** Reads the body, and passes it on; refuses one that is too large. */
+  /**
+   * Reads the body, and passes it on; refuses one that is too large. There is room for one more
+   * copy of it.
+   */
   public void body(Consumer<byte[]> then) {
-    borrowBody(body -> then.accept(body.toBytes()));
+    appendBody(
+        new OutputBuffer(0),
+        body -> {
+          requireRoom(body.length());
+          byte[] bytes = body.toBytes();
+          holdInput(bytes.length - body.array().length);
+          body.release();
+          requireRoom(bytes.length);
+          then.accept(bytes);
+        });
   }
 
-  /** As {@link #body}, without a copy: the body is valid only during the call. */
-  public void borrowBody(Consumer<OutputBuffer> then) {
+  /** As {@link #body}, for a JSON object. */
+  public void json(Consumer<JsonNode> then) {
+    body(
+        body -> {
+          requireRoom(JsonBody.memory(body));
+          then.accept(JsonBody.object(body));
+        });
+  }
+
+  /** As {@link #body}, without a copy: the body is appended to the beginning of a command. */
+  public void appendBody(OutputBuffer buffer, Consumer<OutputBuffer> then) {
     HttpServerRequest request = context.request();
-    OutputBuffer body = new OutputBuffer(0);
+    int start = buffer.length();
+    received = buffer;
+    holdInput(buffer.array().length);
     connection.awaitBody();
     request.handler(
         chunk -> {
           try {
-            if ((long) body.length() + chunk.length() > bodyMax) {
+            long length = (long) buffer.length() - start + chunk.length();
+            if (length > bodyMax) {
               throw new HttpException(413, "ERR the body exceeds http-max-body-size");
             }
-            count(body.add(chunk).length(), chunk.length());
+            if (buffer.array().length < start + length) {
+              grow(buffer, start + capacityFor(length));
+            }
+            buffer.add(chunk);
+            if (length / PROGRESS_BYTES != (length - chunk.length()) / PROGRESS_BYTES) {
+              connection.awaitBody();
+            }
           } catch (HttpException refusal) {
-            body.release();
+            buffer.release();
             refuseBody(request, refusal);
           }
         });
     request.endHandler(
         end -> {
           connection.bodyReceived();
-          guard(() -> then.accept(body));
-          body.release();
+          guard(() -> then.accept(buffer));
         });
+  }
+
+  /** Aims for the declared end of a body, but is at most four times what has arrived. */
+  private long capacityFor(long length) {
+    String header = context.request().getHeader("content-length");
+    long declared = header != null && LENGTH.matcher(header).matches() ? Long.parseLong(header) : 0;
+    if (declared < length) {
+      return Math.min(2 * length, bodyMax) + TRAILING_BYTES;
+    }
+    long capacity = Math.min(declared, bodyMax);
+    while (capacity > 4 * length) {
+      capacity = (capacity + 3) / 4;
+    }
+    return capacity + (length < PROGRESS_BYTES ? 0 : TRAILING_BYTES);
+  }
+
+  private void grow(OutputBuffer buffer, long capacity) {
+    holdInput(capacity - buffer.array().length);
+    requireRoom(capacity);
+    buffer.resize(capacity);
+    holdInput(buffer.array().length - capacity);
   }
 
   /** Reads and discards the rest of the body; otherwise the client might not see the response. */
@@ -162,20 +253,11 @@ public final class Exchange {
     context.fail(why.getStatusCode(), why);
   }
 
-  private void count(int length, int more) {
-    if (length > UNCOUNTED_MAX) {
-      session.session().buffers().queryCapacity = length;
-      clientMemory.update(session.session());
-      if (length / UNCOUNTED_MAX != (length - more) / UNCOUNTED_MAX) {
-        connection.awaitBody(); // progress extends the client's timeout
-      }
-    }
-  }
-
   // ---- commands
 
   /** Runs commands, and passes the replies on. */
   public void run(OutputBuffer commands, Consumer<byte[]> then) {
+    holdInput(commands == received ? 0 : commands.array().length);
     isRunning = true;
     session
         .call(commands.array(), commands.length())
@@ -194,11 +276,17 @@ public final class Exchange {
           if (replies == null) {
             throw closed(failure);
           }
+          if (!makeRoom(replies.length)) { // for the response
+            throw OutputBuffer.outOfMemory();
+          }
           then.accept(replies);
         });
   }
 
   private HttpException closed(@Nullable Throwable failure) {
+    if (session.lacksMemory()) {
+      return OutputBuffer.outOfMemory();
+    }
     return session.session().isCutOff()
         ? new HttpException(400, "ERR the replies exceed http-max-body-size")
         : new HttpException(
@@ -222,14 +310,22 @@ public final class Exchange {
     send(body, response::end);
   }
 
-  /** Sends bytes; if they are many, they count as the client's memory until they have been sent. */
+  /** Sends bytes, which count as the client's memory until they have been sent. */
   public void send(Buffer bytes, Function<Buffer, Future<Void>> sender) {
     int length = bytes.length();
-    if (length <= UNCOUNTED_MAX) {
-      var unused = sender.apply(bytes);
-    } else {
-      hold(length);
-      sender.apply(bytes).onComplete(sent -> free(length));
+    ConnectionMemory memory = connection.memory();
+    holdInput(-inputBytes);
+    if (length > PROGRESS_BYTES) {
+      memory.addOutput(length); // this may close the client, which saves Netty's copy
+      if (!memory.isCutOff()) {
+        sender.apply(bytes).onComplete(any -> memory.addOutput(-length));
+      }
+      return;
+    }
+    Future<Void> sent = sender.apply(bytes);
+    if (!sent.isComplete()) {
+      memory.addOutput(length);
+      sent.onComplete(any -> memory.addOutput(-length));
     }
   }
 

@@ -54,7 +54,7 @@ public final class HttpAuthenticator {
   void check(RoutingContext context) {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
     connection.begin(context.request().version());
-    context.addEndHandler(any -> connection.end());
+    context.addEndHandler(any -> connection.end(context.request()));
     String query = context.request().query();
     if (query != null) {
       var unused = PathCommand.decode(query, true); // refuses malformed escapes
@@ -62,6 +62,11 @@ public final class HttpAuthenticator {
     if (!answersBrowser(context)) {
       if (!isPublic(context.request())) {
         context.put(USER, authenticate(context.request()));
+        connection.memory().loggedIn();
+      } else if (users.needLogin()) {
+        connection.memory().renewDeadline();
+      } else {
+        connection.memory().loggedIn();
       }
       context.next();
     }

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.HTTP_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.Heap;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.resp.SessionAddresses;
@@ -59,6 +60,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private @Nullable Channel channel;
   private @Nullable Worker worker;
   private @Nullable SessionAddresses addresses;
+  private @Nullable ConnectionMemory memory;
   private @Nullable String refusal;
   private boolean isRefused;
   private int requests;
@@ -109,6 +111,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     worker = workers.of(ctx.channel().eventLoop());
     addresses = SessionAddresses.of(ctx.channel());
     refusal = admit();
+    long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
+    memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
+    memory.report();
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
@@ -117,6 +122,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (refusal == null && !isRefused) {
+      memory().install();
       ctx.fireChannelRead(message);
       return;
     }
@@ -190,7 +196,23 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (timeoutCheck != null) {
       timeoutCheck.cancel(false);
     }
+    if (memory != null) {
+      memory.release();
+    }
     ctx.fireChannelInactive();
+  }
+
+  ConnectionMemory memory() {
+    return requireNonNull(memory);
+  }
+
+  /** Makes room on the heap for something large, by eviction if need be; false if there is none. */
+  boolean makeRoom(long bytes) {
+    Worker own = requireNonNull(worker);
+    // A command of this loop may have caused the call. Then nothing can be evicted.
+    return own.current() != null
+        ? Heap.hasRoomFor(bytes)
+        : backend.reclaimer().makeRoomOnHeap(own, bytes);
   }
 
   /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
@@ -248,7 +270,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
    */
   void serve(HttpServerRequest request, Handler<HttpServerRequest> router) {
     Channel socket = requireNonNull(channel);
+    if (memory().isCutOff()) {
+      return;
+    }
     if (socket.isWritable() || request.version() == HttpVersion.HTTP_2) {
+      memory().serving(request);
       router.handle(request);
       return;
     }
@@ -288,8 +314,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   /** A request has been answered, or given up. */
-  void end() {
+  void end(HttpServerRequest request) {
     if (--requests == 0) {
+      memory().idle(request);
       hasRequests = false;
       waitingSinceNanos = System.nanoTime();
     }
@@ -328,10 +355,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       return; // closed with the connection
     }
     if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
-      session.session().buffers().queryCapacity = 0;
       idle.push(session);
     } else {
       session.close();
+      if (idle.isEmpty() && busy.isEmpty() && requireNonNull(channel).isActive()) {
+        idle.push(newSession(this)); // the connection still counts towards maxclients
+      }
     }
   }
 
@@ -361,6 +390,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
             from.local(),
             from.isLoopback(),
             user);
+    session.session().isHttp = true;
     session.limitReplies(backend.settings().get(HTTP_MAX_BODY_SIZE));
     return session;
   }

@@ -27,6 +27,11 @@ public final class JsonBody {
 
   private JsonBody() {}
 
+  /** The most memory that parsing takes: Jackson holds a string three times, twice as UTF-16. */
+  static long memory(byte[] body) {
+    return 4L * Math.min(body.length, STRING_MAX) + 2L * body.length;
+  }
+
   public static JsonNode object(byte[] body) {
     JsonNode json;
     try {

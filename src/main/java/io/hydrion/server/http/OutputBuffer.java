@@ -15,6 +15,9 @@ public final class OutputBuffer {
   /** U+FFFD, which replaces what is not UTF-8. */
   private static final byte[] REPLACEMENT = {(byte) 0xef, (byte) 0xbf, (byte) 0xbd};
 
+  /** A multiple of three, which needs no padding. */
+  private static final int BASE64_PIECE = 48 * 1024;
+
   private byte[] bytes;
   private int length;
 
@@ -42,20 +45,34 @@ public final class OutputBuffer {
   }
 
   public byte[] toBytes() {
-    return Bytes.copy(bytes, 0, length);
+    byte[] copy = BufferPool.tryAllocate(length);
+    if (copy == null) {
+      throw outOfMemory();
+    }
+    System.arraycopy(bytes, 0, copy, 0, length);
+    return copy;
   }
 
   private void reserve(long more) {
     if (bytes.length - length < more) {
-      long wanted = Math.max(length + more, Math.min(bytes.length * 2L, Integer.MAX_VALUE - 128));
-      byte[] grown = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) wanted);
-      if (grown == null) {
-        throw new HttpException(503, "OOM no memory for a message of this size");
-      }
-      System.arraycopy(bytes, 0, grown, 0, length);
-      BufferPool.release(bytes);
-      bytes = grown;
+      resize(Math.max(length + more, Math.min(bytes.length * 2L, Integer.MAX_VALUE - 128)));
     }
+  }
+
+  /** Moves the bytes to an array of at least this length. */
+  void resize(long wanted) {
+    byte[] grown = wanted > Integer.MAX_VALUE - 128 ? null : BufferPool.tryTake((int) wanted);
+    if (grown == null) {
+      throw outOfMemory();
+    }
+    System.arraycopy(bytes, 0, grown, 0, length);
+    BufferPool.release(bytes);
+    bytes = grown;
+  }
+
+  /** The error for a request or a response that the heap has no room for. */
+  public static HttpException outOfMemory() {
+    return new HttpException(503, "OOM no memory for a message of this size");
   }
 
   public OutputBuffer add(char ascii) {
@@ -128,7 +145,13 @@ public final class OutputBuffer {
 
   /** A string in quotes, in Base64. */
   public OutputBuffer base64(byte[] a, int off, int len) {
-    return add('"').add(Base64.getEncoder().encode(Bytes.copy(a, off, len))).add('"');
+    reserve((len + 2L) / 3 * 4 + 2);
+    add('"');
+    for (int done = 0; done < len; done += BASE64_PIECE) {
+      int count = Math.min(BASE64_PIECE, len - done);
+      add(Base64.getEncoder().encode(Bytes.copy(a, off + done, count)));
+    }
+    return add('"');
   }
 
   private void escape(int b) {
@@ -215,6 +238,16 @@ public final class OutputBuffer {
   /** Begins an array whose size is not known yet; returns what {@link #endArray} needs. */
   public int beginArray() {
     return add("*0\r\n").length;
+  }
+
+  /** Begins a bulk string whose length is not known yet; returns what {@link #endBulk} needs. */
+  public int beginBulk() {
+    return add("$0\r\n").length;
+  }
+
+  public void endBulk(int start) {
+    endArray(start, length - start);
+    add("\r\n");
   }
 
   /** Ends what {@link #beginArray} has begun: its size goes in front of the elements. */

@@ -21,6 +21,10 @@ public final class PathCommand {
    */
   public static OutputBuffer parse(String path, @Nullable String query, byte[] body) {
     PathCommand parsed = new PathCommand();
+    if (body.length > 0) { // so that a large buffer need not grow for the last few bytes
+      parsed.command.resize(
+          body.length + 8L * (path.length() + (query == null ? 0 : query.length()) + 8));
+    }
     int start = parsed.command.beginArray();
     parsed.addSplit(path.substring(1), '/');
     if (body.length > 0) {

@@ -17,6 +17,9 @@ public final class Sql {
 
   private static final int STATEMENTS_MAX = 256;
 
+  /** A plan grows with its text, so a longer statement counts as several in the cache. */
+  private static final int USUAL_LENGTH = 2048;
+
   /** The plan of a statement depends on nothing else. */
   private record Key(String text, Map<String, Schema> tables) {}
 
@@ -32,7 +35,11 @@ public final class Sql {
   }
 
   private static final Cache<Key, Statement> STATEMENTS =
-      Caffeine.newBuilder().maximumSize(STATEMENTS_MAX).executor(Runnable::run).build();
+      Caffeine.newBuilder()
+          .maximumWeight(STATEMENTS_MAX)
+          .weigher((Key key, Statement any) -> 1 + key.text.length() / USUAL_LENGTH)
+          .executor(Runnable::run)
+          .build();
 
   private Sql() {}
 

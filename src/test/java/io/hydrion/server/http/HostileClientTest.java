@@ -6,11 +6,15 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;
+import java.net.http.HttpClient;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** What strange and malicious clients get: an error in JSON, and no more than their share. */
 @Timeout(120)
@@ -156,19 +160,84 @@ class HostileClientTest {
     }
   }
 
+  /** Also a connection whose session has been replaced, because a command has changed it. */
   @Test
   void connectionsBeyondMaxclients_areRefused() throws IOException {
     try (HttpServerFixture http = new HttpServerFixture("maxclients", "3")) {
       http.http.close();
-      try (Socket first = http.connect();
-          Socket second = http.connect();
-          Socket third = http.connect()) {
-        assertThat(List.of(first, second, third)).allMatch(Socket::isConnected);
-        await().until(() -> http.server.client() != null);
+      try (Socket first = http.getWithoutReading("/ping", 1);
+          Socket second = http.getWithoutReading("/ping", 1);
+          Socket third = http.getWithoutReading("/select/1", 1)) {
+        for (Socket socket : List.of(first, second, third)) {
+          assertThat(socket.getInputStream().read()).isEqualTo('H');
+        }
         assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n"))
             .startsWith("HTTP/1.1 503 ")
             .endsWith("{\"error\":\"ERR max number of clients reached\"}");
       }
+    }
+  }
+
+  @Test
+  void headersAndTrailers_areLimitedInNumber() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      String head = "POST /incr/a HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n";
+      assertThat(http.exchange(head + "a:b\r\n".repeat(126) + "\r\n")).contains(" 200 ");
+      assertThat(http.exchange(head + "a:b\r\n".repeat(127) + "\r\n")).contains(" 431 ");
+      String body = "Transfer-Encoding: chunked\r\n\r\n0\r\n";
+      assertThat(http.exchange(head + body + "a:b\r\n".repeat(200))).doesNotContain(" 200 ");
+      assertThat(http.server.client().get("a")).isEqualTo("1");
+    }
+  }
+
+  @Test
+  void peersThatDoNotLogIn_areClosedInTime_onBothPorts() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("requirepass", "x", "auth-timeout", "1");
+        Socket known = new Socket("127.0.0.1", http.server.port());
+        Socket silent = new Socket("127.0.0.1", http.server.port());
+        Socket refused = http.getWithoutReading("/ping", 1)) {
+      known.getOutputStream().write(Bytes.of("AUTH x\r\n"));
+      assertThat(silent.getInputStream().read()).isEqualTo(-1);
+      assertThat(Bytes.string(refused.getInputStream().readAllBytes())).contains(" 401 ");
+      known.getOutputStream().write(Bytes.of("PING\r\n"));
+      assertThat(Bytes.string(known.getInputStream().readNBytes(12))).isEqualTo("+OK\r\n+PONG\r\n");
+      assertThat(http.info("evicted_unauthenticated_clients")).isEqualTo(2);
+    }
+  }
+
+  @Test
+  void withoutAPassword_onlyAnIncompleteRequestHasToHurry() throws IOException {
+    try (HttpServerFixture http = new HttpServerFixture("auth-timeout", "1");
+        Socket silent = new Socket("127.0.0.1", http.server.port())) {
+      assertThat(http.exchange("GET /ping HTTP/1.1\r\nHost: loc")).isEmpty();
+      silent.getOutputStream().write(Bytes.of("PING\r\n"));
+      assertThat(Bytes.string(silent.getInputStream().readNBytes(7))).isEqualTo("+PONG\r\n");
+      assertThat(http.info("evicted_unauthenticated_clients")).isOne();
+    }
+  }
+
+  /** Otherwise a month of requests would get a client closed. */
+  @ParameterizedTest
+  @EnumSource(HttpClient.Version.class)
+  void answeredRequests_countNoMore(HttpClient.Version version) throws Exception {
+    try (HttpServerFixture http = new HttpServerFixture()) {
+      try (HttpClient client = HttpClient.newBuilder().version(version).build()) {
+        for (int i = 0; i < 100; i++) {
+          var body = BodyPublishers.ofByteArray(new byte[i * 2000]);
+          for (var request :
+              List.of(
+                  http.request("/health"),
+                  http.request("/cache/a").PUT(body),
+                  http.request("/set/a").POST(body),
+                  http.request("/streams/a").POST(body),
+                  http.request("/get/a"))) {
+            assertThat(client.send(request.build(), BodyHandlers.discarding()).version())
+                .isEqualTo(version);
+          }
+        }
+        await().until(() -> http.info("mem_clients_normal") < 64 * 1024);
+      }
+      await().until(() -> http.info("mem_clients_normal") < 4096);
     }
   }
 

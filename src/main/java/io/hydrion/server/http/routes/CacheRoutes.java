@@ -61,7 +61,7 @@ public final class CacheRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     run(
         exchange,
-        command("CACHE.GET", 2, key, 0),
+        command("CACHE.GET", 2, key),
         reply -> {
           if (!(reply instanceof List<?> replies && replies.get(0) instanceof byte[] document)) {
             throw new HttpException(404, "ERR no such key");
@@ -93,12 +93,13 @@ public final class CacheRoutes implements Routes {
     byte[] stored =
         type == null || type.equals(BINARY) || type.equals(FORM) ? Bytes.EMPTY : Bytes.of(type);
     Exchange exchange = Exchange.begin(context, gateway);
-    exchange.borrowBody(
-        body -> {
-          OutputBuffer command =
-              command("CACHE.SET", millis == 0 ? 4 : 6, key, body.length() + stored.length)
-                  .bulk(body.array(), 0, body.length())
-                  .bulk(stored);
+    OutputBuffer beginning = command("CACHE.SET", millis == 0 ? 4 : 6, key);
+    int document = beginning.beginBulk();
+    exchange.appendBody(
+        beginning,
+        command -> {
+          command.endBulk(document);
+          command.bulk(stored);
           if (millis != 0) {
             command.bulk(Bytes.of("PX")).bulk(Bytes.of(Long.toString(millis)));
           }
@@ -111,7 +112,7 @@ public final class CacheRoutes implements Routes {
     Exchange exchange = Exchange.begin(context, gateway);
     run(
         exchange,
-        command("DEL", 2, key, 0),
+        command("DEL", 2, key),
         reply -> {
           if (Long.valueOf(0).equals(reply)) {
             throw new HttpException(404, "ERR no such key");
@@ -120,9 +121,9 @@ public final class CacheRoutes implements Routes {
         });
   }
 
-  /** Begins a command, whose further arguments have about this many bytes. */
-  private static OutputBuffer command(String name, int argc, byte[] key, int bytes) {
-    OutputBuffer command = new OutputBuffer(key.length + bytes + 128).add("*" + argc + "\r\n");
+  /** Begins a command with its key. */
+  private static OutputBuffer command(String name, int argc, byte[] key) {
+    OutputBuffer command = new OutputBuffer(key.length + 128).add("*" + argc + "\r\n");
     return command.bulk(Bytes.of(name)).bulk(key);
   }
 

@@ -1,5 +1,6 @@
 package io.hydrion.server.http.routes;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
@@ -28,6 +29,14 @@ final class MessageStream implements LocalConnection.User {
   /** Every line terminator that browsers accept; a message could otherwise forge events. */
   private static final Pattern LINE_END = Pattern.compile("\r\n|\r|\n");
 
+  /** What the objects of an unsent message take. */
+  private static final int MESSAGE_BYTES = 320;
+
+  /** While a message is converted, it is in memory up to this many times. */
+  private static final int COPIES = 8;
+
+  private static final String DATA = "data: ";
+
   private final RoutingContext context;
   private final HttpGateway gateway;
   private final HttpServerResponse response;
@@ -35,6 +44,9 @@ final class MessageStream implements LocalConnection.User {
   private final LocalConnection session;
   private final OutputBufferLimiter outputGuard;
   private final AtomicLong unsentBytes = new AtomicLong();
+
+  /** What the unsent messages take besides their own bytes. */
+  private final AtomicLong overheadBytes = new AtomicLong();
 
   MessageStream(RoutingContext context, HttpGateway gateway) {
     this.context = context;
@@ -90,7 +102,7 @@ final class MessageStream implements LocalConnection.User {
   /** Drops the pending output of a client that is being disconnected. */
   @Override
   public long pendingBytes() {
-    return session.session().isCutOff() ? 0 : unsentBytes.get();
+    return session.session().isCutOff() ? 0 : unsentBytes.get() + overheadBytes.get();
   }
 
   @Override
@@ -110,16 +122,31 @@ final class MessageStream implements LocalConnection.User {
     if (!canWrite()) {
       return;
     }
+    long lines = 0;
+    for (byte b : messages) {
+      lines += b == '\r' || b == '\n' ? 1 : 0;
+    }
+    if (!Heap.hasRoomFor(COPIES * (messages.length + DATA.length() * lines))) {
+      session.session().cutOff();
+      connection.closed();
+      return;
+    }
     OutputBuffer events = new OutputBuffer(messages.length + 64);
     RespReader reader = new RespReader(messages, messages.length);
     while (reader.hasNext()) {
       String text = text(reader.next());
-      events
-          .add("data: ")
-          .add(Bytes.utf8(LINE_END.matcher(text).replaceAll("\ndata: ")))
-          .add("\n\n");
+      events.add(DATA).add(Bytes.utf8(LINE_END.matcher(text).replaceAll("\n" + DATA))).add("\n\n");
     }
-    response.write(events.toBuffer()).onComplete(any -> unsentBytes.addAndGet(-messages.length));
+    long overhead = MESSAGE_BYTES + (long) events.array().length - messages.length;
+    int length = messages.length; // the array itself is not kept
+    overheadBytes.addAndGet(overhead);
+    response
+        .write(events.toBuffer())
+        .onComplete(
+            any -> {
+              unsentBytes.addAndGet(-length);
+              overheadBytes.addAndGet(-overhead);
+            });
     gateway.backend().context().clientMemory().update(session.session());
   }
 

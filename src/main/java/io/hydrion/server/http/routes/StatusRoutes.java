@@ -4,14 +4,17 @@ import io.hydrion.server.Backend;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
-import io.vertx.core.buffer.Buffer;
+import io.netty.buffer.Unpooled;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.core.internal.buffer.BufferInternal;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Endpoints for probes and tools: liveness, readiness and the OpenAPI page. Also serves a page on
@@ -22,6 +25,9 @@ public final class StatusRoutes implements Routes {
   private static final String OWN_ONLY =
       "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src"
           + " 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
+
+  /** By name; all responses share them. */
+  private static final Map<String, byte[]> PAGES = new ConcurrentHashMap<>();
 
   private final Backend backend;
 
@@ -64,9 +70,16 @@ public final class StatusRoutes implements Routes {
   }
 
   private static void respond(RoutingContext context, String resource, String type) {
+    byte[] page = PAGES.computeIfAbsent(resource, StatusRoutes::read);
+    context
+        .response()
+        .putHeader("content-type", type)
+        .end(BufferInternal.buffer(Unpooled.wrappedBuffer(page)));
+  }
+
+  private static byte[] read(String resource) {
     try (InputStream in = StatusRoutes.class.getResourceAsStream(resource)) {
-      byte[] page = Objects.requireNonNull(in).readAllBytes();
-      context.response().putHeader("content-type", type).end(Buffer.buffer(page));
+      return Objects.requireNonNull(in).readAllBytes();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -52,9 +52,9 @@ public final class TransactionRoutes implements Routes {
 
   private void execute(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
-    exchange.body(
+    exchange.json(
         body -> {
-          List<Operation> operations = parse(body);
+          List<Operation> operations = operations(body);
           if (operations.isEmpty()) {
             exchange.respondJson(200, new OutputBuffer(16).add("{\"results\":[]}"));
           } else {
@@ -63,8 +63,8 @@ public final class TransactionRoutes implements Routes {
         });
   }
 
-  private static List<Operation> parse(byte[] body) {
-    JsonNode commands = JsonBody.object(body).path("commands");
+  private static List<Operation> operations(JsonNode body) {
+    JsonNode commands = body.path("commands");
     if (!commands.isArray()) {
       throw new HttpException(400, "ERR commands must be an array");
     }

@@ -1,0 +1,85 @@
+package io.hydrion.event.http;
+
+import io.hydrion.server.http.Exchange;
+import io.netty.handler.codec.http2.Http2Error;
+import io.vertx.core.Handler;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.internal.http.HttpServerRequestInternal;
+import io.vertx.core.internal.http.HttpServerRequestWrapper;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The request of a gRPC call, whose bytes count as the client's memory from their arrival: Vert.x
+ * collects them, and shows only whole messages. Belongs to an event loop.
+ */
+final class CountedRequest extends HttpServerRequestWrapper {
+  /** Bounds a request for reflection, and is more than its one response takes. */
+  private static final int REFLECTION_BYTES_MAX = 32 * 1024;
+
+  /** A message's flag and length. */
+  private static final int PREFIX_BYTES = 5;
+
+  final Exchange exchange;
+  private final boolean isReflection;
+
+  /** The bytes that have arrived, and are in no message that has been taken. */
+  private long untaken;
+
+  private boolean isRefused;
+
+  CountedRequest(Exchange exchange, boolean isReflection) {
+    super((HttpServerRequestInternal) exchange.request());
+    this.exchange = exchange;
+    this.isReflection = isReflection;
+  }
+
+  @Override
+  public HttpServerRequest handler(@Nullable Handler<Buffer> handler) {
+    delegate.handler(handler == null ? null : chunk -> pass(chunk, handler));
+    return this;
+  }
+
+  private void pass(Buffer chunk, Handler<Buffer> handler) {
+    if (isOver()) {
+      return;
+    }
+    long before = untaken;
+    untaken += chunk.length();
+    if (isReflection) {
+      exchange.holdWithRequest(before == 0 && untaken > 0 ? 2 * REFLECTION_BYTES_MAX : 0);
+      isRefused = untaken > REFLECTION_BYTES_MAX;
+    } else {
+      exchange.holdWithRequest(memory(untaken) - memory(before));
+      isRefused = memory(untaken) > memory(before) && !exchange.makeRoom(memory(untaken));
+    }
+    if (isRefused) {
+      var unused = response().reset(Http2Error.ENHANCE_YOUR_CALM.code());
+      return;
+    }
+    // Reflection would log an error for each message after the one that has ended its call.
+    int step = isReflection ? PREFIX_BYTES : chunk.length();
+    for (int at = 0; at < chunk.length() && !isOver(); at += step) {
+      handler.handle(
+          step == chunk.length()
+              ? chunk
+              : chunk.getBuffer(at, Math.min(at + step, chunk.length())));
+    }
+  }
+
+  private boolean isOver() {
+    return isRefused || exchange.isClosing() || response().ended();
+  }
+
+  /** The size of a buffer that has grown by doubling. */
+  private static long memory(long bytes) {
+    return Long.highestOneBit(bytes) * 2;
+  }
+
+  /** Stops counting a message that Vert.x has handed over. */
+  void taken(int payloadBytes) {
+    long before = untaken;
+    untaken = Math.max(0, untaken - PREFIX_BYTES - payloadBytes);
+    exchange.holdWithRequest(memory(untaken) - memory(before));
+  }
+}

@@ -1,0 +1,61 @@
+package io.hydrion.event.http;
+
+import static io.hydrion.event.proto.EventMessages.parse;
+
+import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
+import io.hydrion.event.proto.EventMessages;
+import io.vertx.grpc.common.GrpcStatus;
+import io.vertx.grpc.health.v1.HealthCheckRequest;
+import io.vertx.grpc.health.v1.HealthCheckResponse;
+import io.vertx.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.vertx.grpc.health.v1.HealthListResponse;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * gRPC's usual health service. The one of Vert.x keeps the names that clients have watched after
+ * they have gone; here a status never changes, so nothing is kept.
+ */
+final class GrpcHealth {
+  static final ServiceDescriptor SERVICE =
+      HealthCheckRequest.getDescriptor().getFile().findServiceByName("Health");
+
+  /** The empty name stands for the whole server. */
+  private static final List<String> SERVING =
+      List.of(
+          "",
+          EventMessages.service().getFullName(),
+          SERVICE.getFullName(),
+          "grpc.reflection.v1.ServerReflection");
+
+  private GrpcHealth() {}
+
+  static void serve(MethodDescriptor method, GrpcCall call) {
+    call.receiveOne(message -> handle(method, call, message));
+  }
+
+  private static void handle(MethodDescriptor method, GrpcCall call, byte[] message)
+      throws IOException {
+    if (method.getName().equals("List")) {
+      HealthListResponse.Builder all = HealthListResponse.newBuilder();
+      SERVING.forEach(name -> all.putStatuses(name, status(true)));
+      call.end(all.build().toByteArray());
+      return;
+    }
+    boolean isKnown = SERVING.contains(parse(HealthCheckRequest.parser(), message).getService());
+    if (method.isServerStreaming()) {
+      var unused = call.write(status(isKnown).toByteArray());
+    } else if (isKnown) {
+      call.end(status(true).toByteArray());
+    } else {
+      call.fail(new EventFailure(404, GrpcStatus.NOT_FOUND, "no such service", null));
+    }
+  }
+
+  private static HealthCheckResponse status(boolean isKnown) {
+    return HealthCheckResponse.newBuilder()
+        .setStatus(isKnown ? ServingStatus.SERVING : ServingStatus.SERVICE_UNKNOWN)
+        .build();
+  }
+}

@@ -1,0 +1,104 @@
+package io.hydrion.server.http;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.LastHttpContent;
+import io.netty.handler.codec.http.TooLongHttpHeaderException;
+import io.netty.util.AsciiString;
+import io.vertx.core.http.HttpServerOptions;
+import io.vertx.core.http.impl.VertxHttpRequestDecoder;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+
+/**
+ * The HTTP/1 decoder of Vert.x, with a limit on the number of headers. It knows the memory of the
+ * requests that are incomplete, or wait in a pipeline. Belongs to its event loop.
+ */
+final class RequestDecoder extends VertxHttpRequestDecoder {
+  /** A header of four bytes takes thirty times that on the heap. */
+  static final int HEADERS_MAX = 128;
+
+  private static final int HEADER_BYTES = 128;
+  private static final int REQUEST_BYTES = 1024;
+  private static final int CHUNK_BYTES = 160;
+
+  /** A request that has not been served yet, with what has been decoded of its body. */
+  private static final class Waiting {
+    long bytes;
+  }
+
+  private final Deque<Waiting> waiting = new ArrayDeque<>();
+  private long waitingBytes;
+
+  // The head, or the trailers, being decoded.
+  private long headBytes;
+  private int headers;
+
+  /** Netty keeps a buffer for the longest line that it has seen. */
+  private long headBytesMax;
+
+  private int undecodedBytes;
+  private boolean isRemoved;
+
+  RequestDecoder(HttpServerOptions options) {
+    super(options);
+  }
+
+  long memory() {
+    long buffers = 2 * (headBytesMax + undecodedBytes);
+    return isRemoved ? 0 : buffers + headBytes + (long) HEADER_BYTES * headers + waitingBytes;
+  }
+
+  /** The oldest waiting request is being served. */
+  void served() {
+    Waiting oldest = waiting.poll();
+    waitingBytes -= oldest == null ? 0 : oldest.bytes;
+  }
+
+  @Override
+  protected void handlerRemoved0(ChannelHandlerContext ctx) throws Exception {
+    isRemoved = true;
+    super.handlerRemoved0(ctx);
+  }
+
+  @Override
+  protected AsciiString splitHeaderName(byte[] line, int start, int length) {
+    if (++headers > HEADERS_MAX) {
+      throw new TooLongHttpHeaderException("more than " + HEADERS_MAX + " headers");
+    }
+    return super.splitHeaderName(line, start, length);
+  }
+
+  @Override
+  protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) throws Exception {
+    int before = in.readableBytes();
+    int first = out.size();
+    super.decode(ctx, in, out);
+    undecodedBytes = in.readableBytes();
+    headBytes += before - undecodedBytes;
+    for (int i = first; i < out.size(); i++) {
+      count(out.get(i));
+    }
+  }
+
+  private void count(Object message) {
+    int content = message instanceof HttpContent chunk ? chunk.content().readableBytes() : 0;
+    long bytes = headBytes + (long) HEADER_BYTES * headers;
+    if (message instanceof HttpRequest) {
+      waiting.add(new Waiting());
+      bytes += REQUEST_BYTES;
+    } else if (message != LastHttpContent.EMPTY_LAST_CONTENT) {
+      bytes += CHUNK_BYTES;
+    }
+    if (!waiting.isEmpty()) {
+      waiting.getLast().bytes += bytes;
+      waitingBytes += bytes;
+    }
+    headBytesMax = Math.max(headBytesMax, headBytes - content);
+    headBytes = 0;
+    headers = 0;
+  }
+}

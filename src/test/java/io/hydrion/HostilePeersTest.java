@@ -1,0 +1,380 @@
+package io.hydrion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.cli.Main;
+import io.hydrion.testing.RawHttp2;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.zip.GZIPOutputStream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Pipeline;
+
+/**
+ * Peers try to fill the heap of a server that exits when it is full. After each attack, the client
+ * that had logged in is still served, and new ones can log in on both ports.
+ */
+@Tag("long")
+class HostilePeersTest {
+  private static final int MB = 1 << 20;
+  private static final int TIMEOUT_MS = 60_000;
+  private static final String HEAD = " HTTP/1.1\r\nHost: localhost\r\n";
+  private static final String PASSWORD = "Authorization: Bearer secret\r\n";
+  private static final String NOBODY =
+      "Basic " + Base64.getEncoder().encodeToString(Bytes.of("nobody:x"));
+
+  @TempDir Path directory;
+  private final List<Socket> sockets = new ArrayList<>();
+  private Process process;
+  private Jedis client;
+  private int port;
+  private int httpPort;
+
+  private interface Attack {
+    void run(Socket socket) throws IOException;
+  }
+
+  private void start(int heapMb, String... options) throws IOException {
+    port = RealRedis.freePort();
+    httpPort = RealRedis.freePort();
+    List<String> command = new ArrayList<>();
+    command.add(ProcessHandle.current().info().command().orElse("java"));
+    command.addAll(words("-Xmx" + heapMb + "m -Xms32m -Xmn16m -XX:+UseG1GC"));
+    command.addAll(words("-XX:+ExplicitGCInvokesConcurrent -XX:+ExitOnOutOfMemoryError"));
+    command.addAll(words("-XX:MinHeapFreeRatio=1 -XX:MaxHeapFreeRatio=2 -XX:TieredStopAtLevel=1"));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), Main.class.getName()));
+    command.addAll(List.of("server", "--save", "", "--bind", "127.0.0.1"));
+    command.addAll(words("--requirepass secret --port " + port + " --http-port " + httpPort));
+    command.addAll(List.of(options));
+    Path out = directory.resolve("out");
+    process =
+        new ProcessBuilder(command)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(out.toFile())
+            .start();
+    await()
+        .atMost(Duration.ofMillis(TIMEOUT_MS))
+        .untilAsserted(() -> assertThat(out).content().contains("Ready to accept", "HTTP port"));
+    client = login("default", "secret");
+    client.aclSetUser("nobody", "on", ">x", "-@all");
+  }
+
+  private static List<String> words(String text) {
+    return List.of(text.split(" "));
+  }
+
+  private Jedis login(String user, String password) {
+    Jedis jedis = new Jedis("127.0.0.1", port, TIMEOUT_MS);
+    jedis.auth(user, password);
+    return jedis;
+  }
+
+  @AfterEach
+  void serverStillServes() throws Exception {
+    try (Jedis first = client;
+        Jedis next = login("default", "secret")) {
+      assertThat(first.ping()).isEqualTo("PONG");
+      assertThat(next.ping()).isEqualTo("PONG");
+      assertThat(http("GET /ping", Bytes.EMPTY)).endsWith("{\"result\":\"PONG\"}");
+      assertThat(directory.resolve("out")).content().doesNotContain("OutOf", "\tat ");
+    } finally {
+      process.destroyForcibly().waitFor();
+      for (Socket socket : sockets) {
+        socket.close();
+      }
+      Files.readAllLines(directory.resolve("out")).stream().limit(30).forEach(System.out::println);
+    }
+  }
+
+  private Socket connect(int to) throws IOException {
+    Socket socket = new Socket("127.0.0.1", to);
+    socket.setSoTimeout(TIMEOUT_MS);
+    sockets.add(socket);
+    return socket;
+  }
+
+  /** Attacks on so many connections, and leaves them open. */
+  private void attack(int to, int connections, Attack attack) throws IOException {
+    for (int i = 0; i < connections; i++) {
+      Socket socket = connect(to);
+      try {
+        attack.run(socket);
+      } catch (SocketException | EOFException closedByTheServer) {
+        socket.close();
+      }
+    }
+  }
+
+  private static Attack send(String text) {
+    byte[] bytes = Bytes.of(text);
+    return socket -> socket.getOutputStream().write(bytes);
+  }
+
+  private String http(String request, byte[] body) throws IOException {
+    try (Socket socket = connect(httpPort)) {
+      String length = "Content-Length: " + body.length + "\r\n";
+      send(request + HEAD + PASSWORD + length + "Connection: close\r\n\r\n").run(socket);
+      socket.getOutputStream().write(body);
+      return Bytes.string(socket.getInputStream().readAllBytes());
+    }
+  }
+
+  private long info(String field) {
+    return Long.parseLong(client.info().replaceAll("(?s).*\n" + field + ":(\\d+).*", "$1"));
+  }
+
+  private void assertOnlyStrangersAreClosed() {
+    await().until(() -> info("evicted_unauthenticated_clients") > 0);
+    assertThat(info("evicted_clients")).isZero();
+    assertThat(info("evicted_keys")).isZero();
+  }
+
+  private void assertClientsAreClosed() {
+    await().until(() -> info("evicted_clients") > 0);
+  }
+
+  private void fill(int megabytes) {
+    try (Pipeline pipeline = client.pipelined()) {
+      for (int i = 0; i < megabytes * 100; i++) {
+        pipeline.set(Bytes.of("key:" + i), new byte[MB / 100]);
+      }
+    }
+  }
+
+  // ---- without the password
+
+  @Test
+  void thousandsOfHeadersThatNeverEnd() throws IOException {
+    start(512);
+    attack(httpPort, 2500, send("GET / HTTP/1.1\r\n" + "a:b\r\n".repeat(5000)));
+    assertThat(info("evicted_clients")).isZero();
+  }
+
+  @Test
+  void longRequestLinesThatNeverEnd() throws IOException {
+    start(128);
+    attack(httpPort, 2500, send("GET /" + "x".repeat(65_000)));
+    assertOnlyStrangersAreClosed();
+  }
+
+  @Test
+  void pipelinesWhoseResponsesAreNotRead() throws IOException {
+    start(128);
+    attack(httpPort, 150, send(("GET /openapi.json" + HEAD + "\r\n").repeat(3000)));
+    assertOnlyStrangersAreClosed();
+  }
+
+  @Test
+  void http2RequestsWithAWindowOfZero() throws IOException {
+    start(512);
+    attack(httpPort, 300, socket -> request100(socket, "/openapi.json"));
+    assertOnlyStrangersAreClosed();
+  }
+
+  private static void request100(Socket socket, String path, String... headers) throws IOException {
+    RawHttp2 http2 = new RawHttp2(socket, 0);
+    for (int i = 0; i < 100; i++) {
+      http2.request("GET", path, false, headers);
+    }
+    http2.sync();
+  }
+
+  @Test
+  void respCommandsThatNeverEnd_evictNeitherClientsNorKeys() throws IOException {
+    start(128, "--maxmemory", "20mb", "--maxmemory-policy", "allkeys-lru");
+    fill(17);
+    client.clientSetname("x".repeat(MB)); // the largest client
+    attack(port, 600, send("*10\r\n" + ("$16000\r\n" + "x".repeat(16_000) + "\r\n").repeat(9)));
+    assertOnlyStrangersAreClosed();
+  }
+
+  @Test
+  void silentConnections_doNotUseUpMaxclients() throws IOException {
+    start(128, "--maxclients", "20");
+    attack(port, 50, socket -> {});
+    attack(httpPort, 50, socket -> {});
+    await().until(() -> info("total_connections_received") > 100);
+    assertOnlyStrangersAreClosed();
+  }
+
+  // ---- large bodies
+
+  @ParameterizedTest
+  @ValueSource(ints = {196, 330})
+  void largeDocumentOnAFullCache_isStoredAndRead(int maxmemoryMb) throws IOException {
+    start(512, "--maxmemory", maxmemoryMb + "mb", "--maxmemory-policy", "allkeys-lru");
+    fill(maxmemoryMb + 20);
+    assertThat(http("PUT /cache/a", new byte[60 * MB])).startsWith("HTTP/1.1 204 ");
+    assertThat(client.strlen("a")).isEqualTo(60 * MB);
+    assertThat(http("GET /cache/a", Bytes.EMPTY).substring(0, 13)).matches(".* (200|503) ");
+  }
+
+  @Test
+  void largeBodiesOnAFullServer_areRefused() throws IOException {
+    start(256);
+    fill(150);
+    String text = "x".repeat(20 * MB);
+    for (int i = 0; i < 2; i++) {
+      assertThat(http("POST /streams/a", Bytes.of("{\"data\":\"" + text + "\"}")))
+          .contains(" 503 ", "OOM");
+      assertThat(http("POST /", Bytes.of("[\"ECHO\",\"" + text + "\"]")).substring(0, 13))
+          .matches(".* (200|503) ");
+    }
+  }
+
+  // ---- with a password, but few rights
+
+  private static int call(RawHttp2 http2, String path, String encoding) {
+    return http2.request(
+        "POST",
+        path,
+        true,
+        "content-type",
+        "application/grpc",
+        "grpc-encoding",
+        encoding,
+        "authorization",
+        NOBODY);
+  }
+
+  private static byte[] message(boolean isCompressed, int announced, byte[] payload) {
+    ByteBuffer message = ByteBuffer.allocate(5 + payload.length);
+    return message.put((byte) (isCompressed ? 1 : 0)).putInt(announced).put(payload).array();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/eventstore.EventStore/Append", "/grpc.health.v1.Health/Check"})
+  void grpcMessagesWithoutTheirLastByte(String method) throws IOException {
+    start(512);
+    byte[] message = message(false, 16 * MB, new byte[16 * MB - 1]);
+    attack(
+        httpPort,
+        30,
+        socket -> {
+          RawHttp2 http2 = new RawHttp2(socket, MB);
+          http2.sync();
+          http2.data(call(http2, method, "identity"), message, MB);
+          http2.sync();
+        });
+    assertClientsAreClosed();
+  }
+
+  @Test
+  void grpcMessagesInFramesOfOneByte_whileTheCallIsPaused() throws IOException {
+    start(128);
+    ByteArrayOutputStream batches = new ByteArrayOutputStream();
+    for (int i = 0; i < 100; i++) {
+      batches.writeBytes(message(false, 0, Bytes.EMPTY));
+    }
+    attack(
+        httpPort,
+        3,
+        socket -> {
+          RawHttp2 http2 = new RawHttp2(socket, 0);
+          http2.sync();
+          int stream = call(http2, "/eventstore.EventStore/AppendMany", "identity");
+          http2.data(stream, batches.toByteArray(), 5);
+          http2.data(stream, new byte[900_000], 1);
+          http2.sync();
+        });
+    assertClientsAreClosed();
+  }
+
+  @Test
+  void compressedGrpcMessages_onAFullServer() throws IOException {
+    start(128);
+    fill(70);
+    ByteArrayOutputStream packed = new ByteArrayOutputStream();
+    try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
+      out.write(new byte[] {0x7a, (byte) 0x80, (byte) 0x80, (byte) 0x80, 8}); // an unknown field
+      out.write(new byte[16 * MB]);
+    }
+    RawHttp2 http2 = new RawHttp2(connect(httpPort), 0);
+    for (int i = 0; i < 5; i++) {
+      int stream = call(http2, "/eventstore.EventStore/AppendMany", "gzip");
+      http2.data(stream, message(true, packed.size(), packed.toByteArray()), MB);
+    }
+    http2.sync();
+  }
+
+  @Test
+  void reflectionResponsesThatAreNotRead() throws IOException {
+    start(128);
+    byte[] question = Bytes.of("\"\u0015eventstore.EventStore"); // the file with this symbol
+    byte[] questions = Bytes.of(Bytes.string(message(false, question.length, question)).repeat(10));
+    attack(
+        httpPort,
+        20,
+        socket -> {
+          RawHttp2 http2 = new RawHttp2(socket, 0);
+          String method = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+          for (int i = 0; i < 50; i++) {
+            http2.data(call(http2, method, "identity"), questions, MB);
+          }
+          http2.sync();
+        });
+    assertClientsAreClosed();
+  }
+
+  @Test
+  void smallResponsesWithAWindowOfZero() throws IOException {
+    start(128);
+    client.set("a", "x".repeat(60_000));
+    attack(httpPort, 50, socket -> request100(socket, "/get/a", "authorization", "Bearer secret"));
+    assertClientsAreClosed();
+  }
+
+  @Test
+  void forbiddenKeysWithLongNames() throws IOException {
+    start(512);
+    client.aclSetUser("limited", "on", ">x", "+get", "~allowed");
+    try (Jedis limited = login("limited", "x")) {
+      for (int i = 0; i < 70; i++) {
+        String key = i + "x".repeat(8 * MB);
+        assertThatThrownBy(() -> limited.get(key)).hasMessageStartingWith("NOPERM");
+      }
+    }
+    assertThat(client.aclLog(1).getFirst().getObject()).startsWith("69xx").endsWith("x...");
+  }
+
+  @Test
+  void longClientNames_inTheLogsOfSlowAndRefusedCommands() throws IOException {
+    start(128, "--slowlog-log-slower-than", "0", "--slowlog-max-len", "1000");
+    client.aclSetUser("limited", "on", ">x", "+get", "+client", "~allowed");
+    try (Jedis limited = login("limited", "x")) {
+      for (int i = 0; i < 100; i++) {
+        String key = "key" + i;
+        limited.clientSetname(i + "x".repeat(2 * MB));
+        assertThatThrownBy(() -> limited.get(key)).hasMessageStartingWith("NOPERM");
+      }
+    }
+  }
+
+  @Test
+  void millionsOfEmptyArguments() throws IOException {
+    start(128);
+    attack(port, 3, send("AUTH nobody x\r\n*2000000000\r\n" + "$0\r\n\r\n".repeat(5_000_000)));
+    assertClientsAreClosed();
+  }
+}

@@ -1,0 +1,104 @@
+package io.hydrion.testing;
+
+import io.hydrion.util.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+
+/** An HTTP/2 client that sends whatever frames a test wants, and reads only when it has to. */
+public final class RawHttp2 {
+  private static final int DATA = 0;
+  private static final int HEADERS = 1;
+  private static final int SETTINGS = 4;
+  private static final int PING = 6;
+  private static final int WINDOW_UPDATE = 8;
+  private static final int END_STREAM = 1;
+  private static final int ACK = 1;
+  private static final int END_HEADERS = 4;
+  private static final int FRAME_MAX = 16_384;
+
+  private final Socket socket;
+  private final DataInputStream in;
+  private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
+  private int nextStream = 1;
+  private long window = 65_535;
+
+  /**
+   * @param ownWindow how many bytes of each response the server may send
+   */
+  public RawHttp2(Socket socket, int ownWindow) throws IOException {
+    this.socket = socket;
+    in = new DataInputStream(socket.getInputStream());
+    unsent.writeBytes(Bytes.of("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
+    frame(SETTINGS, 0, 0, ByteBuffer.allocate(6).putShort((short) 4).putInt(ownWindow).array());
+  }
+
+  /** Begins a request, and returns its stream. The headers are names and values in turn. */
+  public int request(String method, String path, boolean hasBody, String... headers) {
+    ByteArrayOutputStream block = new ByteArrayOutputStream();
+    literals(block, ":method", method, ":scheme", "http", ":authority", "localhost", ":path", path);
+    literals(block, headers);
+    int stream = nextStream;
+    nextStream += 2;
+    frame(HEADERS, END_HEADERS | (hasBody ? 0 : END_STREAM), stream, block.toByteArray());
+    return stream;
+  }
+
+  private static void literals(ByteArrayOutputStream block, String... texts) {
+    for (int i = 0; i < texts.length; i++) {
+      if (i % 2 == 0) {
+        block.write(0);
+      }
+      block.write(texts[i].length()); // below 127
+      block.writeBytes(Bytes.of(texts[i]));
+    }
+  }
+
+  /** Sends a part of a body as the server's window allows, in frames of up to this size. */
+  public void data(int stream, byte[] bytes, int frameBytes) throws IOException {
+    int size = Math.min(frameBytes, FRAME_MAX);
+    for (int at = 0; at < bytes.length; at += size) {
+      int length = Math.min(size, bytes.length - at);
+      while (window < length) {
+        flush();
+        readFrame();
+      }
+      window -= length;
+      frame(DATA, 0, stream, Bytes.copy(bytes, at, length));
+    }
+  }
+
+  private void frame(int type, int flags, int stream, byte[] payload) {
+    ByteBuffer header = ByteBuffer.allocate(9).putInt(payload.length << 8 | type);
+    unsent.writeBytes(header.put((byte) flags).putInt(stream).array());
+    unsent.writeBytes(payload);
+  }
+
+  public void flush() throws IOException {
+    unsent.writeTo(socket.getOutputStream());
+    unsent.reset();
+  }
+
+  /** Waits until the server has read all that was sent; fails when it closes the connection. */
+  public void sync() throws IOException {
+    frame(PING, 0, 0, new byte[8]);
+    flush();
+    while (readFrame() != PING) {}
+  }
+
+  private int readFrame() throws IOException {
+    int first = in.readInt();
+    int type = first & 0xff;
+    int flags = in.readUnsignedByte();
+    int stream = in.readInt();
+    byte[] payload = in.readNBytes(first >>> 8);
+    if (type == WINDOW_UPDATE && stream == 0) {
+      window += ByteBuffer.wrap(payload).getInt();
+    } else if (type == SETTINGS && flags != ACK) {
+      frame(SETTINGS, ACK, 0, Bytes.EMPTY);
+    }
+    return type;
+  }
+}
