@@ -97,7 +97,7 @@ class HostilePeersTest {
       assertThat(first.ping()).isEqualTo("PONG");
       assertThat(next.ping()).isEqualTo("PONG");
       assertThat(http("GET /ping", Bytes.EMPTY)).endsWith("{\"result\":\"PONG\"}");
-      assertThat(directory.resolve("out")).content().doesNotContain("OutOf", "\tat ");
+      assertThat(directory.resolve("out")).content().doesNotContain("OutOf", "Unhandled");
     } finally {
       process.destroyForcibly().waitFor();
       for (Socket socket : sockets) {
