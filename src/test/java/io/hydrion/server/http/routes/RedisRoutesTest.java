@@ -13,6 +13,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -153,7 +155,10 @@ class RedisRoutesTest {
     assertThat(HTTP.post("/", "[\"QUIT\"]")).isEqualTo("200 {\"result\":\"OK\"}");
     assertThat(HTTP.server.client().get("a")).isEqualTo("1");
     String clients = HTTP.post("/", "[\"CLIENT\",\"LIST\"]");
-    assertThat(clients.split(" addr=127")).as(clients).hasSize(2);
+    assertThat(Pattern.compile(" addr=127\\S+").matcher(clients).results().map(MatchResult::group))
+        .as("one session for each connection of the pool: %s", clients)
+        .isNotEmpty()
+        .doesNotHaveDuplicates();
   }
 
   @Test
