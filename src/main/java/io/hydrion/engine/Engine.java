@@ -139,7 +139,8 @@ public final class Engine implements AutoCloseable {
     context = context(settings, clock, random);
     Sessions sessions = context.sessions();
     String runId = randomId();
-    admission = new AdmissionControl(settings, context.users(), sessions, context.audit());
+    admission = new AdmissionControl(settings, context.users(), sessions, context.audit(), context.clientMemory().logins());
+
     pause = new Pause(clock, cron, context.flags());
     executor =
         new CommandExecutor(
@@ -256,7 +257,7 @@ public final class Engine implements AutoCloseable {
         new Watches(keyspace, keyListeners),
         new BlockedClients(keyspace),
         new PubSub(),
-        new ClientMemory(settings, sessions, budget),
+        new ClientMemory(settings, sessions, budget, clock),
         new Journal(),
         new Telemetry(
             settings, clock, new StatsCollector(CommandTable.CAPACITY), monitors, hotKeys),

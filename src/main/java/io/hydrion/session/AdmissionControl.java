@@ -38,8 +38,11 @@ public final class AdmissionControl {
   private final Users users;
   private final Sessions sessions;
   private final AuditLog audit;
+  private final PendingLogins logins;
 
-  public AdmissionControl(Settings settings, Users users, Sessions sessions, AuditLog audit) {
+  public AdmissionControl(Settings settings, Users users, Sessions sessions, AuditLog audit, PendingLogins logins) {
+    this.logins = logins;
+
     this.settings = settings;
     this.users = users;
     this.sessions = sessions;
@@ -47,7 +50,9 @@ public final class AdmissionControl {
   }
 
   /**
-   * Admits a connection unless its address is refused or there are too many.
+   * Admits a connection unless its address is refused or there are too many. It takes the place of
+   * one that has not logged in, if need be.
+
    *
    * @param address the client's, as CLIENT LIST shows it
    * @param begin adds the session, so that the next connection is counted after this one
@@ -56,16 +61,18 @@ public final class AdmissionControl {
   public synchronized @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
     InetAddress ip = Addresses.ip(address);
     Actor client = new Actor(0, address, ip, null, null);
+    boolean isForbidden = !isLoopback && isProtected();
     if (isDenied(ip)) {
       sessions.countDenied();
       return refuse(client, "ip-filter", DENIED_ADDRESS);
-    } else if (sessions.size() >= settings.get(MAXCLIENTS)) {
-      return refuse(client, "maxclients", "ERR max number of clients reached");
-    } else if (!isLoopback && isProtected()) {
-      return refuse(client, "protected-mode", PROTECTED);
-    } else if (ip != null && hasTooMany(ip)) {
+    } else if (!isForbidden && ip != null && hasTooMany(ip)) {
       sessions.countOverLimitPerIp();
       return refuse(client, "maxclients-per-ip", TOO_MANY_PER_IP);
+    } else if (sessions.size() >= settings.get(MAXCLIENTS) && (isForbidden || !logins.closeOldest())) {
+      return refuse(client, "maxclients", "ERR max number of clients reached");
+    } else if (isForbidden) {
+      return refuse(client, "protected-mode", PROTECTED);
+
     }
     begin.run();
     return null;
@@ -113,6 +120,7 @@ public final class AdmissionControl {
   public void begin(Session session) {
     if (users.needLogin()) {
       session.logout(users.defaultUser());
+      logins.begin(session, true);
     } else {
       session.login(users.defaultUser());
     }

@@ -49,7 +49,7 @@ final class AppendCall {
 
   void begin() {
     call.request.pause();
-    call.receiveEach(message -> take(EventMessages.batch(message)));
+    call.receiveEach(message -> take(EventMessages.batch(message), message.length));
     call.request.endHandler(
         end -> {
           hasEnded = true;
@@ -58,7 +58,7 @@ final class AppendCall {
     call.request.fetch(PENDING_MAX);
   }
 
-  private void take(List<Proto.AppendRequest> appends) {
+  private void take(List<Proto.AppendRequest> appends, int messageBytes) {
     int count = appends.size();
     Batch batch =
         new Batch(Arrays.asList(new Proto.AppendResult[count]), new AtomicInteger(count + 1));
@@ -68,6 +68,7 @@ final class AppendCall {
     submitted =
         opened.whenCompleteAsync(
             (store, failure) -> {
+              call.exchange.holdInput(-messageBytes); // the store counts what waits there
               if (failure == null) {
                 submit(store, appends, batch);
               } else {

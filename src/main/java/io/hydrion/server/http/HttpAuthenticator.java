@@ -39,7 +39,7 @@ public final class HttpAuthenticator {
   void check(RoutingContext context) {
     HttpClientConnection connection = HttpClientConnection.of(context.request());
     connection.begin(context.request().version());
-    context.addEndHandler(any -> connection.end());
+    context.addEndHandler(any -> connection.end(context.request()));
     String query = context.request().query();
     if (query != null) {
       var unused = PathCommand.decode(query, true); // refuses malformed escapes
@@ -51,10 +51,15 @@ public final class HttpAuthenticator {
       context.put(USER, authenticate(context.request()));
       if (!hasPassword(context)) {
         browsers.checkHost(context.request());
-        BrowserPolicy.checkSource(context.request());
+                BrowserPolicy.checkSource(context.request());
       }
-    } else if (!users.needLogin()) {
+      connection.memory().loggedIn();
+    } else if (users.needLogin()) {
+      connection.memory().renewDeadline();
+    } else {
       browsers.checkHost(context.request());
+      connection.memory().loggedIn();
+
     }
     context.next();
   }

@@ -7,6 +7,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.audit.Actor;
 import io.hydrion.audit.RequestIds;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.Heap;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.server.resp.SessionAddresses;
@@ -68,6 +69,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   private @Nullable Worker worker;
   private @Nullable SessionAddresses addresses;
   private @Nullable InetAddress ip;
+  private @Nullable ConnectionMemory memory;
   private @Nullable String refusal;
   private List<String> certifiedNames = List.of();
   private boolean isRefused;
@@ -126,6 +128,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     addresses = SessionAddresses.of(ctx.channel());
     ip = Addresses.ip(addresses.remote());
     refusal = admit();
+    long id = idle.isEmpty() ? 0 : idle.getFirst().session().id();
+    memory = new ConnectionMemory(backend, ctx, addresses, id, refusal == null);
+    memory.report();
     if (refusal != null) { // no limit counts it, so it must not stay
       var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
     }
@@ -134,6 +139,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       ctx.close();
       return;
     }
+
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
@@ -160,6 +166,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   @Override
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     if (refusal == null && !isRefused) {
+      memory().install();
       ctx.fireChannelRead(message);
       return;
     }
@@ -235,7 +242,23 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (timeoutCheck != null) {
       timeoutCheck.cancel(false);
     }
+    if (memory != null) {
+      memory.release();
+    }
     ctx.fireChannelInactive();
+  }
+
+  ConnectionMemory memory() {
+    return requireNonNull(memory);
+  }
+
+  /** Makes room on the heap for something large, by eviction if need be; false if there is none. */
+  boolean makeRoom(long bytes) {
+    Worker own = requireNonNull(worker);
+    // A command of this loop may have caused the call. Then nothing can be evicted.
+    return own.current() != null
+        ? Heap.hasRoomFor(bytes)
+        : backend.reclaimer().makeRoomOnHeap(own, bytes);
   }
 
   /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
@@ -293,7 +316,11 @@ public final class HttpClientConnection extends ChannelDuplexHandler
    */
   void serve(HttpServerRequest request, Handler<HttpServerRequest> router) {
     Channel socket = requireNonNull(channel);
+    if (memory().isCutOff()) {
+      return;
+    }
     if (socket.isWritable() || request.version() == HttpVersion.HTTP_2) {
+      memory().serving(request);
       router.handle(request);
       return;
     }
@@ -333,8 +360,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
   }
 
   /** A request has been answered, or given up. */
-  void end() {
+  void end(HttpServerRequest request) {
     if (--requests == 0) {
+      memory().idle(request);
       hasRequests = false;
       waitingSinceNanos = System.nanoTime();
     }
@@ -394,10 +422,12 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       return; // closed with the connection
     }
     if (isReusable && session.session().isPristine() && requireNonNull(channel).isActive()) {
-      session.session().buffers().queryCapacity = 0;
       idle.push(session);
     } else {
       session.close();
+      if (idle.isEmpty() && busy.isEmpty() && requireNonNull(channel).isActive()) {
+        idle.push(newSession(this)); // the connection still counts towards maxclients
+      }
     }
   }
 
@@ -428,6 +458,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
             from.local(),
             from.isLoopback(),
             user);
+    session.session().isHttp = true;
     session.limitReplies(backend.settings().get(HTTP_MAX_BODY_SIZE));
     return session;
   }
