@@ -106,16 +106,16 @@ class HttpsTest {
   }
 
   @Test
-  void unfinishedHandshake_countsAsAClient() throws Exception {
+  void unfinishedHandshake_countsAsAClientThatGivesWay() throws Exception {
     start("maxclients", "2");
     try (Socket silent = new Socket("127.0.0.1", server.httpPort())) {
       await()
           .atMost(Duration.ofSeconds(60))
           .until(() -> admin.clientList().contains(":" + silent.getLocalPort()));
-      try (Socket refused = new Socket("127.0.0.1", server.httpPort())) {
-        refused.setSoTimeout(5000); // less than a handshake may take
-        assertThat(refused.getInputStream().read()).isEqualTo(-1);
-      }
+            assertThat(get("https", "alice", "/health").statusCode()).isEqualTo(200);
+      silent.setSoTimeout(5000); // less than a handshake may take
+      assertThat(silent.getInputStream().read()).isEqualTo(-1);
+
     }
   }
 

@@ -1,0 +1,89 @@
+package io.hydrion.tls;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestKeys;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+
+/** The example in conf/hardened.conf does what it says. */
+class HardenedConfTest {
+  private static final String SECRET = "a-value-that-no-file-shows";
+
+  @TempDir Path directory;
+  private TestAuthority authority;
+  private int port;
+
+  @Test
+  void onlyItsUsersGetIn_andNoFileShowsData() throws Exception {
+    authority = new TestAuthority(directory);
+    authority.issue("bob");
+    authority.issue("operator");
+    TestKeys.write(directory.resolve("data.key"), 1);
+    try (Hydrion server = start();
+        Jedis alice = connect("alice");
+        Jedis bob = connect("bob");
+        Jedis operator = connect("operator")) {
+      alice.set("app:a", SECRET);
+      assertThatThrownBy(() -> alice.get("other")).hasMessageStartingWith("NOPERM");
+      assertThatThrownBy(alice::flushAll).hasMessageStartingWith("NOPERM");
+      assertThatThrownBy(() -> bob.get("app:a")).hasMessageStartingWith("NOAUTH");
+      assertThatThrownBy(() -> connect(null).ping()).isInstanceOf(JedisConnectionException.class);
+      assertThat(get(server, "https", "alice").body()).contains(SECRET);
+      assertThat(get(server, "https", "bob").statusCode()).isEqualTo(401);
+      assertThatThrownBy(() -> get(server, "http", null)).isInstanceOf(IOException.class);
+      operator.save();
+    }
+    assertThat(directory.resolve("audit.log")).content().contains("acl-key", "alice");
+    assertThat(directory.resolve("dump.rdb")).exists();
+    try (Stream<Path> files = Files.walk(directory)) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        assertThat(file).content(ISO_8859_1).doesNotContain(SECRET);
+      }
+    }
+    try (Hydrion unused = start();
+        Jedis alice = connect("alice")) {
+      assertThat(alice.get("app:a")).isEqualTo(SECRET);
+    }
+  }
+
+  private Hydrion start() throws Exception {
+    port = RealRedis.freePort();
+    return Hydrion.start(
+        Config.builder()
+            .file(Path.of("conf/hardened.conf").toAbsolutePath())
+            .dir(directory)
+            .set("tls-port", "" + port)
+            .httpPort(0)
+            .bind("127.0.0.1")
+            .set("http-bind", "127.0.0.1")
+            .build());
+  }
+
+  private Jedis connect(String user) throws Exception {
+    return TestAuthority.connect(authority.client(authority, user), port);
+  }
+
+  private HttpResponse<String> get(Hydrion server, String scheme, String user) throws Exception {
+    URI uri = URI.create(scheme + "://127.0.0.1:" + server.httpPort() + "/get/app:a");
+    try (HttpClient client =
+        HttpClient.newBuilder().sslContext(authority.client(authority, user)).build()) {
+      return client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString());
+    }
+  }
+}
