@@ -40,6 +40,7 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.unix.DomainSocketAddress;
+import io.netty.channel.unix.DomainSocketChannel;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.internal.PlatformDependent;
@@ -49,7 +50,9 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.IdentityHashMap;
@@ -57,6 +60,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -128,7 +132,9 @@ public final class RespServer implements AutoCloseable {
     } else if (settings.get(BIND).isEmpty()) {
       throw new IOException("Configured to not listen anywhere, exiting.");
     }
-    settings.update(PORT, Integer.toString(port));
+    if (port != 0) { // without addresses, the configured port waits for CONFIG SET bind
+      settings.update(PORT, Integer.toString(port));
+    }
 
     settings.onChange(BIND, s -> relisten("Failed to bind to specified addresses."));
     ApplyHook portHook = s -> relisten("Unable to listen on this port. Check server logs.");
@@ -233,13 +239,31 @@ public final class RespServer implements AutoCloseable {
 
   private void listenUnix(Path path) throws IOException {
     Files.deleteIfExists(path);
-    unixListener =
-        bind(transport.domainServerChannel(), new DomainSocketAddress(path.toFile()), false);
     unixSocket = path;
     int permissions = settings.get(UNIXSOCKETPERM);
-    if (permissions > 0) {
-      Files.setPosixFilePermissions(path, posix(permissions));
+    if (permissions == 0) {
+      bindUnix(path);
+      return;
     }
+    // Netty listens as it binds, so the socket must be out of reach until it has its permissions.
+    Path hidden =
+        Files.createDirectory(
+            path.resolveSibling(".%05x".formatted(ThreadLocalRandom.current().nextInt(1 << 20))),
+            PosixFilePermissions.asFileAttribute(posix(0700)));
+    Path socket = hidden.resolve("s"); // the whole path may have only about 100 bytes
+    try {
+      bindUnix(socket);
+      Files.setPosixFilePermissions(socket, posix(permissions));
+      Files.move(socket, path, StandardCopyOption.ATOMIC_MOVE);
+    } finally {
+      Files.deleteIfExists(socket);
+      Files.delete(hidden);
+    }
+  }
+
+  private void bindUnix(Path path) throws IOException {
+    unixListener =
+        bind(transport.domainServerChannel(), new DomainSocketAddress(path.toFile()), false);
   }
 
   private static Set<PosixFilePermission> posix(int mode) {
@@ -283,7 +307,10 @@ public final class RespServer implements AutoCloseable {
   }
 
   private void accept(Channel channel, boolean isTls) {
-    SessionAddresses addresses = SessionAddresses.of(channel);
+    SessionAddresses addresses =
+        channel instanceof DomainSocketChannel
+            ? SessionAddresses.unix(requireNonNull(unixSocket))
+            : SessionAddresses.of(channel);
     LoopContext context = requireNonNull(contexts.get(channel.eventLoop()));
     // Nodes announce an address of the network, also to clients and replicas on their own machine.
     boolean isLocal =

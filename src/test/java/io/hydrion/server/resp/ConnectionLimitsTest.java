@@ -1,5 +1,6 @@
 package io.hydrion.server.resp;
 
+import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -8,6 +9,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.WireClient;
 import java.io.IOException;
 import java.net.SocketException;
@@ -18,6 +20,8 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.WatchKey;
+import java.nio.file.WatchService;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -25,7 +29,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
 
 /** What ends a connection, or keeps it from beginning. */
 class ConnectionLimitsTest {
@@ -331,6 +338,44 @@ class ConnectionLimitsTest {
     }
     server.close();
     assertThat(path).doesNotExist();
+  }
+
+  /** Whoever connects before the permissions are set stays connected. */
+  @Test
+  @EnabledOnOs(OS.LINUX) // which reports every change of permissions
+  void unixSocket_appearsWithItsPermissions(@TempDir Path directory) throws Exception {
+    Path path = directory.resolve("hydrion.sock");
+    try (WatchService watcher = directory.getFileSystem().newWatchService()) {
+      directory.register(watcher, ENTRY_MODIFY);
+      start("unixsocket " + path, "unixsocketperm 700");
+      Path last = Files.writeString(directory.resolve("last"), "x");
+      List<Object> changed = new ArrayList<>();
+      while (!changed.contains(last.getFileName())) {
+        WatchKey key = watcher.take();
+        key.pollEvents().forEach(event -> changed.add(event.context()));
+        key.reset();
+      }
+      assertThat(changed).doesNotContain(path.getFileName());
+      assertThat(directory.toFile().list()).containsOnly("hydrion.sock", "last");
+    }
+    try (SocketChannel unused = SocketChannel.open(UnixDomainSocketAddress.of(path));
+        Jedis admin = new Jedis("127.0.0.1", server.port())) {
+      await().until(() -> admin.clientList().contains(" laddr=" + path + ":0 "));
+    }
+  }
+
+  @Test
+  void startWithoutAddresses_keepsThePortForLater(@TempDir Path directory) throws Exception {
+    Path path = directory.resolve("hydrion.sock");
+    int port = RealRedis.freePort();
+    server = Hydrion.start(Config.builder().port(port).bind("").unixsocket(path).build());
+    try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(path))) {
+      channel.write(StandardCharsets.US_ASCII.encode("CONFIG SET bind 127.0.0.1\r\n"));
+      assertThat(channel.read(ByteBuffer.allocate(1))).isOne();
+    }
+    try (Jedis client = new Jedis("127.0.0.1", port)) {
+      assertThat(client.configGet("port")).containsEntry("port", "" + port);
+    }
   }
 
   @Test
