@@ -20,7 +20,10 @@ public final class LuaState {
    * the frame count, because Lua 5.1 limits their number whether or not the functions are compiled.
    */
   private static final int DEPTH_MAX = 1200;
-  private static final int DEEP_MAX = 260_000;
+
+  /** Enough for the calls that Lua allows, at the 25 frames of a simple interpreted function. */
+  private static final int DEEP_MAX = 410_000;
+
   private static final long DEEP_STACK_BYTES = 96L << 20;
   private static final long CALL = 1L << Integer.SIZE;
   private static final long CALLS_END = 16_385 * CALL;
@@ -35,7 +38,7 @@ public final class LuaState {
   private static final int UPVALUE_BYTES = 32;
 
   /** How many large stacks a program may use at once; each coroutine can need one. */
-  private static final int DEEP_STRANDS_MAX = 32;
+  private static final int DEEP_STRANDS_MAX = 20;
 
   /** The strand that runs now, null on the thread that called {@link #run}. */
   @Nullable CoroutineThread strand;

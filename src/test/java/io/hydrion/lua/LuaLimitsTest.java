@@ -51,6 +51,20 @@ class LuaLimitsTest {
     return state.run(LuaFiles.parse(source, "=p").load(state));
   }
 
+  /** No function is called often enough to be compiled, which would make its frames smaller. */
+  @Test
+  void recursion_ofInterpretedFunctions_goesAsDeepAsInLua() {
+    String ring =
+        """
+        fs = {}
+        for i = 0, 999 do
+          fs[i] = loadstring("local n = ... return n == 0 and 0 or 1 + fs[n % 1000](n - 1)")
+        end
+        return fs[0](16000)
+        """;
+    assertThat(run(ring)).isEqualTo(16000.0);
+  }
+
   @ParameterizedTest
   @ValueSource(
       strings = {
