@@ -63,6 +63,9 @@ public final class CommandExecutor {
   /** How often a command runs again after it has found no memory. */
   public static final int REPEATS_MAX = 8;
 
+  /** The same within a transaction or script, where two more get as far after a small step. */
+  private static final int NESTED_REPEATS_MAX = REPEATS_MAX + 2;
+
   /** The outcome of a client's command. */
   public enum Outcome {
     /** It has run, and replied unless it blocks its client. */
@@ -294,12 +297,13 @@ public final class CommandExecutor {
         direct.makeRoomNested(worker, lacking);
       }
       worker.timer().calling(request.command());
-      boolean mayRepeat = mayEvict && failures < REPEATS_MAX;
+      boolean mayRepeat = mayEvict && failures < NESTED_REPEATS_MAX;
       if (invoke(worker, request, handlers[request.command().id()], out, mayRepeat)
           == Outcome.DONE) {
         break;
       }
-      lacking = Math.max(2 * lacking, worker.lackingBytes);
+      // The second failure is mostly a near miss; after that, the command needs more pieces.
+      lacking = failures == 1 ? lacking / 4 + 1 : Math.max(2 * lacking, worker.lackingBytes);
     }
     worker.effects().endNested();
   }
