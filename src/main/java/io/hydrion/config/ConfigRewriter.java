@@ -48,6 +48,9 @@ final class ConfigRewriter implements Kind.RewriteSink {
     ConfigRewriter rewriter = new ConfigRewriter(all);
     rewriter.read(file);
     for (Directive<?> directive : Directive.all()) {
+      if (directive.kind() instanceof LimitKinds.Words && rewriter.linesOf.containsKey("include")) {
+        rewriter.overrideIncludes(directive, values);
+      }
       directive
           .kind()
           .rewrite(directive.name(), values.value(directive), directive.defaultValue(), rewriter);
@@ -59,6 +62,18 @@ final class ConfigRewriter implements Kind.RewriteSink {
         });
     rewriter.blankOrphanedLines();
     AtomicFile.write(file, rewriter.content().getBytes(StandardCharsets.ISO_8859_1));
+  }
+
+  /** Lines of this directive add up, so it moves behind all includes and is cleared first. */
+  private void overrideIncludes(Directive<?> directive, Settings values) {
+    String name = directive.name();
+    Deque<Integer> old = linesOf.remove(name);
+    if (old != null) {
+      old.forEach(number -> lines.set(number, ""));
+    }
+    if (old != null || values.isExplicit(directive)) {
+      line(name, name + " \"\"", true);
+    }
   }
 
   private void read(Path file) throws IOException {

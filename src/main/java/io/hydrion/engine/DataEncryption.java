@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sets up encryption at rest before a server starts. It checks the key of every data file, also of
@@ -60,24 +61,33 @@ final class DataEncryption {
     }
   }
 
-  private Disk open(boolean keepsFiles) throws IOException {
+  /** Reads the configured keys; null: files are plaintext. */
+  static @Nullable EncryptionKeys readKeys(Settings settings) {
     String name = settings.get(ENCRYPTION_KEY_FILE);
     if (name.isEmpty()) {
       if (settings.get(ENCRYPTION_MIGRATE)) {
         throw ENCRYPTION_MIGRATE.error("encryption-migrate needs an encryption-key-file");
       }
+      return null;
+    }
+    try {
+      return EncryptionKeys.read(settings.resolve(name));
+    } catch (IOException e) {
+      throw ENCRYPTION_KEY_FILE.error("Cannot use the key file: " + OsErrors.textWithFile(e));
+    }
+  }
+
+  private Disk open(boolean keepsFiles) throws IOException {
+    EncryptionKeys keys = readKeys(settings);
+    if (keys == null) {
       if (keepsFiles) {
         requirePlaintext();
       }
       return disk;
     }
-    Path keyFile = settings.resolve(name);
-    EncryptedDisk encrypted;
-    try {
-      encrypted = new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
-    } catch (IOException e) {
-      throw ENCRYPTION_KEY_FILE.error("Cannot use the key file: " + OsErrors.textWithFile(e));
-    }
+    Path keyFile = settings.resolve(settings.get(ENCRYPTION_KEY_FILE));
+    EncryptedDisk encrypted = new EncryptedDisk(disk, keys);
+
     for (Path file : files()) {
       if (Files.exists(file) && Files.isSameFile(file, keyFile)) {
         throw ENCRYPTION_KEY_FILE.error("The key file cannot be among the data files");

@@ -1,11 +1,14 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.AUDIT_LOGFILE;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.ENABLE_DEBUG_COMMAND;
 import static io.hydrion.config.Directives.ENABLE_PROTECTED_CONFIGS;
+import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
+import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 import static io.hydrion.config.Directives.HTTP_ALLOWED_HOSTS;
 import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
 import static io.hydrion.config.Directives.HTTP_PORT;
@@ -77,7 +80,8 @@ public final class Exposure {
       exposure.checkLogins(engine.context.users(), engine.admission.isProtected());
       exposure.checkPeers();
       exposure.checkSwitches();
-      exposure.checkFile();
+      exposure.checkFiles();
+
     } catch (IllegalArgumentException e) {
       throw new IOException(e.getMessage(), e); // how Netty reports a bad certificate
     } finally {
@@ -199,17 +203,31 @@ public final class Exposure {
     }
   }
 
-  private void checkFile() throws IOException {
+  private void checkFiles() throws IOException {
     Path file = settings.file();
-    boolean hasSecrets =
-        Directive.all().stream().anyMatch(each -> each.sensitive() && settings.isExplicit(each));
     if (file != null
-        && hasSecrets
-        && file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-      risk(
-          Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ),
-          "every user of this machine can read " + file + ", and any secret in it");
+        && Directive.all().stream()
+            .anyMatch(each -> each.sensitive() && settings.isExplicit(each))) {
+      checkPrivate(file);
     }
+    if (DataEncryption.readKeys(settings) != null) {
+      checkPrivate(settings.resolve(settings.get(ENCRYPTION_KEY_FILE)));
+      risk(settings.get(ENCRYPTION_MIGRATE), "encryption-migrate accepts forged plaintext");
+    }
+    if (!settings.get(AUDIT_LOGFILE).isEmpty()) {
+      Path log = settings.resolve(settings.get(AUDIT_LOGFILE));
+      if (Files.isDirectory(log)
+          || !Files.isWritable(Files.exists(log) ? log : log.resolveSibling("."))) {
+        throw AUDIT_LOGFILE.error("Can't open the audit log: " + log + " is not writable");
+      }
+    }
+  }
+
+  private void checkPrivate(Path file) throws IOException {
+    risk(
+        file.getFileSystem().supportedFileAttributeViews().contains("posix")
+            && Files.getPosixFilePermissions(file).contains(PosixFilePermission.OTHERS_READ),
+        "every user of this machine can read " + file + ", and any secret in it");
   }
 
   private void risk(boolean exists, String text) {

@@ -52,7 +52,7 @@ public final class ServerLog {
   private static final String MESSAGE =
       "%replace{%m}{"
           + Printable.CONTROL
-          + "}{?}%notEmpty{ [client=%X{hydrion.client.id} request=%X{http.request.id}]}"
+          + "}{?}%notEmpty{ [request=%X{http.request.id}]}"
           + "%notEmpty{ [trace=%X{trace.id}]}%n"
           + "%replace{%replace{%throwable}{(?!\\n)"
           + Printable.CONTROL

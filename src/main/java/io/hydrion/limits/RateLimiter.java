@@ -143,6 +143,11 @@ public final class RateLimiter {
         : buckets.get(user.name(), name -> new Bucket(rateOf(name), now));
   }
 
+  /** Whether a user has a limit. */
+  public boolean limits(User user) {
+    return rateOf(user.name()) > 0;
+  }
+
   private int rateOf(String user) {
     return settings
         .get(MAXCOMMANDS_USERS)

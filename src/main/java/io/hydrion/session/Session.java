@@ -1,14 +1,14 @@
 package io.hydrion.session;
 
-import io.hydrion.util.io.Addresses;
-import java.net.InetAddress;
-import io.hydrion.audit.RequestIds;
-import io.hydrion.audit.LogTags;
-import io.hydrion.audit.Actor;
 import io.hydrion.acl.User;
+import io.hydrion.audit.Actor;
+import io.hydrion.audit.LogTags;
+import io.hydrion.audit.RequestIds;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.protocol.RespDecoder;
 import io.hydrion.util.ByteKey;
+import io.hydrion.util.io.Addresses;
+import java.net.InetAddress;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -102,6 +102,9 @@ public final class Session implements LogTags.Source {
 
   /** Whether the rate limits have been charged for its current command, which may be postponed. */
   public boolean isCharged;
+
+  /** The user for whom its HTTP request has been admitted as a whole; null: it serves none. */
+  public @Nullable String admittedUser;
 
   /** Whether its current command is a login that has waited for the back-off. */
   public boolean hasWaitedToLogIn;

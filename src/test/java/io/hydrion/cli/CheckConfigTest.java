@@ -3,6 +3,7 @@ package io.hydrion.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.testing.TestKeys;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -107,13 +108,26 @@ class CheckConfigTest {
           rename-command nothing x              | No such command
           user app on +nothing                  | Error in user declaration
           aclfile missing.acl                   | ACL errors
-          logfile missing/log                   | open the log file
+                    logfile missing/log                   | open the log file
+          audit-logfile missing/log             | open the audit log
+          encryption-key-file missing           | Cannot use the key file
+          encryption-key-file a.conf            | is not a key
+          encryption-migrate yes                | needs an encryption-key-file
+
           cluster-enabled yes;user default off  | cluster-secret is needed
           cluster-enabled yes;tls-cluster yes   | tls-cert-file
           bind ""                               | not listen anywhere
           """)
   void whatStopsTheStart_isStatus1(String lines, String error) throws IOException {
     assertThat(check(1, lines)).contains(error);
+  }
+
+  @Test
+  void readableKey_andMigration_areRisks() throws IOException {
+    Path key = TestKeys.write(directory.resolve("key"), 1);
+    Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
+    assertThat(check(0, "encryption-key-file key;encryption-migrate yes"))
+        .contains("can read key", "accepts forged plaintext");
   }
 
   /** The server may be running. */

@@ -1,13 +1,11 @@
 package io.hydrion.cli;
 
-import io.vertx.core.json.JsonObject;
-import java.util.HashMap;
-import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -23,7 +21,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -128,8 +128,16 @@ class MainTest {
     String body = "[\"EVAL\",\"redis.log(redis.LOG_WARNING, '" + text + "')\",\"0\"]";
     String request =
         "POST / HTTP/1.1\r\nHost: localhost\r\nX-Request-Id: r-1\r\ntraceparent: 00-"
-            + "a".repeat(32) + "-" + "b".repeat(16) + "-01\r\nContent-Length: " + body.length() + "\r\n\r\n" + body;
-    await().ignoreExceptionsInstanceOf(IOException.class).until(() -> ask(httpPort, request).startsWith("HTTP/1.1 200"));
+            + "a".repeat(32)
+            + "-"
+            + "b".repeat(16)
+            + "-01\r\nContent-Length: "
+            + body.length()
+            + "\r\n\r\n"
+            + body;
+    await()
+        .ignoreExceptionsInstanceOf(IOException.class)
+        .until(() -> ask(httpPort, request).startsWith("HTTP/1.1 200"));
   }
 
   @Test
@@ -142,7 +150,10 @@ class MainTest {
     process.destroy();
     assertThat(exitStatus()).as(output()).isZero();
     Map<String, Map<String, Object>> events = new HashMap<>();
-    output().lines().map(JsonObject::new).forEach(event -> events.put(event.getString("message"), event.getMap()));
+    output()
+        .lines()
+        .map(JsonObject::new)
+        .forEach(event -> events.put(event.getString("message"), event.getMap()));
     assertThat(events.get("by resp"))
         .containsKeys("@timestamp", "ecs.version", "hydrion.client.id")
         .containsEntry("log.level", "WARN")
@@ -159,9 +170,23 @@ class MainTest {
   @Test
   void logfile_isRotatedBySize_andPlainLinesNameRequests() throws Exception {
     int httpPort = freePort();
-    launch("server", "--port", "" + freePort(), "--bind", "127.0.0.1", "--http-port", "" + httpPort,
-        "--logfile", "log%d", "--logfile-max-size", "2000", "--logfile-max-files", "2");
-    await().atMost(Duration.ofSeconds(WAIT_SECONDS_MAX)).ignoreExceptionsInstanceOf(IOException.class)
+    launch(
+        "server",
+        "--port",
+        "" + freePort(),
+        "--bind",
+        "127.0.0.1",
+        "--http-port",
+        "" + httpPort,
+        "--logfile",
+        "log%d",
+        "--logfile-max-size",
+        "2000",
+        "--logfile-max-files",
+        "2");
+    await()
+        .atMost(Duration.ofSeconds(WAIT_SECONDS_MAX))
+        .ignoreExceptionsInstanceOf(IOException.class)
         .until(() -> Files.readString(directory.resolve("log%d")).contains("HTTP port"));
     for (int i = 1; i <= 4; i++) {
       logThroughHttp(httpPort, ("" + i).repeat(2000));
@@ -169,7 +194,9 @@ class MainTest {
     process.destroy();
     assertThat(exitStatus()).as(output()).isZero();
     assertThat(directory.resolve("log%d")).content().contains("bye bye");
-    assertThat(directory.resolve("log%d.1")).content().containsPattern("# 4+ \\[client=\\d+ request=r-1] \\[trace=a{32}]\n");
+    assertThat(directory.resolve("log%d.1"))
+        .content()
+        .containsPattern("# 4+ \\[request=r-1] \\[trace=a{32}]\n");
     assertThat(directory.resolve("log%d.2")).content().contains("3333");
     assertThat(directory.resolve("log%d.3")).doesNotExist();
     assertThat(output()).isEmpty();

@@ -267,6 +267,25 @@ class SettingsTest {
   }
 
   @Test
+  void rewrite_listThatAddsUp_overridesIncludedFiles(@TempDir Path directory) throws Exception {
+    Path other = Files.writeString(directory.resolve("b.conf"), "ip-allow ::1\nip-deny ::2\n");
+    Path file = Files.writeString(directory.resolve("a.conf"), "ip-allow ::3\ninclude " + other);
+    Settings live = new Settings(Config.builder().file(file).build());
+    live.update(Directives.IP_DENY, "");
+    live.update(Directives.IP_ALLOW, "");
+    live.update(Directives.IP_ALLOW, "::4");
+    assertThat(live.rewrite()).isNull();
+    String first = Files.readString(file);
+    Settings restarted = new Settings(Config.builder().file(file).build());
+    assertThat(restarted.get(Directives.IP_ALLOW)).isEqualTo(live.get(Directives.IP_ALLOW));
+    assertThat(restarted.get(Directives.IP_DENY)).isEmpty();
+    assertThat(restarted.rewrite()).isNull();
+    assertThat(Files.readAllLines(file))
+        .filteredOn(line -> line.startsWith("ip-"))
+        .isEqualTo(first.lines().filter(line -> line.startsWith("ip-")).toList());
+  }
+
+  @Test
   void rewrite_fileIsGone_writesANewOne(@TempDir Path directory) throws Exception {
     Path file = Files.writeString(directory.resolve("a.conf"), "timeout 3\n");
     Settings live = new Settings(Config.builder().file(file).build());

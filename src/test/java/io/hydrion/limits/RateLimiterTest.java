@@ -71,8 +71,16 @@ class RateLimiterTest extends LimitedServer {
     String[] transaction = {"SELECT 1", "WATCH b", "MULTI", "INCR a", "INCR a", "INCR a", "EXEC"};
     assertThat(pipeline(client, transaction)).endsWith("*3\r\n:1\r\n:2\r\n:3");
     assertThat(pipeline(client, transaction))
-        .containsExactly("+OK", "+OK", "+OK", "+QUEUED", "+QUEUED", "+QUEUED",
-            "-EXECABORT Transaction discarded because of: " + REFUSED.substring(1) + "user, retry in 3000 ms");
+        .containsExactly(
+            "+OK",
+            "+OK",
+            "+OK",
+            "+QUEUED",
+            "+QUEUED",
+            "+QUEUED",
+            "-EXECABORT Transaction discarded because of: "
+                + REFUSED.substring(1)
+                + "user, retry in 3000 ms");
     clock.advanceMillis(3000);
     assertThat(call(client, "INCR a")).isEqualTo(":4");
   }
@@ -80,7 +88,8 @@ class RateLimiterTest extends LimitedServer {
   @Test
   void script_isOneCommand() throws IOException {
     start("maxcommands-per-user", "1");
-    String script = "EVAL \"for i=1,9 do redis.call('incr','a') end return redis.call('incr','a')\" 0";
+    String script =
+        "EVAL \"for i=1,9 do redis.call('incr','a') end return redis.call('incr','a')\" 0";
     assertThat(pipeline(connect(), script, script))
         .containsExactly(":10", REFUSED + "user, retry in 1000 ms");
   }
@@ -101,7 +110,11 @@ class RateLimiterTest extends LimitedServer {
   void replica_syncsAndFollows_whileBothAreAtTheirLimits() throws IOException {
     start("maxcommands-per-user", "1", "repl-diskless-sync-delay", "0");
     assertThat(pipeline(connect(), "INCR a", "INCR a").getLast()).startsWith(REFUSED);
-    Config.Builder config = Config.builder().port(0).bind("127.0.0.1").dir(Files.createDirectory(directory.resolve("replica")));
+    Config.Builder config =
+        Config.builder()
+            .port(0)
+            .bind("127.0.0.1")
+            .dir(Files.createDirectory(directory.resolve("replica")));
     config.set("maxcommands-per-user", "1").set("replicaof", "127.0.0.1", "" + server.port());
     try (Hydrion replica = Hydrion.start(config.build())) {
       await().until(() -> replica.store().size() == 1);
@@ -118,7 +131,8 @@ class RateLimiterTest extends LimitedServer {
     start("maxcommands-per-ip", "1");
     String three = "[[\"INCR\",\"a\"],[\"INCR\",\"a\"],[\"INCR\",\"a\"]]";
     assertThat(http("POST /pipeline", three)).endsWith("{\"result\":3}]");
-    for (String line : new String[] {"POST /multi-exec", "PUT /cache/a", "GET /streams/a", "GET /subscribe/a"}) {
+    for (String line :
+        new String[] {"POST /multi-exec", "PUT /cache/a", "GET /streams/a", "GET /subscribe/a"}) {
       assertThat(http(line, three))
           .startsWith("HTTP/1.1 429")
           .contains("retry-after: 3\r\n", "retry in 3000 ms");
@@ -127,6 +141,20 @@ class RateLimiterTest extends LimitedServer {
     assertThat(http("GET /metrics", "")).contains("\nredis_rate_limited_commands_total 4\n");
     clock.advanceMillis(3000);
     assertThat(http("POST /multi-exec", three)).endsWith("{\"result\":6}]");
+  }
+
+  @Test
+  void changeOfUser_withinWhatIsAdmitted_doesNotEscapeItsLimit() throws IOException {
+    start("maxcommands-users", "app=1");
+    server.client().call("ACL", "SETUSER", "app", "on", "nopass", "+@all", "~*");
+    server.client().call("ACL", "SETUSER", "default", "-incr");
+    String body = "[[\"AUTH\",\"app\",\"x\"],[\"INCR\",\"a\"]]";
+    assertThat(http("POST /pipeline", body)).endsWith("{\"result\":1}]");
+    assertThat(http("POST /pipeline", body)).contains("retry in 1000 ms");
+    RawSocket client = connect();
+    assertThat(pipeline(client, "MULTI", "AUTH app x", "ACL WHOAMI", "EXEC").getLast())
+        .contains("-RATELIMIT", "default");
+    assertThat(pipeline(client, "MULTI", "AUTH default x", "EXEC")).endsWith("*1\r\n+OK");
   }
 
   @Test
@@ -142,7 +170,8 @@ class RateLimiterTest extends LimitedServer {
   void streamOfAppends_isChargedForEachEvent() {
     start("maxcommands-per-user", "2");
     NewEvent event = new NewEvent("", "type", new byte[1]);
-    try (EventClient client = EventClient.open(URI.create("grpc://127.0.0.1:" + server.httpPort()))) {
+    try (EventClient client =
+        EventClient.open(URI.create("grpc://127.0.0.1:" + server.httpPort()))) {
       client.append("s", event, EventStore.ANY_VERSION).join();
       assertThatThrownBy(() -> client.append("s", event, EventStore.ANY_VERSION).join())
           .hasMessageContainingAll("RATELIMIT", "RESOURCE_EXHAUSTED");

@@ -10,8 +10,8 @@ class ErrorStatsTest {
   @Test
   void codes_areCounted() {
     errors.count("ERR syntax error");
-    errors.count("ERR no such key");
-    errors.count("NOSCRIPT");
+    errors.count("ONEWORD"); // as in Redis, that is no code
+    errors.count("NOSCRIPT No matching script");
     assertThat(errors.byCode()).hasToString("{ERR=2, NOSCRIPT=1}");
     assertThat(errors.total()).isEqualTo(3);
     assertThat(errors.dropped()).isZero();
@@ -24,7 +24,7 @@ class ErrorStatsTest {
     }
     errors.count("CODE1 again");
     assertThat(errors.byCode()).hasSize(ErrorStats.CODES_MAX);
-    errors.count("ONEMORE");
+    errors.count("ONEMORE too");
     errors.count("CODE1");
     assertThat(errors.byCode()).hasToString("{ERRORSTATS_DISABLED=1}");
     assertThat(errors.total()).isEqualTo(ErrorStats.CODES_MAX + 3);

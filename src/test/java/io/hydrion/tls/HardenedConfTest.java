@@ -41,6 +41,8 @@ class HardenedConfTest {
         Jedis operator = connect("operator")) {
       alice.set("app:a", SECRET);
       assertThatThrownBy(() -> alice.get("other")).hasMessageStartingWith("NOPERM");
+      assertThatThrownBy(alice::functionFlush).hasMessageStartingWith("NOPERM");
+      assertThatThrownBy(() -> alice.scan("0")).hasMessageStartingWith("NOPERM");
       assertThatThrownBy(alice::flushAll).hasMessageStartingWith("NOPERM");
       assertThatThrownBy(() -> bob.get("app:a")).hasMessageStartingWith("NOAUTH");
       assertThatThrownBy(() -> connect(null).ping()).isInstanceOf(JedisConnectionException.class);

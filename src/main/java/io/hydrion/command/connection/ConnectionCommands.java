@@ -1,6 +1,5 @@
 package io.hydrion.command.connection;
 
-import io.hydrion.limits.Logins;
 import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
@@ -14,6 +13,7 @@ import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
+import io.hydrion.limits.Logins;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
@@ -160,12 +160,23 @@ public final class ConnectionCommands {
     User user = users(request).login(name, secret);
     if (user == null) {
       Authorization.refusedLogin(request, name);
-      logins.failed(session.actor(), request.command().name(), name, logins.fingerprint(name, secret));
+      logins.failed(
+          session.actor(), request.command().name(), name, logins.fingerprint(name, secret));
+    } else if (session.isInTransaction() && isOtherLimitedUser(request, user)) {
+      throw new CommandError("RATELIMIT this user has a rate limit, log in outside a transaction");
     } else {
       session.login(user);
+
       logins.succeeded(session.actor(), request.command().name());
     }
     return user != null;
+  }
+
+  /** A transaction has been charged to the user who began it. */
+  private static boolean isOtherLimitedUser(Request request, User user) {
+    User current = request.session().account();
+    return request.worker().context().rateLimiter().limits(user)
+        && (current == null || !current.name().equals(user.name()));
   }
 
   private void hello(Request request, RespWriter out) {

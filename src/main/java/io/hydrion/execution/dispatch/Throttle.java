@@ -62,7 +62,9 @@ final class Throttle {
         || ESSENTIAL.contains(command.fullName())) {
       return null;
     }
-    if (session.isHttp) { // its request has been admitted as a whole
+    if (session.isHttp
+        && (session.admittedUser == null || user.name().equals(session.admittedUser))) {
+
       if (!isExec) {
         limiter.charge(session.ip(), user);
       }

@@ -54,7 +54,10 @@ public final class RequestGuard {
 
   /** Makes a session that of an admitted request, which has paid for its first command. */
   public static void adopt(RoutingContext context, Session session) {
-    session.login(HttpAuthenticator.userOf(context));
+    User user = HttpAuthenticator.userOf(context);
+    session.login(user);
+    session.admittedUser = user.name();
+
     session.requestIds = context.get(IDS);
     session.isCharged = true;
     context.put(SESSION, session);
