@@ -1,6 +1,7 @@
 package io.hydrion.acl;
 
 import java.util.Locale;
+
 /**
  * Why a user may not run a command.
  *

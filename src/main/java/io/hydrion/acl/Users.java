@@ -1,6 +1,5 @@
 package io.hydrion.acl;
 
-import java.util.function.BiConsumer;
 import static io.hydrion.config.Directives.ACLFILE;
 import static io.hydrion.config.Directives.ACL_PUBSUB_DEFAULT;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
@@ -30,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BiConsumer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;

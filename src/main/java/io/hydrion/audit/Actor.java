@@ -3,7 +3,6 @@ package io.hydrion.audit;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.util.function.BiConsumer;
-import org.apache.logging.log4j.CloseableThreadContext;
 import org.jspecify.annotations.Nullable;
 
 /**

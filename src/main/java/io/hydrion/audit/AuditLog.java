@@ -135,7 +135,9 @@ public final class AuditLog implements AutoCloseable {
   /** Records a command that needs no administrator, and so must not be able to flood the log. */
   public void command(Actor actor, String command, Outcome outcome) {
     if (isOn && admits(activity, command, actor, actor.user())) {
-      add(record("command", outcome).by(actor).put("hydrion.command", command), QUEUE_BYTES_MAX / 2);
+      add(
+          record("command", outcome).by(actor).put("hydrion.command", command),
+          QUEUE_BYTES_MAX / 2);
     }
   }
 

@@ -1,12 +1,12 @@
 package io.hydrion.cluster;
 
-import io.hydrion.audit.AuditLog;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
 
 import io.hydrion.acl.AclRules;
 import io.hydrion.acl.RuleException;
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
@@ -53,7 +53,7 @@ public final class SharedState {
   private Map<String, String> applied = Map.of();
 
   SharedState(Cluster cluster, Users users, Settings settings, AuditLog audit) {
- this.audit = audit;
+    this.audit = audit;
     this.cluster = cluster;
     this.users = users;
     this.settings = settings;
@@ -83,8 +83,8 @@ public final class SharedState {
     if (SETTINGS.contains(key)) {
       error = settings.set(key, value);
       if (error == null) {
- audit.changed("config-changed", key);
-}
+        audit.changed("config-changed", key);
+      }
     } else if (key.startsWith(USER) && value.equals(DELETED)) {
       users.remove(key.substring(USER.length()));
     } else if (key.startsWith(USER)) {

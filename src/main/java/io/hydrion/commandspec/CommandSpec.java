@@ -342,7 +342,8 @@ public final class CommandSpec {
 
   /** Non-zero when the command needs further checks besides those for every command. */
   public int restrictions() {
-    return (flags & (CommandFlags.PROTECTED | CommandFlags.NO_AUTH)) | (subcommands.isEmpty() ? 0 : 1);
+    return (flags & (CommandFlags.PROTECTED | CommandFlags.NO_AUTH))
+        | (subcommands.isEmpty() ? 0 : 1);
   }
 
   /** A small number that identifies the command in tables of statistics. */

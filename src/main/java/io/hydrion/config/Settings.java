@@ -254,7 +254,8 @@ public final class Settings {
             ? List.of(text)
             : text.isEmpty() ? List.of() : Arrays.asList(text.split(" ", -1));
     Kind kind = directive.kind();
-    Object base = kind instanceof ListKinds.Save || kind instanceof LimitKinds.Words ? List.of() : current;
+    Object base =
+        kind instanceof ListKinds.Save || kind instanceof LimitKinds.Words ? List.of() : current;
     return directive.kind().parse(args, base);
   }
 

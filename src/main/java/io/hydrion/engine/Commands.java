@@ -149,7 +149,12 @@ public final class Commands {
             new ScriptCommands(engine.scripts).table(),
             new FunctionCommands(engine.scripts).table(),
             CommandCommands.TABLE,
-            new ConfigCommands(engine.sources::reset, author -> engine.admission.closeDenied(author, engine.clients::kill), engine::cluster, engine::shared).table(),
+            new ConfigCommands(
+                    engine.sources::reset,
+                    author -> engine.admission.closeDenied(author, engine.clients::kill),
+                    engine::cluster,
+                    engine::shared)
+                .table(),
             new InfoCommands(engine.sources).table(),
             new CommandLogCommands(engine.context.telemetry()).table(),
             new DiagnosticCommands(engine.sources).table(),

@@ -139,7 +139,9 @@ public final class Engine implements AutoCloseable {
     context = context(settings, clock, random);
     Sessions sessions = context.sessions();
     String runId = randomId();
-    admission = new AdmissionControl(settings, context.users(), sessions, context.audit(), context.clientMemory().logins());
+    admission =
+        new AdmissionControl(
+            settings, context.users(), sessions, context.audit(), context.clientMemory().logins());
 
     pause = new Pause(clock, cron, context.flags());
     executor =

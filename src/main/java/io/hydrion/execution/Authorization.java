@@ -32,7 +32,11 @@ public final class Authorization {
                   request.offset(i),
                   Math.min(request.length(i), AclLog.TEXT_MAX + 1));
       log(session, request, denial.reason(), context, object, user.name());
-      request.worker().context().audit().denied(session.actor(), denial.reason().auditName(), request.command().fullName());
+      request
+          .worker()
+          .context()
+          .audit()
+          .denied(session.actor(), denial.reason().auditName(), request.command().fullName());
     }
     return denial;
   }

@@ -1,11 +1,11 @@
 package io.hydrion.execution;
 
-import io.hydrion.limits.RateLimiter;
-import io.hydrion.limits.Logins;
-import io.hydrion.audit.AuditLog;
 import io.hydrion.acl.Users;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.Settings;
+import io.hydrion.limits.Logins;
+import io.hydrion.limits.RateLimiter;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.metrics.Telemetry;
 import io.hydrion.persistence.log.Journal;
@@ -38,4 +38,6 @@ public record ServerContext(
     ClientMemory clientMemory,
     Journal journal,
     Telemetry telemetry,
- AuditLog audit, Logins logins, RateLimiter rateLimiter) {}
+    AuditLog audit,
+    Logins logins,
+    RateLimiter rateLimiter) {}

@@ -125,12 +125,16 @@ public enum Metric {
   TOTAL_CONNECTIONS_RECEIVED(COUNTER, "connections_received_total", "Accepted connections"),
   TOTAL_COMMANDS_PROCESSED(COUNTER, "commands_processed_total", "Commands run"),
   REJECTED_CONNECTIONS(COUNTER, "rejected_connections_total", "Refused connections"),
-  REJECTED_CONNECTIONS_IP_FILTER(COUNTER, "rejected_connections_ip_filter_total", "Refused or closed by ip-allow and ip-deny"),
-  REJECTED_CONNECTIONS_PER_IP(COUNTER, "rejected_connections_per_ip_total", "Refused by maxclients-per-ip"),
-  RATE_LIMITED_COMMANDS(COUNTER, "rate_limited_commands_total", "Commands and requests over a rate limit"),
+  REJECTED_CONNECTIONS_IP_FILTER(
+      COUNTER, "rejected_connections_ip_filter_total", "Refused or closed by ip-allow and ip-deny"),
+  REJECTED_CONNECTIONS_PER_IP(
+      COUNTER, "rejected_connections_per_ip_total", "Refused by maxclients-per-ip"),
+  RATE_LIMITED_COMMANDS(
+      COUNTER, "rate_limited_commands_total", "Commands and requests over a rate limit"),
   DELAYED_LOGINS(COUNTER, "delayed_logins_total", "Logins held up after failed ones"),
   AUDIT_RECORDS_WRITTEN(COUNTER, "audit_records_written_total", "Lines of the audit log"),
-  AUDIT_RECORDS_SUPPRESSED(COUNTER, "audit_records_suppressed_total", "Logins and denials that were only counted"),
+  AUDIT_RECORDS_SUPPRESSED(
+      COUNTER, "audit_records_suppressed_total", "Logins and denials that were only counted"),
   AUDIT_RECORDS_LOST(COUNTER, "audit_records_lost_total", "Records that found the queue full"),
   TOTAL_NET_INPUT_BYTES(COUNTER, "net_input_bytes_total", "Read from clients"),
   TOTAL_NET_OUTPUT_BYTES(COUNTER, "net_output_bytes_total", "Written to clients"),

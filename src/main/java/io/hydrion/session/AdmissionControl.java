@@ -1,28 +1,29 @@
 package io.hydrion.session;
 
-import java.util.function.Consumer;
-import java.util.List;
-import java.net.InetAddress;
-import io.hydrion.util.io.Addresses;
-import io.hydrion.config.value.Cidr;
-import io.hydrion.audit.AuditLog;
-import io.hydrion.audit.Actor;
-import static io.hydrion.config.Directives.MAXCLIENTS_PER_IP;
-import static io.hydrion.config.Directives.IP_EXEMPT;
-import static io.hydrion.config.Directives.IP_DENY;
-import static io.hydrion.config.Directives.IP_ALLOW;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.IP_ALLOW;
+import static io.hydrion.config.Directives.IP_DENY;
+import static io.hydrion.config.Directives.IP_EXEMPT;
 import static io.hydrion.config.Directives.MAXCLIENTS;
+import static io.hydrion.config.Directives.MAXCLIENTS_PER_IP;
 import static io.hydrion.config.Directives.PROTECTED_MODE;
 
 import io.hydrion.acl.Users;
+import io.hydrion.audit.Actor;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.Cidr;
+import io.hydrion.util.io.Addresses;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which connections become clients, whatever their protocol. Thread-safe. */
 public final class AdmissionControl {
   /** The error for an address that ip-allow or ip-deny keeps out. */
-  public static final String DENIED_ADDRESS = "DENIED connections from this address are not allowed";
+  public static final String DENIED_ADDRESS =
+      "DENIED connections from this address are not allowed";
 
   /** The error for an address that has reached maxclients-per-ip. */
   public static final String TOO_MANY_PER_IP = "ERR max number of clients per IP address reached";
@@ -40,7 +41,8 @@ public final class AdmissionControl {
   private final AuditLog audit;
   private final PendingLogins logins;
 
-  public AdmissionControl(Settings settings, Users users, Sessions sessions, AuditLog audit, PendingLogins logins) {
+  public AdmissionControl(
+      Settings settings, Users users, Sessions sessions, AuditLog audit, PendingLogins logins) {
     this.logins = logins;
 
     this.settings = settings;
@@ -52,7 +54,6 @@ public final class AdmissionControl {
   /**
    * Admits a connection unless its address is refused or there are too many. It takes the place of
    * one that has not logged in, if need be.
-
    *
    * @param address the client's, as CLIENT LIST shows it
    * @param begin adds the session, so that the next connection is counted after this one
@@ -68,11 +69,11 @@ public final class AdmissionControl {
     } else if (!isForbidden && ip != null && hasTooMany(ip)) {
       sessions.countOverLimitPerIp();
       return refuse(client, "maxclients-per-ip", TOO_MANY_PER_IP);
-    } else if (sessions.size() >= settings.get(MAXCLIENTS) && (isForbidden || !logins.closeOldest())) {
+    } else if (sessions.size() >= settings.get(MAXCLIENTS)
+        && (isForbidden || !logins.closeOldest())) {
       return refuse(client, "maxclients", "ERR max number of clients reached");
     } else if (isForbidden) {
       return refuse(client, "protected-mode", PROTECTED);
-
     }
     begin.run();
     return null;
@@ -93,7 +94,9 @@ public final class AdmissionControl {
 
   private boolean hasTooMany(InetAddress ip) {
     int most = settings.get(MAXCLIENTS_PER_IP);
-    return most > 0 && sessions.hasClients(ip, most) && !Cidr.anyContains(settings.get(IP_EXEMPT), ip);
+    return most > 0
+        && sessions.hasClients(ip, most)
+        && !Cidr.anyContains(settings.get(IP_EXEMPT), ip);
   }
 
   /**

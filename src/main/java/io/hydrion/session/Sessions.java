@@ -1,12 +1,12 @@
 package io.hydrion.session;
 
 import io.hydrion.util.io.Addresses;
-import java.util.Set;
 import java.net.InetAddress;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +55,8 @@ public final class Sessions {
     InetAddress ip = session.ip();
     if (ip != null) {
       byNetwork.computeIfPresent(
-          Addresses.network(ip), (network, all) -> all.remove(session) && all.isEmpty() ? null : all);
+          Addresses.network(ip),
+          (network, all) -> all.remove(session) && all.isEmpty() ? null : all);
     }
   }
 
@@ -63,7 +64,8 @@ public final class Sessions {
   boolean hasClients(InetAddress ip, int count) {
     Set<Session> all = byNetwork.getOrDefault(Addresses.network(ip), Set.of());
     return all.size() >= count
-        && all.stream().filter(each -> each.peer() == Session.Peer.CLIENT).limit(count).count() == count;
+        && all.stream().filter(each -> each.peer() == Session.Peer.CLIENT).limit(count).count()
+            == count;
   }
 
   void countDenied() {

@@ -32,8 +32,14 @@ class AuditedServerTest extends LimitedServer {
 
   private static String summary(JsonObject record) {
     return Stream.of(
-            "event.action", "event.outcome", "event.reason", "user.name", "user.target.name",
-            "hydrion.method", "hydrion.command", "hydrion.target")
+            "event.action",
+            "event.outcome",
+            "event.reason",
+            "user.name",
+            "user.target.name",
+            "hydrion.method",
+            "hydrion.command",
+            "hydrion.target")
         .map(record::getString)
         .filter(Objects::nonNull)
         .collect(Collectors.joining(" "));
@@ -90,7 +96,10 @@ class AuditedServerTest extends LimitedServer {
     assertThat(records.get(9).getString("hydrion.permissions")).contains("~a*", "+get");
     assertThat(records)
         .filteredOn(record -> !record.containsKey("user.target.name"))
-        .allMatch(record -> "127.0.0.1".equals(record.getString("client.ip")) && record.containsKey("hydrion.client.id"));
+        .allMatch(
+            record ->
+                "127.0.0.1".equals(record.getString("client.ip"))
+                    && record.containsKey("hydrion.client.id"));
   }
 
   @Test
@@ -108,7 +117,15 @@ class AuditedServerTest extends LimitedServer {
 
   @Test
   void limitsAndRequests_areRecorded_withTheirIds() throws IOException {
-    start("audit-logfile", "audit.log", "requirepass", "secret", "ip-deny", "127.0.0.2", "maxcommands-users", "app=1");
+    start(
+        "audit-logfile",
+        "audit.log",
+        "requirepass",
+        "secret",
+        "ip-deny",
+        "127.0.0.2",
+        "maxcommands-users",
+        "app=1");
     server.client().call("ACL", "SETUSER", "app", "on", "nopass");
     String app = "Authorization: Basic YXBwOng=";
     exchange("127.0.0.2", server.port(), "");
@@ -136,7 +153,8 @@ class AuditedServerTest extends LimitedServer {
         .containsEntry("http.request.id", "r-1")
         .containsEntry("trace.id", TRACE)
         .containsEntry("span.id", "b7ad6b7169203331");
-    assertThat(generated).contains("x-request-id: " + records.get(9).getString("http.request.id") + "\r\n");
+    assertThat(generated)
+        .contains("x-request-id: " + records.get(9).getString("http.request.id") + "\r\n");
   }
 
   @Test

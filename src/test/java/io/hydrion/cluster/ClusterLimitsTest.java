@@ -1,20 +1,20 @@
 package io.hydrion.cluster;
 
-import static org.awaitility.Awaitility.await;
-import io.hydrion.util.Bytes;
-import io.hydrion.limits.RateLimiter;
-import io.hydrion.acl.User;
-import java.net.InetAddress;
-import java.time.Duration;
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
+import io.hydrion.acl.User;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
+import io.hydrion.limits.RateLimiter;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.file.Files;
+import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 
@@ -56,7 +56,9 @@ class ClusterLimitsTest extends TwoNodes {
     String target = Bytes.string((byte[]) second.client().call("CLUSTER", "MYID"));
     String slot = "" + slot("b");
     first.client().call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", target);
-    await().atMost(Duration.ofSeconds(20)).until(() -> authority.topology().owner(slot("b")).id().equals(target));
+    await()
+        .atMost(Duration.ofSeconds(20))
+        .until(() -> authority.topology().owner(slot("b")).id().equals(target));
     assertThat(second.store().size()).isEqualTo(100);
     assertThat(audit(second).lines().count()).isLessThan(50);
   }

@@ -1,10 +1,10 @@
 package io.hydrion.limits;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.testing.RawSocket;
 import io.hydrion.util.Bytes;
-import static org.awaitility.Awaitility.await;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -18,7 +18,8 @@ class AddressLimitsTest extends LimitedServer {
     assertThat(exchange("127.0.0.2", server.httpPort(), request("GET /health", "", "close")))
         .startsWith("HTTP/1.1 403 Forbidden");
     assertThat(exchange("127.0.0.3", server.port(), "QUIT\r\n")).isEqualTo("+OK\r\n");
-    assertThat(http("GET /metrics", "")).contains("\nredis_rejected_connections_ip_filter_total 2\n");
+    assertThat(http("GET /metrics", ""))
+        .contains("\nredis_rejected_connections_ip_filter_total 2\n");
   }
 
   @Test

@@ -94,7 +94,13 @@ public abstract class LimitedServer {
     for (String header : headers) {
       text.append(header).append("\r\n");
     }
-    return text + "Connection: " + connection + "\r\nContent-Length: " + body.length() + "\r\n\r\n" + body;
+    return text
+        + "Connection: "
+        + connection
+        + "\r\nContent-Length: "
+        + body.length()
+        + "\r\n\r\n"
+        + body;
   }
 
   /** Calls the event store's Health, always on the same connection; ends with the response. */
@@ -104,7 +110,9 @@ public abstract class LimitedServer {
       opened.add(() -> vertx.close().await());
       http2 =
           vertx.createHttpClient(
-              new HttpClientOptions().setProtocolVersion(HttpVersion.HTTP_2).setHttp2ClearTextUpgrade(false));
+              new HttpClientOptions()
+                  .setProtocolVersion(HttpVersion.HTTP_2)
+                  .setHttp2ClearTextUpgrade(false));
     }
     return http2
         .request(HttpMethod.POST, server.httpPort(), "127.0.0.1", "/eventstore.EventStore/Health")

@@ -85,11 +85,13 @@ class LoginsTest extends LimitedServer {
     waiting.send("AUTH", "pw");
     await().until(() -> info("delayed_logins") == 1);
     assertThat(call(earlier, "CONFIG SET login-backoff-max 20")).isEqualTo("+OK");
-    assertThat(exchange("127.0.0.2", server.port(), "AUTH pw\r\nQUIT\r\n")).isEqualTo("+OK\r\n+OK\r\n");
+    assertThat(exchange("127.0.0.2", server.port(), "AUTH pw\r\nQUIT\r\n"))
+        .isEqualTo("+OK\r\n+OK\r\n");
     assertThat(waiting.reply(1)).isNull();
 
     long began = System.nanoTime();
-    List<String> replies = pipeline(connect(), "AUTH x", "HELLO 2 AUTH default pw", "INCR a", "AUTH pw");
+    List<String> replies =
+        pipeline(connect(), "AUTH x", "HELLO 2 AUTH default pw", "INCR a", "AUTH pw");
     assertThat(System.nanoTime() - began).isGreaterThan(60_000_000);
     assertThat(replies.getFirst()).startsWith("-WRONGPASS");
     assertThat(replies).endsWith(":1", "+OK");
@@ -114,8 +116,10 @@ class LoginsTest extends LimitedServer {
     String token = "Authorization: Bearer pw";
     String value = "v".repeat(50_000);
     String requests =
-        request("PUT /cache/a", value, "keep-alive", token) + request("GET /get/a", "", "close", token);
-    assertThat(exchange("127.0.0.1", server.httpPort(), requests)).endsWith("{\"result\":\"" + value + "\"}");
+        request("PUT /cache/a", value, "keep-alive", token)
+            + request("GET /get/a", "", "close", token);
+    assertThat(exchange("127.0.0.1", server.httpPort(), requests))
+        .endsWith("{\"result\":\"" + value + "\"}");
     assertThat(info("delayed_logins")).isEqualTo(1);
     assertThat(http("POST /set/a", value, "Authorization: Bearer no")).startsWith("HTTP/1.1 401");
     assertThat(info("delayed_logins")).isEqualTo(2);

@@ -1,32 +1,37 @@
 package io.hydrion.session;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.io.TempDir;
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.io.IOException;
-import static io.hydrion.config.Directives.MAXCOMMANDS_USERS;
 import static io.hydrion.config.Directives.IP_DENY;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.audit.AuditLog;
+import static io.hydrion.config.Directives.MAXCOMMANDS_USERS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.acl.Users;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.time.Clock;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class AdmissionControlTest {
   private static final CommandTable NO_COMMANDS = new CommandTable();
 
   private final Settings settings = new Settings(Config.builder().set("maxclients", "1").build());
   private final Sessions sessions = new Sessions();
-  private final AdmissionControl admission = new AdmissionControl(settings, users(), sessions, new AuditLog(settings, Clock.system()), new PendingLogins(Clock.system()));
-
+  private final AdmissionControl admission =
+      new AdmissionControl(
+          settings,
+          users(),
+          sessions,
+          new AuditLog(settings, Clock.system()),
+          new PendingLogins(Clock.system()));
 
   private Users users() {
     Users users = new Users(settings, NO_COMMANDS, Clock.system());
@@ -96,14 +101,28 @@ class AdmissionControlTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"localhost", "10.0.0.1/8", "10.0.0.0/33", "::/129", "10.0.0.0/", "10.0.0/8", "/8", "1.2.3.4/+32", "1.2.3.256", "::ffff:0:0/95", "fe80::1%1", "abc"})
+      strings = {
+        "localhost",
+        "10.0.0.1/8",
+        "10.0.0.0/33",
+        "::/129",
+        "10.0.0.0/",
+        "10.0.0/8",
+        "/8",
+        "1.2.3.4/+32",
+        "1.2.3.256",
+        "::ffff:0:0/95",
+        "fe80::1%1",
+        "abc"
+      })
   void ipLists_refuseWhatIsNoRange(String range) {
     assertThat(settings.set("ip-deny", range)).contains("'" + range + "'");
   }
 
   @Test
   void ipLists_addUpInAFile_andAreReplacedByConfigSet(@TempDir Path directory) throws IOException {
-    Path file = Files.writeString(directory.resolve("a.conf"), "ip-deny 10.0.0.1 ::1\nip-deny 10.0.0.2\n");
+    Path file =
+        Files.writeString(directory.resolve("a.conf"), "ip-deny 10.0.0.1 ::1\nip-deny 10.0.0.2\n");
     Settings read = new Settings(Config.builder().file(file).build());
     assertThat(read.text(IP_DENY)).isEqualTo("10.0.0.1 ::1 10.0.0.2");
     assertThat(read.set("ip-deny", "10.0.0.3 ::2", "maxcommands-users", "a\"b=1 c=0")).isNull();

@@ -112,10 +112,9 @@ class HttpsTest {
       await()
           .atMost(Duration.ofSeconds(60))
           .until(() -> admin.clientList().contains(":" + silent.getLocalPort()));
-            assertThat(get("https", "alice", "/health").statusCode()).isEqualTo(200);
+      assertThat(get("https", "alice", "/health").statusCode()).isEqualTo(200);
       silent.setSoTimeout(5000); // less than a handshake may take
       assertThat(silent.getInputStream().read()).isEqualTo(-1);
-
     }
   }
 

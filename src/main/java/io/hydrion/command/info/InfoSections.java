@@ -1,6 +1,5 @@
 package io.hydrion.command.info;
 
-import io.hydrion.audit.AuditLog;
 import static io.hydrion.config.Directives.BIND;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.HZ;
@@ -16,6 +15,7 @@ import static io.hydrion.config.Directives.UNIXSOCKET;
 
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
+import io.hydrion.audit.AuditLog;
 import io.hydrion.command.replication.ReplicationReport;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Settings;

@@ -1,10 +1,8 @@
 package io.hydrion.command.server;
 
-import java.util.function.Consumer;
-import io.hydrion.session.Session;
-import static io.hydrion.config.Directives.IP_DENY;
-import static io.hydrion.config.Directives.IP_ALLOW;
 import static io.hydrion.commandspec.CommandFlags.*;
+import static io.hydrion.config.Directives.IP_ALLOW;
+import static io.hydrion.config.Directives.IP_DENY;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.cluster.Cluster;
@@ -15,10 +13,12 @@ import io.hydrion.config.Directive;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.Session;
 import io.hydrion.util.text.ConfigText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -46,11 +46,11 @@ public final class ConfigCommands {
    */
   public ConfigCommands(
       Runnable resetStatistics,
- Consumer<Session> closeDenied,
+      Consumer<Session> closeDenied,
       Supplier<@Nullable Cluster> currentCluster,
       Supplier<@Nullable SharedState> sharedState) {
     this.resetStatistics = resetStatistics;
- this.closeDenied = closeDenied;
+    this.closeDenied = closeDenied;
     this.currentCluster = currentCluster;
     this.sharedState = sharedState;
   }

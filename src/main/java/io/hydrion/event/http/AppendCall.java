@@ -1,8 +1,6 @@
 package io.hydrion.event.http;
 
-import io.hydrion.limits.RateLimiter;
 import io.hydrion.audit.Actor;
-import org.jspecify.annotations.Nullable;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.client.AppendErrors;
@@ -10,6 +8,7 @@ import io.hydrion.event.proto.EventMessages;
 import io.hydrion.event.proto.Proto;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.limits.RateLimiter;
 import io.vertx.ext.web.handler.HttpException;
 import io.vertx.grpc.common.GrpcStatus;
 import java.util.ArrayDeque;
@@ -18,6 +17,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The gRPC call {@code AppendMany}: batches of events, each of which gets a response, in order. The
@@ -84,7 +84,9 @@ final class AppendCall {
     HttpException refusal = charge(appends.size());
     for (int i = 0; i < appends.size(); i++) {
       int index = i;
-      (refusal == null ? append(store, appends.get(i)) : CompletableFuture.<AppendResult>failedFuture(refusal))
+      (refusal == null
+              ? append(store, appends.get(i))
+              : CompletableFuture.<AppendResult>failedFuture(refusal))
           .whenComplete(
               (where, failure) -> {
                 batch.results.set(index, failure == null ? accepted(where) : refused(failure));

@@ -41,11 +41,12 @@ record EventFailure(
     }
     if (why instanceof HttpException refused) {
       int status = refused.getStatusCode();
-      GrpcStatus grpc = switch (status) {
-  case 403 -> GrpcStatus.PERMISSION_DENIED;
-  case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
-  default -> GrpcStatus.UNAVAILABLE;
-};
+      GrpcStatus grpc =
+          switch (status) {
+            case 403 -> GrpcStatus.PERMISSION_DENIED;
+            case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
+            default -> GrpcStatus.UNAVAILABLE;
+          };
       return new EventFailure(status, grpc, refused.getPayload(), null);
     }
     if (why instanceof IllegalArgumentException) {

@@ -89,7 +89,10 @@ enum EventPermission {
           user.name(),
           () -> "addr=" + exchange.request().remoteAddress(),
           backend.context().clock().millis());
-      backend.context().audit().denied(exchange.actor(), denial.reason().auditName(), command.fullName());
+      backend
+          .context()
+          .audit()
+          .denied(exchange.actor(), denial.reason().auditName(), command.fullName());
       throw new HttpException(
           403, "NOPERM " + denial.describe(user.name(), command.fullName(), ""));
     }

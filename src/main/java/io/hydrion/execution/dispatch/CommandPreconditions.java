@@ -55,7 +55,7 @@ final class CommandPreconditions {
       Pause pause,
       Eviction eviction,
       Reclaimer reclaimer,
- Throttle throttle) {
+      Throttle throttle) {
     this.throttle = throttle;
     this.reclaimer = reclaimer;
     this.context = context;

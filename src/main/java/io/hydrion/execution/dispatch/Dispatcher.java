@@ -1,6 +1,5 @@
 package io.hydrion.execution.dispatch;
 
-import io.hydrion.util.Scheduler;
 import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.CommandDefinition;
@@ -20,6 +19,7 @@ import io.hydrion.protocol.RespDecoder;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
+import io.hydrion.util.Scheduler;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +46,7 @@ public final class Dispatcher {
       Eviction eviction,
       Reclaimer reclaimer,
       Sessions sessions,
- Scheduler timers) {
+      Scheduler timers) {
     this.context = context;
     this.executor = executor;
     this.eviction = eviction;
@@ -54,7 +54,14 @@ public final class Dispatcher {
     this.sessions = sessions;
     serverFlags = context.flags();
     preconditions =
-        new CommandPreconditions(context, executor, transactions, pause, eviction, reclaimer, new Throttle(context, timers));
+        new CommandPreconditions(
+            context,
+            executor,
+            transactions,
+            pause,
+            eviction,
+            reclaimer,
+            new Throttle(context, timers));
   }
 
   /**

@@ -1,12 +1,12 @@
 package io.hydrion.server.http;
 
-import io.hydrion.audit.LogTags;
-import io.hydrion.audit.Actor;
 import static io.hydrion.config.Directives.HTTP_MAX_BODY_SIZE;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.acl.User;
+import io.hydrion.audit.Actor;
+import io.hydrion.audit.LogTags;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
 import io.hydrion.session.ClientMemory;
@@ -71,7 +71,6 @@ public final class Exchange {
           holdInput(-inputBytes);
           end();
         });
-
   }
 
   /** Starts the exchange of a request. */

@@ -51,7 +51,7 @@ public final class HttpAuthenticator {
       context.put(USER, authenticate(context.request()));
       if (!hasPassword(context)) {
         browsers.checkHost(context.request());
-                BrowserPolicy.checkSource(context.request());
+        BrowserPolicy.checkSource(context.request());
       }
       connection.memory().loggedIn();
     } else if (users.needLogin()) {
@@ -59,7 +59,6 @@ public final class HttpAuthenticator {
     } else {
       browsers.checkHost(context.request());
       connection.memory().loggedIn();
-
     }
     context.next();
   }

@@ -1,8 +1,8 @@
 package io.hydrion.server.http;
 
-import io.netty.handler.codec.http.HttpResponseStatus;
 import io.hydrion.session.AdmissionControl;
 import io.netty.handler.codec.TooLongFrameException;
+import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.handler.codec.http.TooLongHttpLineException;
 import io.vertx.core.http.HttpServerRequest;
@@ -80,7 +80,11 @@ public final class HttpErrors {
           };
     }
     if (status == 500) {
-      RequestGuard.tagged(context, () -> LOG.error("{} {} failed", context.request().method(), context.request().path(), failure));
+      RequestGuard.tagged(
+          context,
+          () ->
+              LOG.error(
+                  "{} {} failed", context.request().method(), context.request().path(), failure));
     }
     if (isGrpc(context.request())) {
       sendToGrpc(context.response(), status, text);

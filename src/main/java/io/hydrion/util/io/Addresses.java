@@ -1,17 +1,17 @@
 package io.hydrion.util.io;
 
-import java.net.UnknownHostException;
-import java.util.Arrays;
 import io.netty.util.NetUtil;
-import org.jspecify.annotations.Nullable;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.net.SocketAddress;
 import java.net.SocketException;
+import java.net.UnknownHostException;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Formats and finds addresses. */
 public final class Addresses {
@@ -29,7 +29,9 @@ public final class Addresses {
   /** The IP address in a {@link #text}; null for any other text. No name is looked up. */
   public static @Nullable InetAddress ip(String text) {
     int colon = text.lastIndexOf(':');
-    return colon < 0 ? null : NetUtil.createInetAddressFromIpAddressString(withoutScope(text.substring(0, colon)));
+    return colon < 0
+        ? null
+        : NetUtil.createInetAddressFromIpAddressString(withoutScope(text.substring(0, colon)));
   }
 
   private static String withoutScope(String host) {

@@ -1,21 +1,19 @@
 package io.hydrion.server.http.routes;
 
-import io.hydrion.server.http.RequestGuard;
 import io.hydrion.memory.Heap;
 import io.hydrion.protocol.RespReader;
 import io.hydrion.server.Backend;
 import io.hydrion.server.LocalConnection;
-import io.hydrion.server.http.HttpAuthenticator;
 import io.hydrion.server.http.HttpClientConnection;
 import io.hydrion.server.http.HttpErrors;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.server.http.RequestGuard;
 import io.hydrion.server.http.ServerSentEvents;
 import io.hydrion.session.OutputBufferLimiter;
 import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
-import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
