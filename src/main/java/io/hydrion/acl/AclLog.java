@@ -3,6 +3,7 @@ package io.hydrion.acl;
 import static io.hydrion.config.Directives.ACLLOG_MAX_LEN;
 
 import io.hydrion.config.Settings;
+import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -100,7 +101,7 @@ public final class AclLog {
   }
 
   private static String cut(String text) {
-    return text.length() <= TEXT_MAX ? text : text.substring(0, TEXT_MAX) + "...";
+    return Printable.abbreviate(text, TEXT_MAX);
   }
 
   private @Nullable Entry takeSimilar(

@@ -3,6 +3,7 @@ package io.hydrion.execution;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.session.Session;
 import io.hydrion.session.Sessions;
+import io.hydrion.util.text.Printable;
 import org.jspecify.annotations.Nullable;
 
 /** A client as CLIENT LIST and CLIENT INFO show it: one line of {@code field=value} pairs. */
@@ -44,7 +45,8 @@ public final class ClientInfo {
     to.append(" addr=").append(session.address());
     to.append(" laddr=").append(session.localAddress());
     to.append(" fd=").append(session.output().descriptor());
-    to.append(" name=").append(checkedPart(session.labels().name()));
+    // As in Redis, a label is checked and shown only up to its first zero byte.
+    to.append(" name=").append(Printable.upToZero(session.labels().name()));
     to.append(" age=").append(Math.max(0, seconds - session.createdMillis() / 1000));
     to.append(" idle=").append(Math.max(0, seconds - session.lastActiveMillis() / 1000));
     to.append(" flags=").append(flags(session));
@@ -69,16 +71,10 @@ public final class ClientInfo {
     to.append(" user=").append(session.user());
     to.append(" redir=-1");
     to.append(" resp=").append(session.isResp3() ? 3 : 2);
-    to.append(" lib-name=").append(checkedPart(session.labels().libraryName()));
-    to.append(" lib-ver=").append(checkedPart(session.labels().libraryVersion()));
+    to.append(" lib-name=").append(Printable.upToZero(session.labels().libraryName()));
+    to.append(" lib-ver=").append(Printable.upToZero(session.labels().libraryVersion()));
     to.append(" io-thread=").append(session.output().ioThread());
     return to.toString();
-  }
-
-  /** As in Redis, a label is checked and shown only up to its first zero byte. */
-  private static String checkedPart(String label) {
-    int zero = label.indexOf('\0');
-    return zero < 0 ? label : label.substring(0, zero);
   }
 
   private static String name(@Nullable CommandSpec command) {

@@ -12,6 +12,7 @@ import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -82,8 +83,7 @@ public final class CommandLog {
   }
 
   private synchronized void add(List<byte[]> command, Session by, long nowMillis, long value) {
-    String name = by.labels().name();
-    String shown = name.length() <= NAME_MAX ? name : name.substring(0, NAME_MAX) + "...";
+    String shown = Printable.abbreviate(by.labels().name(), NAME_MAX);
     items.addFirst(new Item(nextId++, nowMillis / 1000, value, command, by.address(), shown));
     trim();
   }

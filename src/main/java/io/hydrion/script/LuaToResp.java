@@ -6,6 +6,7 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.util.text.Printable;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.jspecify.annotations.Nullable;
@@ -117,14 +118,7 @@ final class LuaToResp {
 
   /** A format of three characters, which is what clients expect. */
   private static String threeLetters(LuaString format) {
-    return (upToZero(format) + "   ").substring(0, 3);
-  }
-
-  /** The part of a string that C sees. */
-  private static String upToZero(LuaString string) {
-    String text = string.toString();
-    int end = text.indexOf('\0');
-    return end < 0 ? text : text.substring(0, end);
+    return (Printable.upToZero(format.toString()) + "   ").substring(0, 3);
   }
 
   private void writeTruth(boolean truth) {
@@ -141,7 +135,7 @@ final class LuaToResp {
     if (table.get(ScriptErrors.ERR) instanceof LuaString) {
       out.error(ScriptErrors.reply(table), !ScriptErrors.isCounted(table));
     } else if (table.get(OK) instanceof LuaString text) {
-      out.simple(upToZero(text));
+      out.simple(Printable.upToZero(text.toString()));
     } else if (table.get(DOUBLE) instanceof Double number) {
       out.real(number);
     } else if (table.get(BIG_NUMBER) instanceof LuaString digits) {

@@ -6,6 +6,7 @@ import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.Operations;
 import io.hydrion.lua.Values;
+import io.hydrion.util.text.Printable;
 
 /** Errors as scripts see them: tables with the message in {@code err}, prefixed by its code. */
 final class ScriptErrors {
@@ -29,7 +30,8 @@ final class ScriptErrors {
    */
   static LuaTable ofReply(LuaState lua, String reply) {
     LuaTable table = lua.newTable(0, 2);
-    table.put(ERR, LuaString.of(upToZero(reply).indexOf(' ') < 0 ? "ERR " + reply : reply));
+    table.put(
+        ERR, LuaString.of(Printable.upToZero(reply).indexOf(' ') < 0 ? "ERR " + reply : reply));
     return table;
   }
 
@@ -52,12 +54,7 @@ final class ScriptErrors {
   /** The text of an error table, up to its first zero byte. */
   static String text(LuaTable error) {
     LuaString text = Values.toString(error.get(ERR));
-    return text == null ? "ERR unknown error" : upToZero(text.toString());
-  }
-
-  private static String upToZero(String text) {
-    int zero = text.indexOf('\0');
-    return zero < 0 ? text : text.substring(0, zero);
+    return text == null ? "ERR unknown error" : Printable.upToZero(text.toString());
   }
 
   /** The reply for an error table that a script returns: its text without trailing line ends. */

@@ -158,10 +158,28 @@ public final class Tls {
   }
 
   /**
+   * As {@link #secure}, for a client that has connected.
+   *
+   * @param refusal the error that it is to get; null if it has been admitted
+   * @return false when it gets no handshake; the channel must be closed then
+   */
+  public boolean accept(Channel channel, Role role, @Nullable String refusal) {
+    if (refusal != null && !mayExplain(channel, refusal)) {
+      return false;
+    }
+    try {
+      secure(channel, role);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /**
    * Whether a refused client gets a handshake, and then its error. It is not counted as a client,
    * so only few do, and only for protected mode, whose error is the operator's only hint.
    */
-  public boolean mayExplain(Channel channel, String refusal) {
+  private boolean mayExplain(Channel channel, String refusal) {
     if (!refusal.startsWith("DENIED") || !explanations.tryAcquire()) {
       return false;
     }

@@ -19,6 +19,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.util.Locale;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -291,8 +292,6 @@ final class CommandPreconditions {
 
   /** An argument up to its first zero byte, cut to the given number of characters. */
   private static String cut(Request request, int i, int most) {
-    String text = request.text(i, most);
-    int zero = text.indexOf('\0');
-    return zero < 0 ? text : text.substring(0, zero);
+    return Printable.upToZero(request.text(i, most));
   }
 }

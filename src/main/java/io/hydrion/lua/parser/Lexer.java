@@ -5,6 +5,7 @@ import io.hydrion.lua.LuaError;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.Numbers;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -404,8 +405,7 @@ final class Lexer {
   private String text() {
     String text =
         length > 0 ? Bytes.string(buffer, 0, length) : Bytes.string(source, start, at - start);
-    int zero = text.indexOf(0);
-    return zero < 0 ? text : text.substring(0, zero);
+    return Printable.upToZero(text);
   }
 
   static @Nullable String name(int token) {

@@ -134,7 +134,8 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     if (refusal != null) { // no limit counts it, so it must not stay
       var unused = ctx.executor().schedule(() -> ctx.close(), LINGER_MS, TimeUnit.MILLISECONDS);
     }
-    if (backend.tls().encryptsHttp() && !secure(ctx.channel())) {
+    if (backend.tls().encryptsHttp()
+        && !backend.tls().accept(ctx.channel(), Tls.Role.HTTP_SERVER, refusal)) {
       isRefused = true;
       ctx.close();
       return;
@@ -143,19 +144,6 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     waitingSinceNanos = System.nanoTime();
     checkLater(ctx, timeoutNanos());
     ctx.fireChannelActive();
-  }
-
-  /** Begins TLS; false when the client gets no handshake. */
-  private boolean secure(Channel socket) {
-    if (refusal != null && !backend.tls().mayExplain(socket, refusal)) {
-      return false;
-    }
-    try {
-      backend.tls().secure(socket, Tls.Role.HTTP_SERVER);
-      return true;
-    } catch (IOException e) {
-      return false;
-    }
   }
 
   /** The names of users in the client's certificate. */

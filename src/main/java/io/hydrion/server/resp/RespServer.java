@@ -327,29 +327,17 @@ public final class RespServer implements AutoCloseable {
                     channel
                         .pipeline()
                         .addLast(Connection.begin(backend, context, channel, addresses)));
-    if (isTls && !secure(channel, refusal)) {
+    if (isTls && !backend.tls().accept(channel, Tls.Role.RESP_SERVER, refusal)) {
       channel.close();
     } else if (refusal != null) {
+      if (isTls) {
+        channel.pipeline().addLast(new CloseOnError());
+      }
+
       refuse(channel, refusal);
     } else if (!isTls && settings.get(CLUSTER_ENABLED) && Tls.encryptsPeers(settings)) {
       channel.pipeline().addFirst(new TlsDetector(backend.tls()));
     }
-  }
-
-  /** Begins TLS; false when the client gets no handshake. */
-  private boolean secure(Channel channel, @Nullable String refusal) {
-    if (refusal != null && !backend.tls().mayExplain(channel, refusal)) {
-      return false;
-    }
-    try {
-      backend.tls().secure(channel, Tls.Role.RESP_SERVER);
-    } catch (IOException e) {
-      return false;
-    }
-    if (refusal != null) {
-      channel.pipeline().addLast(new CloseOnError());
-    }
-    return true;
   }
 
   /** Ends the pipeline of a refused client, whose failures would otherwise be logged. */

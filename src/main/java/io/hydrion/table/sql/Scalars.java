@@ -9,6 +9,7 @@ import io.hydrion.table.expression.Expression.Literal;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Function;
 import io.hydrion.table.expression.Rewriter;
+import io.hydrion.util.text.Printable;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -78,7 +79,7 @@ final class Scalars {
   }
 
   static TableException unsupported(String what) {
-    String one = what.length() > 100 ? what.substring(0, 100) + "..." : what;
+    String one = Printable.abbreviate(what, 100);
     return TableException.invalid("'%s' can't be computed for tables", one);
   }
 

@@ -17,6 +17,17 @@ public final class Printable {
     return CONTROLS.matcher(text).replaceAll("?");
   }
 
+  /** The part of a text that C sees: all before its first zero byte. */
+  public static String upToZero(String text) {
+    int zero = text.indexOf('\0');
+    return zero < 0 ? text : text.substring(0, zero);
+  }
+
+  /** At most so many characters of a text, followed by three dots if it has more. */
+  public static String abbreviate(String text, int lengthMax) {
+    return text.length() <= lengthMax ? text : text.substring(0, lengthMax) + "...";
+  }
+
   /** A host name or IP address, with a question mark for each character that none has. */
   public static String host(String text) {
     return NOT_OF_HOST.matcher(text).replaceAll("?");
