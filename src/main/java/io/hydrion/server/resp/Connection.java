@@ -70,6 +70,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** A large value is sent in pieces of this size, which stay in the processor's cache. */
   private static final int PIECE_BYTES = 256 * 1024;
 
+  /** Short messages are sent in buffers of up to this size. */
+  private static final int BATCH_BYTES = 16 * 1024;
+
   /** Up to this size, replies waiting for the end of the current read are not counted. */
   private static final int UNCOUNTED_MAX = 64 * 1024;
 
@@ -750,8 +753,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (session.isCutOff()) {
       return;
     }
+    messageBytes.addAndGet(message.bytes.length); // first: the count covers the whole queue
     messages.add(message);
-    messageBytes.addAndGet(message.bytes.length);
     if (scheduled.compareAndSet(false, true)) {
       execute(this::sendMessages);
     }
@@ -763,13 +766,37 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     flush();
   }
 
+  /**
+   * Writes the messages that have come so far. Those that come meanwhile have their own turn, or a
+   * fast publisher would keep the loop here. Short ones share a buffer.
+   */
   private void writeMessages() {
-    for (Message message; (message = messages.poll()) != null; ) {
-      messageBytes.addAndGet(-message.bytes.length);
-      if (channel.isActive() && !session.isCutOff() && message.wanted.getAsBoolean()) {
-        awaited = Math.max(awaited, message.position);
+    ByteBuf batch = null;
+    long left = messageBytes.get();
+    for (Message message; left >= 0 && (message = messages.poll()) != null; ) {
+      int length = message.bytes.length;
+      left -= length;
+      messageBytes.addAndGet(-length);
+      if (!channel.isActive() || session.isCutOff() || !message.wanted.getAsBoolean()) {
+        continue;
+      }
+      awaited = Math.max(awaited, message.position);
+      boolean isPlain = message.sent == null && message.pendingReplies == null;
+      if (batch != null && (!isPlain || length > batch.writableBytes())) {
+        write(batch, channel.voidPromise());
+        batch = null;
+      }
+      if (batch == null && isPlain && left > 0 && length < BATCH_BYTES / 2) {
+        batch = channel.alloc().directBuffer((int) Math.min(BATCH_BYTES, length + left));
+      }
+      if (batch != null) {
+        batch.writeBytes(message.bytes);
+      } else {
         write(Unpooled.wrappedBuffer(message.bytes), promise(message.sent), message.pendingReplies);
       }
+    }
+    if (batch != null) {
+      write(batch, channel.voidPromise());
     }
   }
 

@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.session.ClientOutput;
 import io.hydrion.testing.WireClient;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -48,6 +51,47 @@ class TurnsTest {
     for (int i = 0; i < times; i++) {
       assertThat(wire.line()).isEqualTo("$" + VALUE);
       assertThat(wire.bytes(VALUE + 2)).endsWith("x\r\n");
+    }
+  }
+
+  @Test
+  void endlessMessages_letOthersBetween() throws Exception {
+    AtomicBoolean isOver = new AtomicBoolean();
+    try (WireClient subscriber = connect();
+        WireClient other = connect()) {
+      long id = Long.parseLong(subscriber.ask("CLIENT ID").substring(1));
+      publishUntil(isOver, TestServers.backend(server).context().sessions().find(id).output());
+
+      assertThat(other.ask("PING")).isEqualTo("+PONG");
+    } finally {
+      isOver.set(true);
+    }
+  }
+
+  /** A publisher that has always sent the next message when the connection looks at one. */
+  private static void publishUntil(AtomicBoolean isOver, ClientOutput output) {
+    output.send(
+        new byte[40],
+        () -> {
+          if (!isOver.get()) {
+            publishUntil(isOver, output);
+          }
+          return false;
+        });
+  }
+
+  @Test
+  void shortMessages_countWithTheirOwnSize() throws Exception {
+    try (WireClient subscriber = connect();
+        WireClient publisher = connect()) {
+      publisher.ask("CONFIG SET client-output-buffer-limit \"pubsub 1mb 0 0\"");
+      subscriber.send("SUBSCRIBE c\r\n");
+      subscriber.bytes("*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n".length());
+      String message = "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nm\r\n";
+
+      publisher.ask("EVAL \"for i = 1, 20000 do redis.call('publish', 'c', 'm') end\" 0");
+
+      assertThat(subscriber.bytes(20_000 * message.length())).isEqualTo(message.repeat(20_000));
     }
   }
 
