@@ -69,7 +69,9 @@ public final class Reclaimer implements DirectReclaim {
    */
   private volatile long defragSince;
 
-  private volatile boolean hasRefused;
+  /** Whether a large request has been refused, or has cost keys, since the last warning. */
+  private volatile boolean wasShort;
+
   private volatile Defragmenter.Counts countsAtReset;
 
   // These belong to the timers' thread.
@@ -135,11 +137,11 @@ public final class Reclaimer implements DirectReclaim {
 
   private void warnIfHeapIsTheLimit() {
     boolean isFull =
-        hasRefused
+        wasShort
             || slabs.isStarved()
             || (context.settings().get(MAXMEMORY) == 0 && !budget.isWithinLimit());
     if (isFull && ticks >= nextWarningTick) {
-      hasRefused = false;
+      wasShort = false;
       nextWarningTick = ticks + TICKS_PER_WARNING;
       LOG.warn(
           "The heap is full, with {} bytes in use. Writes cause evictions or are refused, large"
@@ -255,13 +257,14 @@ public final class Reclaimer implements DirectReclaim {
               && !isFutile
               && eviction.evictBytes(worker, Math.max(shortage, keys / 64));
       // A replica, or a server that evicts nothing, may still gain enough by moving keys together.
+      wasShort |= hasEvicted && arrayBytes > 0;
       if (!hasEvicted
           && (round >= COMPACTING_ROUNDS_MAX || slabs.reservedBytes() - keys < shortage)) {
         break;
       }
       defragmenter.request(Effort.URGENT);
     }
-    hasRefused = true;
+    wasShort = true;
     return false;
   }
 

@@ -38,7 +38,7 @@ final class LargeRecords {
 
   private static final long WAIT_NANOS = 1_000_000;
 
-  /** After this many bytes, strings are encoded when they change, except the very large ones. */
+  /** Strings are encoded when they change once this much, or a sixteenth of the data, is copied. */
   private static final int STRING_COPIES_MAX = 16 << 20;
 
   /** A record that has been skipped. */
@@ -52,7 +52,7 @@ final class LargeRecords {
   private final Snapshot.Pace pace = new Snapshot.Pace();
   private final Entry lookup = new Entry();
   private final List<DeferredKey> left = new ArrayList<>();
-  private final AtomicLong stringCopies = new AtomicLong();
+  private final AtomicLong stringCopiesLeft;
   private boolean isLast;
 
   /** Whether this snapshot may take images. */
@@ -70,6 +70,7 @@ final class LargeRecords {
   LargeRecords(Snapshot snapshot, Keyspace keyspace, int number, boolean compresses) {
     this.snapshot = snapshot;
     this.number = number;
+    stringCopiesLeft = new AtomicLong(Math.max(STRING_COPIES_MAX, keyspace.memory() / 16));
     imaging = keyspace.imaging();
     mayImage = imaging.compareAndSet(false, true);
     out = new RdbOutput(compresses, SnapshotQueue.PIECE_MAX, this::drain);
@@ -117,8 +118,7 @@ final class LargeRecords {
 
   /** A cache of large strings may replace all of them during a snapshot, and must not double. */
   private boolean mayCopy(int stringBytes) {
-    return stringBytes > STRING_COPIES_MAX / 2
-        || stringCopies.addAndGet(stringBytes) <= STRING_COPIES_MAX;
+    return stringCopiesLeft.getAndAdd(-stringBytes) > 0;
   }
 
   /** Copies the images taken since the last call. */

@@ -64,6 +64,23 @@ class SeveralSnapshotsTest {
   }
 
   @Test
+  void veryLargeStringsThatAreAllDeleted_areNotAllCopied() {
+    SnapshotFiles files = new SnapshotFiles(engine, directory);
+    TestClient client = new TestClient(engine);
+    for (int i = 0; i < 6; i++) {
+      client.call("SETRANGE", "k" + i, "9000000", "x");
+    }
+    Path before = files.write(files.begin(), "before");
+    Snapshot snapshot = files.begin();
+
+    client.call("DEL", "k0", "k1", "k2", "k3", "k4", "k5");
+
+    assertThat(snapshot.bytesBeforeChanges()).isBetween(9_000_000L, 20_000_000L);
+    assertThat(files.digest(files.write(snapshot, "after"))).isEqualTo(files.digest(before));
+    engine.close();
+  }
+
+  @Test
   void moreThanThereIsRoomFor_areRefused() {
     SnapshotFiles files = new SnapshotFiles(engine, directory);
     List<Snapshot> all = new ArrayList<>();
