@@ -795,7 +795,7 @@ public final class Database implements AggregateValue.Owner {
   public void swap(int one, int other) {
     boolean isFullSync = Math.max(one, other) >= keyspace.databases();
     Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
-    for (int i = 0; i < keyspace.shardCount(); i++) {
+    for (int i = 0; i < keyspace.shardCount() && one != other; i++) {
       Shard shard = keyspace.shard(i);
       Partition first = shard.partition(one);
       Partition second = shard.partition(other);

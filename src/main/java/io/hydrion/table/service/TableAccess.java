@@ -1,5 +1,7 @@
 package io.hydrion.table.service;
 
+import static io.hydrion.config.Directives.REPLICAOF;
+
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -53,7 +55,8 @@ public final class TableAccess {
     } else if (entry.isString()) { // a primary of an earlier version may have sent it
       value =
           TableValue.TYPE.loader().upgrade(entry.bytes(), entry.valueOffset(), entry.valueLength());
-      if (value != null && request.hasFlag(CommandFlags.WRITE)) {
+      boolean isPrimary = request.settings().get(REPLICAOF).isEmpty();
+      if (value != null && (isPrimary || request.hasFlag(CommandFlags.WRITE))) {
         request.db().partition(entry).storeObject(entry, value, entry.expireAt(), entry.access());
       }
     }

@@ -155,13 +155,31 @@ class TableValueTest {
     }
   }
 
+  private String oldTable() throws IOException {
+    try (InputStream old = getClass().getResourceAsStream("/table/string-table.aof")) {
+      String log = Bytes.string(old.readAllBytes());
+      return log.substring(log.indexOf("HYL") - 4, log.indexOf("\r\n$7\r\nKEEPTTL"));
+    }
+  }
+
+  @Test
+  void oldTableOnAReplica_isConvertedByTheFirstQueryAfterItsPromotion() throws IOException {
+    try (Hydrion server = start()) {
+      run(server, "SET", "t", oldTable());
+      change(server, "REPLICAOF 127.0.0.1 1");
+      Object rows = rows(server);
+      assertThat(run(server, "TYPE t")).isEqualTo("string");
+
+      change(server, "REPLICAOF NO ONE");
+
+      assertThat(rows(server)).isEqualTo(rows);
+      assertThat(run(server, "TYPE t")).isEqualTo("table");
+    }
+  }
+
   @Test
   void stringWithTheBytesOfAnOldTable_staysAString() throws IOException {
-    String log;
-    try (InputStream old = getClass().getResourceAsStream("/table/string-table.aof")) {
-      log = Bytes.string(old.readAllBytes());
-    }
-    String table = log.substring(log.indexOf("HYL") - 4, log.indexOf("\r\n$7\r\nKEEPTTL"));
+    String table = oldTable();
     assertThat(LegacyTables.read(Bytes.of(table), 0, table.length())).isNotNull();
     try (Hydrion server = start("appendonly yes")) {
       run(server, "SET", "s", table);
