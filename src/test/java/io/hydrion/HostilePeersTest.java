@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.cli.Main;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.tls.TestAuthority;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
@@ -207,6 +208,21 @@ class HostilePeersTest {
     client.clientSetname("x".repeat(MB)); // the largest client
     attack(port, 600, send("*10\r\n" + ("$16000\r\n" + "x".repeat(16_000) + "\r\n").repeat(9)));
     assertOnlyStrangersAreClosed();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void tlsHandshakesThatNeverEnd(boolean hasPassword) throws Exception {
+    int tlsPort = RealRedis.freePort();
+    List<String> options = new ArrayList<>(words("--http-tls no --auth-timeout 0"));
+    new TestAuthority(directory)
+        .directives(tlsPort)
+        .forEach((name, value) -> options.addAll(List.of("--" + name, value)));
+    start(64, options.toArray(String[]::new));
+    client.configSet("requirepass", hasPassword ? "secret" : "");
+    attack(tlsPort, 3000, send("\026\003\001\100\000\001")); // the start of a record of 16 KB
+    assertOnlyStrangersAreClosed();
+    client.configSet("requirepass", "secret");
   }
 
   @Test

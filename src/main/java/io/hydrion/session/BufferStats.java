@@ -10,6 +10,9 @@ public final class BufferStats {
 
   public volatile long queryCapacity;
 
+  /** What the TLS layer holds of the input. */
+  public volatile long tlsBytes;
+
   public volatile long outputBytesMax;
 
   /** Not volatile: it is written on every read, and other threads only need a rough value. */

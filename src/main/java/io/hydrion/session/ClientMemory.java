@@ -172,6 +172,7 @@ public final class ClientMemory {
   private void count(Session session) {
     long bytes =
         session.buffers().queryCapacity
+            + session.buffers().tlsBytes
             + session.decoder().memory()
             + session.queuedBytes()
             + session.namesBytes()

@@ -126,6 +126,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   private volatile boolean isEncrypted;
 
+  /** It needs no password, but counts as not logged in until its handshake has succeeded. */
+  private boolean isPendingForTls;
+
   private final OutputBufferLimiter outputGuard;
 
   /**
@@ -191,12 +194,28 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       closeIfEnded();
     } else if (event instanceof TlsPeer peer && !isEncrypted) {
       isEncrypted = true;
+      if (isPendingForTls) {
+        session.endPendingLogin();
+      }
       User user = backend.context().users().loginByCertificate(peer.userNames(), session.address());
       if (user != null) {
         session.login(user);
         backend.context().logins().succeeded(session.actor(), "certificate");
       }
     }
+  }
+
+  /** Counts what the TLS layer holds; false if the connection is being closed. */
+  boolean holdForTls(long bytes) {
+    if (!isEncrypted && session.pendingLogin() == null && !session.isCutOff()) {
+      isPendingForTls = true;
+      backend.context().clientMemory().logins().begin(session, true);
+    }
+    if (session.buffers().tlsBytes != bytes) {
+      session.buffers().tlsBytes = bytes;
+      backend.context().clientMemory().update(session);
+    }
+    return !session.isCutOff();
   }
 
   @Override

@@ -335,8 +335,10 @@ public final class RespServer implements AutoCloseable {
       }
 
       refuse(channel, refusal);
-    } else if (!isTls && settings.get(CLUSTER_ENABLED) && Tls.encryptsPeers(settings)) {
-      channel.pipeline().addFirst(new TlsDetector(backend.tls()));
+    } else if (isTls) {
+      TlsMeter.install(channel);
+    } else if (settings.get(CLUSTER_ENABLED) && Tls.encryptsPeers(settings)) {
+      channel.pipeline().addFirst(new TlsDetector(backend.tls(), () -> TlsMeter.install(channel)));
     }
   }
 

@@ -12,9 +12,11 @@ final class TlsDetector extends ChannelInboundHandlerAdapter {
   private static final byte HANDSHAKE = 22;
 
   private final Tls tls;
+  private final Runnable onSecured;
 
-  TlsDetector(Tls tls) {
+  TlsDetector(Tls tls, Runnable onSecured) {
     this.tls = tls;
+    this.onSecured = onSecured;
   }
 
   @Override
@@ -23,6 +25,7 @@ final class TlsDetector extends ChannelInboundHandlerAdapter {
     try {
       if (in.getByte(in.readerIndex()) == HANDSHAKE) {
         tls.secure(ctx.channel(), Tls.Role.NODE_SERVER);
+        onSecured.run();
       }
     } catch (IOException e) {
       in.release();

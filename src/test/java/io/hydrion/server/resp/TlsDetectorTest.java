@@ -22,7 +22,7 @@ class TlsDetectorTest {
     new Certificates(directory).directives("ours").forEach(config::set);
     Tls tls = new Tls(new Settings(config.build()), Clock.system());
     tls.start();
-    EmbeddedChannel server = new EmbeddedChannel(new TlsDetector(tls));
+    EmbeddedChannel server = new EmbeddedChannel(new TlsDetector(tls, () -> {}));
     EmbeddedChannel client = new EmbeddedChannel();
     tls.secure(client, Tls.Role.NODE_CLIENT);
     for (int round = 0; round < 3; round++) {
