@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.SplittableRandom;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,6 +33,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.StreamEntryID;
 import redis.clients.jedis.Transaction;
+import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.params.SortingParams;
 import redis.clients.jedis.params.XReadGroupParams;
 
@@ -390,6 +392,50 @@ class FullCacheTest {
     assertThat(table("DELETE", "t", "WHERE", "id = 2")).isEqualTo(2000L);
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"no", "yes"})
+  void updateOfAWholeTable_worksOrIsRefused_atEverySize(String isLogged) throws IOException {
+    start(true, "--appendonly " + isLogged);
+    table("CREATE", "t", "SCHEMA", "3", "id", "I64", "v", "I64", "s", "TEXT");
+    StringBuilder csv = new StringBuilder("id,v,s");
+    for (int i = 0; i < 100_000; i++) {
+      csv.append('\n').append(i).append(",0,").append("x".repeat(100)).append(i);
+    }
+    int refused = 0;
+    for (int i = 0; i < 12 && refused < 3; i++) {
+      table("LOAD", "t", "FORMAT", "CSV", csv.toString());
+      try {
+        table("UPDATE", "t", "SET", "1", "v", "1");
+      } catch (JedisDataException e) {
+        assertThat(e).hasMessageStartingWith("OOM");
+        refused++;
+      }
+    }
+    assertThat(refused).isPositive();
+  }
+
+  @Test
+  void tableBeyondMaxmemory_isRefused_andCostsNoKeys() throws IOException {
+    start(true, "--maxmemory-policy allkeys-lru");
+    table("CREATE", "t", "SCHEMA", "1", "id", "I64");
+    table("INDEX", "t", "id");
+    String rows = "id" + "\n1".repeat(1_000_000);
+    table("LOAD", "t", "FORMAT", "CSV", rows);
+    byte[] payload = client.dump("t");
+    client.del("t");
+    client.configSet("maxmemory", "16mb");
+    client.set("other", "1");
+    table("CREATE", "t", "SCHEMA", "1", "id", "I64");
+    table("INDEX", "t", "id");
+
+    assertThatThrownBy(() -> client.restore("u", 0, payload)).hasMessageStartingWith("OOM");
+    assertThatThrownBy(() -> table("LOAD", "t", "FORMAT", "CSV", rows))
+        .hasMessageStartingWith("OOM");
+    assertThatThrownBy(() -> table("LOAD", "t", "FORMAT", "CSV", rows, "REPLACE"))
+        .hasMessageStartingWith("OOM");
+    assertThat(client.get("other")).isEqualTo("1");
+  }
+
   @Test
   void tableThatFillsTheServer_canBeShrunk() throws IOException {
     start(true, "--maxmemory 100mb");
@@ -398,15 +444,16 @@ class FullCacheTest {
     for (int i = 0; i < 40_000; i++) {
       csv.append('\n').append(i).append(',').append("x".repeat(100)).append(i);
     }
+    ThrowingCallable fill =
+        () -> {
+          for (int i = 0; i < 100; i++) {
+            table("LOAD", "t", "FORMAT", "CSV", csv.toString());
+          }
+        };
     table("INDEX", "t", "id");
-    assertThatThrownBy(
-            () -> {
-              for (int i = 0; i < 100; i++) {
-                table("LOAD", "t", "FORMAT", "CSV", csv.toString());
-              }
-            })
-        .hasMessageStartingWith("OOM");
+    assertThatThrownBy(fill).hasMessageStartingWith("OOM");
     table("INDEX", "t", "id", "DROP");
+    assertThatThrownBy(fill).hasMessageStartingWith("OOM");
     assertThatThrownBy(() -> table("INDEX", "t", "id")).hasMessageStartingWith("OOM");
     long deleted = (Long) table("DELETE", "t", "WHERE", "id < 30000");
     table("OPTIMIZE", "t");

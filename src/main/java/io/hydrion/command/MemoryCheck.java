@@ -39,6 +39,13 @@ public final class MemoryCheck {
     }
   }
 
+  /** The most that one value may take. A larger one would evict all keys, and then itself. */
+  public static long valueBytesMax(Request request) {
+    return request.isReplaying() || request.session().isPrimary()
+        ? Long.MAX_VALUE
+        : request.worker().context().budget().limit();
+  }
+
   /** Whether the sum of two lengths exceeds the maximum length of strings. */
   public static boolean isTooLong(Request request, long length, long more) {
     long max = Math.min(request.settings().get(PROTO_MAX_BULK_LEN), LENGTH_MAX);

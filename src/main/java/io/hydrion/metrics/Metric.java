@@ -74,7 +74,7 @@ public enum Metric {
   RDB_LAST_BGSAVE_STATUS(GAUGE, "1 if the last save worked"),
   RDB_LAST_BGSAVE_TIME_SEC(GAUGE, "rdb_last_bgsave_duration_sec", "Of the last save"),
   RDB_CURRENT_BGSAVE_TIME_SEC(GAUGE, "rdb_current_bgsave_duration_sec", "Of the running save"),
-  RDB_SAVES(GAUGE, "rdb_saves_total", "Saves since the start"),
+  RDB_SAVES(COUNTER, "rdb_saves_total", "Saves since the start"),
   RDB_LAST_COW_SIZE(GAUGE, "rdb_last_cow_size_bytes", "Copied during the last save"),
   RDB_LAST_LOAD_KEYS_EXPIRED(GAUGE, "rdb_last_load_expired_keys", "Skipped by the last load"),
   RDB_LAST_LOAD_KEYS_LOADED(GAUGE, "rdb_last_load_loaded_keys", "Keys of the last load"),

@@ -1,5 +1,6 @@
 package io.hydrion.table;
 
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Vector;
 import io.hydrion.util.SeededHash;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
@@ -20,6 +21,7 @@ final class HashIndex {
 
   private static final int FIRST = 4;
   private static final int PART_BYTES = 96;
+  private static final int ENTRY_BYTES = Long.BYTES + 3 * Integer.BYTES;
 
   private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
   private final @Nullable Part[] parts = new @Nullable Part[PARTS];
@@ -50,6 +52,7 @@ final class HashIndex {
     }
 
     private void grow() {
+      MemoryTracker.requireHeap(2L * ENTRY_BYTES * rows.length); // equal values share one part
       rows = Arrays.copyOf(rows, 2 * rows.length);
       hashes = Arrays.copyOf(hashes, rows.length);
       next = new int[rows.length];
@@ -112,7 +115,7 @@ final class HashIndex {
   long memoryBytes() {
     long bytes = 0;
     for (Part part : parts) {
-      bytes += part == null ? 4 : PART_BYTES + 8L * part.rows.length + 12L * part.hashes.length;
+      bytes += part == null ? 4 : PART_BYTES + (long) ENTRY_BYTES * part.rows.length;
     }
     return bytes;
   }

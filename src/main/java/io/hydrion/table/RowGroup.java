@@ -135,7 +135,7 @@ public record RowGroup(
     return new RowGroup(firstRow, size, version, columns, segments, marks, left);
   }
 
-  RowGroup withFirstRow(long row) {
+  public RowGroup withFirstRow(long row) {
     return new RowGroup(row, size, version, columns, segments, deleted, live);
   }
 
@@ -155,7 +155,7 @@ public record RowGroup(
     return new RowGroup(firstRow, size, version, columns, segments, marks, left);
   }
 
-  long memoryBytes() {
+  public long memoryBytes() {
     long bytes = 8L * deleted.length;
     for (Segment segment : segments) {
       bytes += segment.memoryBytes();

@@ -1,6 +1,5 @@
 package io.hydrion.table;
 
-import io.hydrion.memory.Heap;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -223,6 +222,15 @@ public final class Table {
     return bytes;
   }
 
+  /** About the most that {@link #memoryBytes} can be with more rows, of this encoded size. */
+  public long memoryBytesWith(long addedRows, long addedBytes) {
+    long bytes = memoryBytes() + addedBytes;
+    for (HashIndex index : indexes.values()) {
+      bytes += Math.max(0, INDEXED_ROW_BYTES * (snapshot.rows() + addedRows) - index.memoryBytes());
+    }
+    return bytes;
+  }
+
   /** Fails when an existing value can't be converted to a column's new type. */
   public void checkRetype(String name, Schema next, Runnable check) {
     Column old = schema.column(name);
@@ -419,10 +427,7 @@ public final class Table {
     private void reserve(long bytes) {
       reserved += bytes;
       if (reserved >= UNCHECKED_MAX) {
-        if (!Heap.hasReserveFor(reserved)) {
-          throw new TableException(
-              TableException.Reason.MEMORY, "no room on the heap for the table");
-        }
+        MemoryTracker.requireHeap(reserved);
         reserved = 0;
       }
     }

@@ -17,7 +17,7 @@ class ObjectTableTest extends ModelTest {
       new ObjectType(
           "counter",
           "hyd-count",
-          in -> {
+          (in, bytesMax) -> {
             throw new IOException();
           });
 

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.LAZYFREE_LAZY_SERVER_DEL;
 import static io.hydrion.config.Directives.RDBCOMPRESSION;
 import static io.hydrion.execution.CommandDefinition.row;
 
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.config.value.KeyspaceEvents;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
@@ -174,7 +175,8 @@ public final class DumpCommands {
               request.offset(3),
               end,
               Bytes.getShort(request.bytes(), end),
-              new ValueBuilder(draft, draft.partition(), draft.entry()))
+              new ValueBuilder(draft, draft.partition(), draft.entry())
+                  .limitObjects(MemoryCheck.valueBytesMax(request)))
           .readValue();
     } catch (RdbFormatException corrupt) {
       LOG.warn("RESTORE of a bad payload: {}", corrupt.getMessage());

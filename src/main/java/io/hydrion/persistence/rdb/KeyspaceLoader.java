@@ -263,7 +263,8 @@ public final class KeyspaceLoader
 
   @Override
   public void object(String module, InputStream saved) {
-    ObjectValue object = ValueBuilder.load(keyspace.types(), module, saved); // without the lock
+    ObjectValue object =
+        ValueBuilder.load(keyspace.types(), module, saved, Long.MAX_VALUE); // without the lock
     ValueBuilder unused = value();
     requireNonNull(partition).storeObject(current, object, expireAt, access);
   }

@@ -39,6 +39,7 @@ public final class ValueBuilder implements ValueSink {
   private @Nullable ConsumerGroup group;
   private int consumer;
   private Partition partition;
+  private long objectBytesMax = Long.MAX_VALUE;
 
   /**
    * @param owner creates the entry's records
@@ -55,6 +56,12 @@ public final class ValueBuilder implements ValueSink {
     array = new ArrayValue(owner, partition, entry);
     stream = new StreamValue(owner, partition, entry);
     open(partition);
+  }
+
+  /** Refuses larger objects: a few bytes of a payload can stand for gigabytes. */
+  public ValueBuilder limitObjects(long bytesMax) {
+    objectBytesMax = bytesMax;
+    return this;
   }
 
   /** Starts another value: the entry has just been looked up in a partition. */
@@ -92,17 +99,18 @@ public final class ValueBuilder implements ValueSink {
 
   @Override
   public void object(String module, InputStream saved) {
-    partition.storeObject(entry, load(partition.types(), module, saved), Partition.NEVER, 0);
+    partition.storeObject(
+        entry, load(partition.types(), module, saved, objectBytesMax), Partition.NEVER, 0);
   }
 
-  static ObjectValue load(TypeRegistry types, String module, InputStream saved) {
+  static ObjectValue load(TypeRegistry types, String module, InputStream saved, long bytesMax) {
     ObjectType type =
         types.objectTypes().stream()
             .filter(each -> each.moduleName().equals(module))
             .findFirst()
             .orElseThrow(() -> new RdbFormatException("no matching module type '" + module + "'"));
     try {
-      ObjectValue value = type.loader().load(saved);
+      ObjectValue value = type.loader().load(saved, bytesMax);
       if (saved.read() >= 0) {
         throw new IOException("unexpected data after the value");
       }

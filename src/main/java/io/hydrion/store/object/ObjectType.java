@@ -27,9 +27,10 @@ public record ObjectType(String name, String moduleName, Loader loader) {
     /**
      * Reads what {@link ObjectValue#save} has written. The bytes may come from a hostile client.
      *
+     * @param bytesMax a larger object is refused with a {@code StoreFullException}
      * @throws IOException when they are invalid
      */
-    ObjectValue load(InputStream in) throws IOException;
+    ObjectValue load(InputStream in, long bytesMax) throws IOException;
 
     /** The object that a version without object values has stored as this string; else null. */
     default @Nullable ObjectValue upgrade(byte[] a, int off, int len) {

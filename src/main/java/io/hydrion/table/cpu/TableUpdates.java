@@ -3,6 +3,9 @@ package io.hydrion.table.cpu;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
+import io.hydrion.table.data.ColumnBuilder;
+import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.expression.Batch;
 import io.hydrion.table.expression.Evaluator;
@@ -10,7 +13,7 @@ import io.hydrion.table.expression.Expression;
 import io.hydrion.table.expression.Expressions;
 import io.hydrion.table.expression.Rewriter;
 import io.hydrion.table.plan.Plan.Scan;
-import it.unimi.dsi.fastutil.longs.LongArrayList;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -35,7 +38,7 @@ public final class TableUpdates {
       Table table, Expression condition, @Nullable Map<String, Expression> values, Query query) {
     Schema schema = table.schema();
     Rows rows = new Rows(schema, query.memory());
-    LongArrayList deleted = new LongArrayList();
+    ColumnBuilder deleted = new ColumnBuilder(Type.I64, query.memory());
     Expressions.condition(condition);
     Scan scan = new Scan("", table, schema, Rewriter.fold(condition));
     Map<Integer, Evaluator> changed = new TreeMap<>();
@@ -54,9 +57,8 @@ public final class TableUpdates {
       Stage collect =
           batch -> {
             Vector at = batch.column(schema.columns().size());
-            query.memory().take((long) Long.BYTES * batch.size());
             for (int i = 0; i < batch.size(); i++) {
-              deleted.add(firstRow + at.longs()[i]);
+              deleted.append(firstRow + at.longs()[i]);
             }
             if (values != null) {
               copy(batch, changed, rows);
@@ -64,7 +66,8 @@ public final class TableUpdates {
           };
       source.run(morsel, worker, CpuEngine.filter(scan.filter(), collect));
     }
-    return new Change(deleted.toLongArray(), rows);
+    MemoryTracker.requireHeap((long) Long.BYTES * deleted.size());
+    return new Change(Arrays.copyOf(deleted.view().longs(), deleted.size()), rows);
   }
 
   private static void copy(Batch batch, Map<Integer, Evaluator> changed, Rows to) {

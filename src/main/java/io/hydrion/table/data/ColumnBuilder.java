@@ -229,6 +229,7 @@ public final class ColumnBuilder {
     int old = capacity();
     if (needed > old) {
       int grown = grow(old, needed);
+      MemoryTracker.requireHeap(grown * (strings ? 4L : 8L));
       memory.take((grown - old) * (strings ? 4L : 8L));
       switch (type.storage()) {
         case LONG -> longs = Arrays.copyOf(longs, grown);
@@ -246,6 +247,7 @@ public final class ColumnBuilder {
     long needed = offsets[size] + more;
     if (needed > bytes.length) {
       int grown = grow(bytes.length, needed);
+      MemoryTracker.requireHeap(grown);
       memory.take(grown - bytes.length);
       bytes = Arrays.copyOf(bytes, grown);
     }

@@ -1,11 +1,15 @@
 package io.hydrion.table.data;
 
+import io.hydrion.memory.Heap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** Tracks and limits the memory that a query allocates. Thread-safe. */
 public final class MemoryTracker {
+  /** The heap's margin covers smaller allocations. */
+  private static final int CHECKED_MIN = 1 << 20;
+
   private final LongSupplier limit;
   private final @Nullable MemoryTracker shared;
   private final AtomicLong used = new AtomicLong();
@@ -53,6 +57,16 @@ public final class MemoryTracker {
         used.addAndGet(-bytes);
         throw e;
       }
+    }
+  }
+
+  /**
+   * Fails unless the heap has room for a large allocation. Limits do not suffice: they know nothing
+   * of garbage, or of an array that is copied in order to grow.
+   */
+  public static void requireHeap(long bytes) {
+    if (bytes >= CHECKED_MIN && !Heap.hasReserveFor(bytes)) {
+      throw new TableException(TableException.Reason.MEMORY, "no room on the heap for the rows");
     }
   }
 

@@ -21,6 +21,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
 
 /**
  * Serializes whole tables: the definition, and the encoded columns of each row group. All numbers
@@ -105,14 +106,29 @@ public final class TableCodec {
   /**
    * Reads what {@link #save} has written.
    *
+   * @param checkSize gets about the most bytes that the table will take, before its indexes are
+   *     built; may throw to abort
    * @throws TableException if the bytes are invalid, or the heap is full
    */
-  public static Table load(InputStream from) throws IOException {
+  public static Table load(InputStream from, LongConsumer checkSize) throws IOException {
     ByteReader in = new ByteReader(from);
-    Table.Successor table = TableLog.begin(in);
+    Table empty = TableLog.begin(in).finish();
+    List<RowGroup> groups = new ArrayList<>();
+    long rows = 0;
+    long bytes = 0;
     for (int i = in.readInt(0, Integer.MAX_VALUE); i > 0; i--) {
-      table.skipTo(in.readLong());
-      table.append(readGroup(table.schema(), in));
+      long firstRow = in.readLong();
+      RowGroup group = readGroup(empty.schema(), in).withFirstRow(firstRow);
+      groups.add(group);
+      rows += group.size();
+      bytes += group.memoryBytes();
+      MemoryTracker.requireHeap(1 << 20); // for the next groups
+    }
+    checkSize.accept(empty.memoryBytesWith(rows, bytes));
+    Table.Successor table = empty.next();
+    for (RowGroup group : groups) {
+      table.skipTo(group.firstRow());
+      table.append(group);
     }
     table.skipTo(in.readLong());
     return table.finish();

@@ -89,8 +89,25 @@ public final class TableLog {
     void write(ByteWriter out) throws IOException;
   }
 
+  /** Asks the heap before it grows, and before it is copied. */
+  private static final class PartBuffer extends ByteArrayOutputStream {
+    @Override
+    public synchronized void write(byte[] a, int off, int len) {
+      if (len > buf.length - count) {
+        MemoryTracker.requireHeap(Math.max(2L * buf.length, (long) count + len));
+      }
+      super.write(a, off, len);
+    }
+
+    @Override
+    public synchronized byte[] toByteArray() {
+      MemoryTracker.requireHeap(count);
+      return super.toByteArray();
+    }
+  }
+
   private static byte[] part(Body body) {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    ByteArrayOutputStream bytes = new PartBuffer();
     ByteWriter out = new ByteWriter(bytes, BUFFER);
     try {
       body.write(out);
@@ -164,7 +181,7 @@ public final class TableLog {
 
     private final Query query;
     private final List<byte[]> groups = new ArrayList<>();
-    private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    private final ByteArrayOutputStream bytes = new PartBuffer();
     private final ByteWriter out = new ByteWriter(bytes);
     private long length = 3 * Integer.BYTES;
     private long rows;
@@ -204,6 +221,7 @@ public final class TableLog {
 
     /** The part. */
     public byte[] finish() {
+      MemoryTracker.requireHeap(length);
       byte[] part = new byte[(int) length];
       ByteBuffer body = ByteBuffer.wrap(part).order(ByteOrder.LITTLE_ENDIAN);
       int deletedRanges = 0;
@@ -214,21 +232,22 @@ public final class TableLog {
   }
 
   private static void writeRanges(long[] rows, ByteWriter out) throws IOException {
-    long[] gaps = new long[rows.length];
-    long[] lengths = new long[rows.length];
-    int ranges = 0;
+    ColumnBuilder gaps = new ColumnBuilder(Type.I64, MemoryTracker.unlimited());
+    ColumnBuilder lengths = new ColumnBuilder(Type.I64, MemoryTracker.unlimited());
     long end = 0;
-    for (long row : rows) {
-      if (ranges == 0 || row != end) {
-        gaps[ranges++] = row - end;
+    for (int i = 0; i < rows.length; ) {
+      long first = rows[i];
+      gaps.append(first - end);
+      for (end = first; i < rows.length && rows[i] == end; i++) {
+        end++;
       }
-      lengths[ranges - 1]++;
-      end = row + 1;
+      lengths.append(end - first);
     }
-    out.write(ranges);
-    if (ranges > 0) {
-      SegmentCodec.write(Segment.encode(Vector.ofLongs(Type.I64, ranges, gaps, null)), out);
-      SegmentCodec.write(Segment.encode(Vector.ofLongs(Type.I64, ranges, lengths, null)), out);
+    out.write(gaps.size());
+    if (gaps.size() > 0) {
+      MemoryTracker.requireHeap(2 * gaps.memoryBytes()); // for encoding
+      SegmentCodec.write(Segment.encode(gaps.view()), out);
+      SegmentCodec.write(Segment.encode(lengths.view()), out);
     }
   }
 
@@ -332,6 +351,7 @@ public final class TableLog {
    * @throws TableException if it is invalid
    */
   public static Part decode(byte[] bytes, Schema schema, long rows) {
+    MemoryTracker.requireHeap(bytes.length);
     ByteReader in = new ByteReader(new ByteArrayInputStream(bytes));
     try {
       int kind = in.readInt();

@@ -3,11 +3,13 @@ package io.hydrion.table.service;
 import io.hydrion.command.MemoryCheck;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
+import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
@@ -50,6 +52,8 @@ final class TableChanges {
   /** A compaction is dropped if more rows than this have been inserted meanwhile. */
   private static final int MOVED_ROWS_MAX = RowGroup.ROWS;
 
+  private static final int LOGGED_COPIES = 3;
+
   private final TableService tables;
 
   TableChanges(TableService tables) {
@@ -64,6 +68,10 @@ final class TableChanges {
       List<byte[]> parts = new ArrayList<>(insertions);
       parts.addFirst(TableLog.definition(definition));
       return new Built(new TableValue(TableLog.read(parts, check)), parts);
+    }
+
+    long loggedBytes() {
+      return parts.stream().mapToLong(part -> part.length).sum();
     }
 
     long rows() {
@@ -93,14 +101,39 @@ final class TableChanges {
         request.effect(4).word("TABLE.APPLY").argument(request, key).word(mode).bytes(part);
   }
 
+  /** The record, which grows by copying, and its copies in log and backlog must not fail. */
+  private static boolean hasRoomToLog(Request request, long bytes) {
+    return !request.isLogged() || Heap.hasRoomFor(LOGGED_COPIES * bytes);
+  }
+
+  private static void checkRoomToLog(Request request, long bytes) {
+    if (!hasRoomToLog(request, bytes)) {
+      throw StoreFullException.beforeChanges(LOGGED_COPIES * bytes);
+    }
+  }
+
+  private static void checkSize(Request request, long bytes) {
+    if (bytes > MemoryCheck.valueBytesMax(request)) {
+      throw new CommandError("OOM the table would not fit into maxmemory");
+    }
+  }
+
+  /** Appends a part that only inserts rows. */
+  private static void insert(Request request, TableValue table, Part part, long rows) {
+    checkSize(request, table.version().memoryBytesWith(rows, part.bytes().length));
+    append(request, table, part);
+  }
+
   /** Stores a whole table at the key at an argument, whatever that holds. */
   static void store(Request request, int key, Built built, boolean keepsExpiry) {
+    checkRoomToLog(request, built.loggedBytes());
     set(request, key, built.table, keepsExpiry);
     log(request, key, keepsExpiry ? "REPLACE" : "NEW", built.parts.getFirst());
     built.parts.stream().skip(1).forEach(part -> log(request, key, "APPEND", part));
   }
 
   private static TableValue append(Request request, TableValue table, Part part) {
+    checkRoomToLog(request, part.bytes().length);
     TableValue next = table.with(part);
     set(request, 1, next, true);
     log(request, 1, "APPEND", part.bytes());
@@ -112,7 +145,7 @@ final class TableChanges {
     MemoryCheck.forArguments(request);
     if (request.is(2, "append")) {
       TableValue table = find(request);
-      set(request, 1, table.with(table.decode(request.copy(3))), true);
+      set(request, 1, table.withLogged(request.copy(3)), true);
     } else if (request.is(2, "new") || request.is(2, "replace")) {
       Table empty = TableLog.read(List.of(request.copy(3)), () -> {});
       set(request, 1, new TableValue(empty), request.is(2, "replace"));
@@ -174,7 +207,7 @@ final class TableChanges {
     TableValue table = find(request);
     MemoryCheck.forArguments(request);
     Rows rows = TableArguments.rows(request, table.schema());
-    append(request, table, table.decode(TableLog.insertion(rows)));
+    insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
     out.integer(rows.size());
   }
 
@@ -241,12 +274,13 @@ final class TableChanges {
     }
     Definition now = table == null ? null : Definition.of(table.version());
     if (loaded.whole != null && Objects.equals(now, old)) {
+      checkSize(request, loaded.whole.table.bytes());
       store(request, 1, loaded.whole, true);
     } else if (loaded.part != null
         && table != null
         && old != null
         && table.schema().equals(old.schema())) {
-      append(request, table, loaded.part);
+      insert(request, table, loaded.part, loaded.rows);
     } else {
       throw new CommandError("ERR the table has been replaced or altered meanwhile; try again");
     }
@@ -374,6 +408,7 @@ final class TableChanges {
           if (now.hasOnlyGrownSince(table)
               && now.version().nextRow() - old.nextRow() <= MOVED_ROWS_MAX) {
             ifRoom(() -> withRowsSince(built.get(), now.version(), old.nextRow(), query))
+                .filter(all -> hasRoomToLog(again, all.loggedBytes()))
                 .ifPresent(all -> store(again, 1, all, true));
             query.memory().releaseAll();
           }
@@ -415,7 +450,9 @@ final class TableChanges {
                                 TableLog.relocation(group, table.schema(), query.memory())))),
         (again, to, part) -> {
           TableValue now = find(again);
-          if (part.isPresent() && now.hasOnlyGrownSince(table)) {
+          if (part.isPresent()
+              && hasRoomToLog(again, part.get().bytes().length)
+              && now.hasOnlyGrownSince(table)) {
             relocateSparseGroup(again, append(again, now, part.get()), query, then);
           } else {
             then.handle(again, to);

@@ -38,9 +38,16 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
 
   private static final class Loader implements ObjectType.Loader {
     @Override
-    public ObjectValue load(InputStream in) throws IOException {
+    public ObjectValue load(InputStream in, long bytesMax) throws IOException {
       try {
-        return new TableValue(TableCodec.load(in));
+        return new TableValue(
+            TableCodec.load(
+                in,
+                bytes -> {
+                  if (bytes > bytesMax) {
+                    throw new StoreFullException("the table would not fit into maxmemory");
+                  }
+                }));
       } catch (TableException e) {
         checkHeap(e);
         throw new IOException(e.getMessage(), e);
@@ -77,6 +84,16 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
       Table.Successor next = version.next();
       part.change().accept(next);
       return new TableValue(next.finish(), part.onlyInserts() ? lineage : new Object());
+    } catch (TableException e) {
+      checkHeap(e);
+      throw e;
+    }
+  }
+
+  /** The table after a change that has been logged. */
+  TableValue withLogged(byte[] part) {
+    try {
+      return with(decode(part));
     } catch (TableException e) {
       checkHeap(e);
       throw e;

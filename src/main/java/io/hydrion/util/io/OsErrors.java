@@ -2,6 +2,7 @@ package io.hydrion.util.io;
 
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
@@ -28,6 +29,8 @@ public final class OsErrors {
       return "No such file or directory";
     } else if (e instanceof AccessDeniedException) {
       return "Permission denied";
+    } else if (e instanceof FileAlreadyExistsException) {
+      return "File exists";
     } else if (e instanceof NotDirectoryException) {
       return "Not a directory";
     } else if (e instanceof FileSystemException fault && fault.getReason() != null) {

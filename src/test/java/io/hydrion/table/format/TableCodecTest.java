@@ -26,7 +26,7 @@ class TableCodecTest {
   }
 
   private static Table read(byte[] bytes) throws IOException {
-    return TableCodec.load(new ByteArrayInputStream(bytes));
+    return TableCodec.load(new ByteArrayInputStream(bytes), size -> {});
   }
 
   private static Table random(Random random, int rows) {

@@ -130,7 +130,7 @@ class TableLogTest {
   void savedTable_keepsTheNumbersOfItsRows() throws IOException {
     long[] firstGroup = LongStream.range(0, RowGroup.ROWS + 2).toArray();
     Table table = next(read(log(RowGroup.ROWS, 9)), TableLog.change(firstGroup, rows(0, 0)));
-    Table loaded = TableCodec.load(new ByteArrayInputStream(saved(table)));
+    Table loaded = TableCodec.load(new ByteArrayInputStream(saved(table)), size -> {});
     byte[] change = TableLog.change(new long[] {RowGroup.ROWS + 4}, rows(7, 1));
     assertThat(contents(next(loaded, change).snapshot()))
         .hasSize(7)
@@ -149,7 +149,7 @@ class TableLogTest {
       try {
         Table read =
             i < saved.length
-                ? TableCodec.load(new ByteArrayInputStream(damaged))
+                ? TableCodec.load(new ByteArrayInputStream(damaged), size -> {})
                 : next(table, damaged);
         TableLog.insertions(read, 0, MemoryTracker.unlimited(), () -> {});
       } catch (TableException refused) { // any other exception fails the test
@@ -157,7 +157,7 @@ class TableLogTest {
     }
     for (int end = 0; end < saved.length; end++) {
       InputStream cut = new ByteArrayInputStream(saved, 0, end);
-      assertThatThrownBy(() -> TableCodec.load(cut)).isInstanceOf(TableException.class);
+      assertThatThrownBy(() -> TableCodec.load(cut, size -> {})).isInstanceOf(TableException.class);
     }
   }
 }
