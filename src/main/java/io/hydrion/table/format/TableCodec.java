@@ -7,8 +7,10 @@ import io.hydrion.table.Table;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
+import io.hydrion.table.data.Vector;
 import io.hydrion.table.encoding.ByteReader;
 import io.hydrion.table.encoding.ByteWriter;
 import io.hydrion.table.encoding.OpenSegment;
@@ -72,7 +74,7 @@ public final class TableCodec {
     }
   }
 
-  /** Columns that have been dropped are left out. */
+  /** Columns that have been dropped are left out, and so are the values of deleted rows. */
   private static void write(RowGroup group, Schema schema, ByteWriter out) throws IOException {
     out.write(group.size());
     out.write(group.version());
@@ -82,9 +84,38 @@ public final class TableCodec {
       int at = group.columns().indexOf(column.id());
       out.write(at < 0 ? 0 : 1);
       if (at >= 0) {
-        SegmentCodec.write(group.segments().get(at).encoded(column.hasDictionary()), out);
+        Segment values = withoutDeleted(group, at, column.typeIn(group.version()));
+        SegmentCodec.write(values.encoded(column.hasDictionary()), out);
       }
     }
+  }
+
+  /** A segment of a group in which the deleted rows repeat the value of the first live one. */
+  private static Segment withoutDeleted(RowGroup group, int at, Type type) {
+    Segment segment = group.segments().get(at);
+    if (group.live() == group.size() || group.live() == 0) {
+      return segment;
+    }
+    int live = 0;
+    while (group.isDeleted(live)) {
+      live++;
+    }
+    Object filler = segment.get(live);
+    ColumnBuilder kept = new ColumnBuilder(type, MemoryTracker.unlimited());
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      Scratch.Mark mark = scratch.mark();
+      Vector values = segment.read(from, Math.min(Scratch.ROWS, group.size() - from), scratch);
+      for (int i = 0; i < values.size(); i++) {
+        if (group.isDeleted(from + i)) {
+          kept.appendValue(filler);
+        } else {
+          kept.append(values, i, 1);
+        }
+      }
+      scratch.release(mark);
+    }
+    return new OpenSegment(kept.view(), 0);
   }
 
   /**
