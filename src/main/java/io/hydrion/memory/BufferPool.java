@@ -2,10 +2,12 @@ package io.hydrion.memory;
 
 import io.hydrion.util.Bytes;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +30,9 @@ public final class BufferPool {
   private static final NavigableMap<Integer, Deque<Idle>> IDLE = new TreeMap<>();
 
   private static volatile long idleBytes;
+
+  /** How many servers want released arrays to be zeroed. */
+  private static final AtomicInteger ZEROING = new AtomicInteger();
 
   private BufferPool() {}
 
@@ -86,10 +91,19 @@ public final class BufferPool {
   /** Takes an array that nobody uses any more, and returns an empty one to put in its place. */
   public static byte[] release(byte[] array) {
     if (array.length >= POOLED_MIN) {
-      assert Heap.poison(array, 0, array.length);
+      if (ZEROING.get() > 0) {
+        Arrays.fill(array, (byte) 0);
+      } else {
+        assert Heap.poison(array, 0, array.length);
+      }
       add(array);
     }
     return Bytes.EMPTY;
+  }
+
+  /** Counts a server that begins or ceases to zero freed memory. */
+  static void countZeroing(boolean begins) {
+    ZEROING.addAndGet(begins ? 1 : -1);
   }
 
   private static synchronized void add(byte[] array) {

@@ -2,6 +2,7 @@ package io.hydrion.memory;
 
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -95,6 +96,7 @@ public final class SlabAllocator {
   private final AtomicLong objectBytes = new AtomicLong();
   private volatile boolean isStarved;
   private volatile boolean isLoading;
+  private volatile boolean isZeroing;
 
   public SlabAllocator() {
     this(Heap::tryBytes);
@@ -121,6 +123,21 @@ public final class SlabAllocator {
   /** While saved data is loaded, any span may use the heap's reserve: what was saved has to fit. */
   public void setLoading(boolean value) {
     isLoading = value;
+  }
+
+  /**
+   * Sets whether memory is zeroed when it is freed. That includes the arrays of {@link BufferPool},
+   * so a server turns it off when it closes.
+   */
+  public synchronized void setZeroing(boolean value) {
+    if (isZeroing != value) {
+      isZeroing = value;
+      BufferPool.countZeroing(value);
+    }
+  }
+
+  public boolean isZeroing() {
+    return isZeroing;
   }
 
   /** Bytes of all slabs. */
@@ -267,12 +284,30 @@ public final class SlabAllocator {
     span.references++;
   }
 
-  synchronized void release(Span span) {
+  void release(Span span) {
+    if (!isZeroing) {
+      release(span, false);
+    } else if (!releaseShared(span)) { // zeroing takes long, so without the lock
+      Arrays.fill(span.array(), span.offset, span.offset + span.length, (byte) 0);
+      release(span, true);
+    }
+  }
+
+  /** Drops a reference unless it is the last one. */
+  private synchronized boolean releaseShared(Span span) {
+    boolean isShared = span.references > 1;
+    if (isShared) {
+      span.references--;
+    }
+    return isShared;
+  }
+
+  private synchronized void release(Span span, boolean isZeroed) {
     assert span.references > 0;
     if (--span.references > 0) {
       return;
     }
-    assert Heap.poison(span.array(), span.offset, span.length);
+    assert isZeroed || Heap.poison(span.array(), span.offset, span.length);
     Slab slab = span.slab;
     slab.usedBytes -= span.length;
     spanBytes -= span.length;

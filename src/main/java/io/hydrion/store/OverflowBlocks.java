@@ -138,6 +138,11 @@ public final class OverflowBlocks {
     }
   }
 
+  /** See {@link Arena#wipe}. */
+  public void wipe(int address, int from, int to) {
+    arena.wipe(address, from, to);
+  }
+
   /** Records that only Redis 8.8 and later can read the value. */
   public void markNewer() {
     if (hasRecord) {

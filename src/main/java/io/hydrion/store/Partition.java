@@ -408,6 +408,7 @@ public final class Partition {
       }
 
       entry.reshape(layout, n);
+      arena.wipe(entry.address, bytes, oldBytes);
       if (expireAt != NEVER) {
         entry.storeExpireAt(expireAt);
         expiries.lowerDeadline(entry.slot & slotMask, expireAt);
@@ -441,8 +442,10 @@ public final class Partition {
     if (n >= entry.valueLength || (entry.flags() | Entry.WIDE) != (flags | Entry.WIDE)) {
       return false;
     }
-    arena.shrink(
-        entry.address, entry.recordBytes(), Entry.recordBytes(entry.flags(), entry.keyLength, n));
+    int oldBytes = entry.recordBytes();
+    int bytes = Entry.recordBytes(entry.flags(), entry.keyLength, n);
+    arena.wipe(entry.address, bytes, oldBytes);
+    arena.shrink(entry.address, oldBytes, bytes);
     entry.reshape(typeAndEncoding, n);
     return true;
   }

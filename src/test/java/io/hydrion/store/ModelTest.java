@@ -24,6 +24,7 @@ public abstract class ModelTest implements AggregateValue.Owner {
     long seed = System.nanoTime();
     System.out.println(getClass().getSimpleName() + " seed " + seed);
     random = new Random(seed);
+    keyspace.slabs().setZeroing(random.nextBoolean());
     shard.lock();
     partition = shard.partitionForWrite(0);
   }
@@ -31,6 +32,7 @@ public abstract class ModelTest implements AggregateValue.Owner {
   @AfterEach
   void unlock() {
     shard.unlock();
+    keyspace.slabs().setZeroing(false);
   }
 
   @Override

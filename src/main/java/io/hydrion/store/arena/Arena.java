@@ -210,11 +210,24 @@ public final class Arena {
     }
   }
 
+  /** Zeroes a range of a block that no longer holds data, if freed memory is to be zeroed. */
+  public void wipe(int address, int from, int to) {
+    if (slabs.isZeroing() && from < to) {
+      byte[] array = chunk(address);
+      int at = offset(address);
+      Arrays.fill(array, at + from, at + to, (byte) 0);
+    }
+  }
+
   private void release(ArenaChunk chunk, int address, int size) {
     use(-size);
     if (!chunk.isDedicated()) {
       byte[] array = chunk(address); // an image saves the block before the lists overwrite it
-      assert Heap.poison(array, offset(address), size);
+      if (slabs.isZeroing()) {
+        wipe(address, 0, size);
+      } else {
+        assert Heap.poison(array, offset(address), size);
+      }
       freeBytes += size;
       chunk.usedUnits -= size >> SizeClasses.UNIT_SHIFT;
       free.add(chunk, address & UNIT_MASK, size >> SizeClasses.UNIT_SHIFT);

@@ -312,6 +312,9 @@ final class ArrayBlocks {
       Bytes.putInt(tree.bytes(), tree.value(), target);
     }
     System.arraycopy(by, 0, overflow.chunk(target), overflow.offset(target), n);
+    if (target == block) {
+      overflow.wipe(block, n, old);
+    }
   }
 
   /** Frees the blocks of far elements, by their ranks in the block just entered. */

@@ -558,6 +558,7 @@ public abstract class HashTable {
     }
     int rest = dataBytes(a, base) - bytes;
     System.arraycopy(a, data + from + bytes, a, data + from, rest - from);
+    overflowBlocks.wipe(page, data - base + rest, data - base + rest + bytes);
     int last = cells(a, base) - 1;
     a[base + HEAD + slot] = a[base + HEAD + last];
     setCellOffset(a, base, slots, slot, cellOffset(a, base, slots, last));

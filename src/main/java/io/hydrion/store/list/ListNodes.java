@@ -293,6 +293,8 @@ final class ListNodes {
     int moved = old;
     if (capacity == get(old, CAPACITY)) {
       copy(old, old, start);
+      overflow.wipe(old, HEAD, start);
+      overflow.wipe(old, start + used, capacity);
     } else {
       int before = get(old, PREVIOUS);
       int behind = get(old, NEXT);
@@ -400,10 +402,14 @@ final class ListNodes {
     int start = Bytes.getInt(a, base + START);
     int end = Bytes.getInt(a, base + END);
     if (front) {
-      start += ListElements.size(ListElements.length(a, base + start));
+      int gone = ListElements.size(ListElements.length(a, base + start));
+      overflow.wipe(from, start, start + gone);
+      start += gone;
       Bytes.putInt(a, base + START, start);
     } else {
-      end -= ListElements.size(ListElements.lengthBefore(a, base + end));
+      int gone = ListElements.size(ListElements.lengthBefore(a, base + end));
+      overflow.wipe(from, end - gone, end);
+      end -= gone;
       Bytes.putInt(a, base + END, end);
     }
     Bytes.putInt(a, base + COUNT, count - 1);
@@ -432,12 +438,14 @@ final class ListNodes {
     if (roomBefore && (before < behind || !roomBehind)) {
       System.arraycopy(a, base + start, a, base + start - more, before);
       Bytes.putInt(a, base + START, start - more);
+      overflow.wipe(inNode, start, start - more);
       return place - more;
     }
     if (roomBehind) {
       int from = base + place + old;
       System.arraycopy(a, from, a, from + more, behind);
       Bytes.putInt(a, base + END, end + more);
+      overflow.wipe(inNode, end + more, end);
       return place;
     }
     return -1;
@@ -522,6 +530,7 @@ final class ListNodes {
     put(right, END, HEAD + moved);
     put(right, COUNT, count);
     put(left, END, place);
+    overflow.wipe(left, place, place + moved);
     put(left, COUNT, get(left, COUNT) - count);
     return right;
   }
@@ -625,10 +634,13 @@ final class ListNodes {
         left -= count;
         continue;
       }
+      int place = placeOf(from, front ? left : count - left);
       if (front) {
-        put(from, START, placeOf(from, left));
+        overflow.wipe(from, get(from, START), place);
+        put(from, START, place);
       } else {
-        put(from, END, placeOf(from, count - left));
+        overflow.wipe(from, place, get(from, END));
+        put(from, END, place);
       }
       put(from, COUNT, (int) (count - left));
       if (used(from) < SMALL) {

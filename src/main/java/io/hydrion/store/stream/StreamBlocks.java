@@ -234,11 +234,22 @@ public final class StreamBlocks {
       assert found;
       dropBlock(block);
     } else {
-      a[cursor.entry()] |= StreamBlock.GONE;
+      markDeleted(block, cursor.entry());
       Bytes.putInt(a, at + StreamBlock.LIVE, live);
       Bytes.putInt(a, at + StreamBlock.DELETED, StreamBlock.deletedCount(a, at) + 1);
     }
     overflow.putLong(LENGTH, length() - 1);
+  }
+
+  /** Marks the entry at a position in a block as deleted. Only its ID is still needed. */
+  private void markDeleted(int block, int entry) {
+    byte[] a = overflow.chunk(block);
+    int at = overflow.offset(block);
+    a[entry] |= StreamBlock.GONE;
+    int id = idAt(a, entry);
+    int seq = id + StreamBlock.wideSize(StreamBlock.getWide(a, id));
+    int fields = seq + StreamBlock.wideSize(StreamBlock.getWide(a, seq));
+    overflow.wipe(block, fields - at, id + (int) Varint.get(a, entry + 1) - at);
   }
 
   /** Frees the block at the tree's cursor. */
@@ -325,7 +336,7 @@ public final class StreamBlocks {
       if ((a[i] & StreamBlock.GONE) == 0
           && trimming.allows(entryMs(a, at, i), entrySeq(a, at, i))) {
         a = overflow.chunk(block); // references to the entry may have been changed
-        a[i] |= StreamBlock.GONE;
+        markDeleted(block, i);
         deleted++;
         left--;
       }
