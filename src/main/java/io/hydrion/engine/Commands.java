@@ -128,7 +128,7 @@ public final class Commands {
                 .table(),
             new ClientCommands(engine.context, engine.clients, engine.pause, engine.executor)
                 .table(),
-            new PersistenceCommands(engine.persistence).table(),
+            new PersistenceCommands(engine.persistence, engine.purge).table(),
             new ReplicationCommands(
                     engine.context,
                     engine.replication,

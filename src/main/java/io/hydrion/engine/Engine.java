@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
+import static io.hydrion.config.Directives.SECURE_DELETE;
 import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 
@@ -20,6 +21,7 @@ import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.command.info.InfoSources;
+import io.hydrion.command.server.DiskPurge;
 import io.hydrion.command.server.Shutdown;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.ConfigException;
@@ -53,6 +55,7 @@ import io.hydrion.metrics.StatsCollector;
 import io.hydrion.metrics.Telemetry;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.DatasetPurge;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.lifecycle.SnapshotService;
@@ -80,6 +83,7 @@ import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -102,6 +106,7 @@ public final class Engine implements AutoCloseable {
   final Shutdown shutdown;
   final EventService events;
   final TableService tables;
+  final DiskPurge purge;
   final ClientLifecycle clients;
   final InfoSources sources;
 
@@ -182,6 +187,13 @@ public final class Engine implements AutoCloseable {
             scripts);
     events = new EventService(settings, clock, context.journal(), replication, pause, disk);
     tables = new TableService(clock, context.budget());
+    purge =
+        new DiskPurge(
+            () -> expiry.catchUp(cron),
+            this::migrations,
+            events,
+            replication,
+            new DatasetPurge(settings, disk, persistence, List.of(Replication.BACKLOG_FILE)));
     clients =
         new ClientLifecycle(
             context,
@@ -307,6 +319,8 @@ public final class Engine implements AutoCloseable {
         MAXMEMORY_POLICY,
         LFU_LOG_FACTOR,
         LFU_DECAY_TIME);
+    settings.addListener(
+        () -> context.keyspace().slabs().setZeroing(settings.get(SECURE_DELETE)), SECURE_DELETE);
     settings.addListener(context.clientMemory()::updateAll, MAXMEMORY_CLIENTS);
     settings.addListener(
         () ->
@@ -479,6 +493,7 @@ public final class Engine implements AutoCloseable {
     scripts.close(); // one may hold a key that the primary has changed
     replication.close();
     executor.close();
+    purge.close();
     events.close();
     tables.close();
     persistence.rdbSaver().close();
@@ -488,5 +503,6 @@ public final class Engine implements AutoCloseable {
     memoryThread.close();
     context.audit().close();
     context.budget().close();
+    context.keyspace().slabs().setZeroing(false);
   }
 }

@@ -4,8 +4,10 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.persistence.log.Journal;
+import io.hydrion.util.Uninterruptibles;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -102,6 +104,10 @@ final class Backlog implements Journal.Reader, AutoCloseable {
 
   @GuardedBy("this")
   private boolean isClosed;
+
+  /** Whether the disk thread is to close its files, and end. */
+  @GuardedBy("this")
+  private boolean isPurging;
 
   /** The longest record since the disk last caught up: none of it can spill while it is added. */
   @GuardedBy("this")
@@ -367,6 +373,35 @@ final class Backlog implements Journal.Reader, AutoCloseable {
     return isWorking;
   }
 
+  /**
+   * Forgets the bytes before an offset, and waits until the files are closed. Positions that need
+   * those bytes, or any on disk, are lost.
+   */
+  void purge(long offset) {
+    synchronized (this) {
+      long least = Math.clamp(offset, first, end);
+      dropReader(least);
+      for (long number = first / BLOCK; number < least / BLOCK; number++) {
+        removeBlock(number);
+      }
+      first = least;
+      byte[] block = blocks.get(first / BLOCK);
+      if (block != null) { // it may go to disk as a whole
+        Arrays.fill(block, 0, (int) (first % BLOCK), (byte) 0);
+      }
+      isPurging = isWorking;
+      notifyAll();
+    }
+    Uninterruptibles.run(this::awaitPurged);
+    onBytes.run(); // affected readers learn that their positions are lost
+  }
+
+  private synchronized void awaitPurged() throws InterruptedException {
+    while (isPurging) {
+      wait();
+    }
+  }
+
   /** Drops all positions and frees the disk space; {@link #openFirst} still works. */
   @Override
   public synchronized void close() {
@@ -395,6 +430,8 @@ final class Backlog implements Journal.Reader, AutoCloseable {
   @GuardedBy("this")
   private void loseDisk() {
     isWorking = false;
+    isPurging = false;
+    notifyAll();
     dropReader(onDisk * BLOCK);
     first = Math.max(first, onDisk * BLOCK);
     dropSlowReaders(); // the lag limit is lower without the disk
@@ -415,7 +452,7 @@ final class Backlog implements Journal.Reader, AutoCloseable {
       reader = positions.stream().filter(position -> position.waits).findFirst().orElse(null);
       number = reader == null ? Math.max(first / BLOCK, onDisk) : reader.offset / BLOCK;
       block = isTooLong() && number < end / BLOCK ? blocks.get(number) : null;
-      if (isClosed) {
+      if (isClosed || isPurging) {
         return false;
       }
       if (reader == null && block == null) {

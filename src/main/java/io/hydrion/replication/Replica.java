@@ -262,6 +262,11 @@ public final class Replica {
     return at == null || at.isLost();
   }
 
+  /** Whether it may still need the stream before an offset. */
+  boolean lacks(long offset) {
+    return !isLost() && (acknowledges ? acknowledged < offset : behind() > 0);
+  }
+
   /** How many bytes of the stream have not been given to the connection. */
   long behind() {
     Backlog from = backlog;

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REPLICA_READ_ONLY;
 import static io.hydrion.config.Directives.REPLICA_SERVE_STALE_DATA;
+import static io.hydrion.config.Directives.REPL_TIMEOUT;
 
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandExecutor;
@@ -24,6 +25,8 @@ import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
@@ -38,6 +41,7 @@ public final class Replication implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(Replication.class);
 
   private static final long CHECK_MILLIS = 1000;
+  private static final long WAIT_NANOS = 1_000_000;
 
   private final ServerContext context;
   private final Settings settings;
@@ -214,6 +218,33 @@ public final class Replication implements AutoCloseable {
 
   private BacklogFile backlogFile() {
     return new BacklogFile(disk, settings.resolve(BACKLOG_FILE));
+  }
+
+  /**
+   * Forgets the stream so far, which would otherwise stay in the backlog's files, or get there.
+   * Connected replicas have repl-timeout to receive it; those that then lack some need a full sync.
+   *
+   * @param isAborted checked repeatedly; if true, this fails
+   */
+  public void purgeBacklog(BooleanSupplier isAborted) throws IOException {
+    Backlog backlog = history.backlog();
+    if (backlog == null) {
+      return;
+    }
+    long offset = context.journal().takenOffset();
+    long until = context.clock().monotonicMillis() + settings.get(REPL_TIMEOUT) * 1000;
+    BooleanSupplier isNeeded =
+        () -> replicas.connected().stream().anyMatch(replica -> replica.lacks(offset));
+    if (isNeeded.getAsBoolean() && !isPaused()) { // during a failover, the offset must not move
+      replicas.askAll();
+    }
+    while (isNeeded.getAsBoolean() && context.clock().monotonicMillis() < until) {
+      if (isAborted.getAsBoolean()) {
+        throw new IOException("the server is shutting down");
+      }
+      LockSupport.parkNanos(WAIT_NANOS);
+    }
+    backlog.purge(offset);
   }
 
   /** Becomes a replica if the settings say so. */

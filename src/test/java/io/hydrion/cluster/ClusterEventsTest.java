@@ -6,10 +6,13 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.DataFiles;
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -171,5 +174,46 @@ class ClusterEventsTest extends TwoNodes {
     await().atMost(PATIENCE).until(() -> call(first, request).contains("do not belong"));
     assertThat(call(spare, "MGET b {b}gone")).isEqualTo("[new, null]");
     assertThat(call(spare, "EVENT.INFO b")).contains("events, 2", "next-version, 2");
+  }
+
+  private static List<String> filesWith(Hydrion node, String text) throws IOException {
+    String directory = call(node, "CONFIG GET dir").replaceAll("\\[dir, (.*)]", "$1");
+    return DataFiles.with(Path.of(directory), text);
+  }
+
+  @Test
+  void purge_dropsHiddenCopies_alsoOnReplicas_andTheStreamCanComeBack() throws Exception {
+    Hydrion replica = join();
+    call(first, "CONFIG SET repl-diskless-sync-delay 0");
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> call(first, "INFO replication").contains("state=online"));
+    call(first, "EVENT.APPEND b moved-event ID first");
+    call(first, "EVENT.SNAPSHOT SAVE b 0 moved-snapshot");
+    call(first, "EVENT.APPEND {b}deleted moved-and-deleted");
+    call(first, "EVENT.APPEND c stays");
+    move("b", first, second);
+    call(second, "EVENT.DELETE {b}deleted");
+    call(second, "EVENT.APPEND b later");
+    await().atMost(PATIENCE).until(() -> !filesWith(replica, "stays").isEmpty());
+    assertThat(filesWith(first, "moved-and-deleted")).isNotEmpty();
+
+    assertThat(call(replica, "DISK.PURGE")).contains("purge its primary first");
+    for (Hydrion node : List.of(first, replica, second)) {
+      assertThat(call(node, "DISK.PURGE")).isEqualTo("OK");
+      assertThat(filesWith(node, node == second ? "moved-and-deleted" : "moved-")).isEmpty();
+    }
+    assertThat(call(first, "EVENT.READ c")).contains("stays");
+
+    move("b", second, first);
+    assertThat(call(replica, "CLUSTER FAILOVER")).isEqualTo("OK");
+    for (Hydrion node : List.of(replica, first)) {
+      assertThat(call(node, "DISK.PURGE")).isEqualTo("OK");
+      assertThat(filesWith(node, "moved-event")).isNotEmpty();
+    }
+    assertThat(call(replica, "EVENT.READ b")).containsOnlyOnce("moved-event").contains("later");
+    assertThat(call(replica, "EVENT.READALL")).containsOnlyOnce("moved-event");
+    assertThat(call(replica, "EVENT.SNAPSHOT LOAD b")).contains("moved-snapshot");
+    assertThat(call(replica, "EVENT.APPEND b x ID first")).endsWith(", 0]");
+    assertThat(call(replica, "EVENT.INFO {b}deleted")).contains("events, 0", "next-version, 1");
   }
 }

@@ -101,6 +101,21 @@ class BacklogTest {
   }
 
   @Test
+  void purge_closesTheFiles_andKeepsOnlyLaterBytes() throws Exception {
+    backlog.diskLimit(LENGTH);
+    backlog.resize(Backlog.BLOCK);
+    Backlog.Position behind = backlog.open(0);
+    write(1);
+    Backlog.Position current = backlog.open(LENGTH - 10);
+    assertThat(backlog.isWorking()).isTrue();
+    backlog.purge(LENGTH - 10);
+    assertThat(backlog.isWorking()).isFalse();
+    assertThat(behind.isLost()).isTrue();
+    assertThat(backlog.length()).isEqualTo(10);
+    assertRead(current, LENGTH - 10);
+  }
+
+  @Test
   void positionTooFarBehind_isLost() {
     backlog.diskLimit(LENGTH / 2);
     Backlog.Position position = backlog.open(0);

@@ -3,6 +3,7 @@ package io.hydrion.cluster.migration;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntPredicate;
 
 /** The event streams of this node, which move with the slots of their names. Thread-safe. */
 public interface MigratingStreams {
@@ -25,4 +26,15 @@ public interface MigratingStreams {
 
   /** Whether a slot has any stream; blocks. */
   boolean hasAny(int slot) throws IOException;
+
+  /** The slots that have any stream; reads all events. */
+  BitSet slots() throws IOException;
+
+  /**
+   * Gives up the streams of some slots; blocks.
+   *
+   * @param mayDrop is asked for each slot, while no streams can be received
+   * @throws IOException when it says no, or nothing can be written
+   */
+  void drop(BitSet slots, IntPredicate mayDrop) throws IOException;
 }

@@ -13,6 +13,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
+import io.hydrion.store.Partition;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -135,6 +136,55 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     } catch (IOException e) {
       return "IOERR " + e.getMessage();
     }
+  }
+
+  /**
+   * Gives up the hidden copies of event streams whose slots belong to other nodes. Blocks.
+   *
+   * @throws IOException when this node still has keys or streams of such slots
+   */
+  public void dropHiddenCopies() throws IOException {
+    Topology topology = cluster.view().topology();
+    Node self = cluster.view().self();
+    String primary = self == null || self.primary() == null ? cluster.id() : self.primary();
+    if (topology.copies(primary).stale().stream().anyMatch(this::hasKeys)) {
+      throw new IOException("the keys of moved slots are still being removed; try again");
+    }
+    BitSet slots = new BitSet();
+    server.streams().slots().stream()
+        .filter(slot -> isElsewhere(topology, primary, slot))
+        .forEach(slots::set);
+    if (slots.isEmpty()) {
+      return;
+    } else if (!primary.equals(cluster.id())) {
+      throw new IOException("this replica has streams of moved slots; purge its primary first");
+    } else if (arriving() > 0) {
+      throw new IOException("slots are arriving; try again");
+    }
+    // No earlier move can hand them over after this, and the view is up to date.
+    String error = cluster.change(new TopologyChange.Abandon(slots, primary));
+    if (error != null) {
+      throw new IOException("the cluster has not confirmed that slots have moved: " + error);
+    }
+    server
+        .streams()
+        .drop(
+            slots,
+            slot -> {
+              Topology now = cluster.view().topology();
+              return isElsewhere(now, primary, slot) && !now.copies(primary).incoming().get(slot);
+            });
+  }
+
+  private boolean hasKeys(int slot) {
+    Partition partition = server.context().keyspace().shardOfSlot(slot).partition(0);
+    return partition != null && partition.slotSize(slot) > 0;
+  }
+
+  /** Whether another primary has a slot, or has had it since this one. */
+  private static boolean isElsewhere(Topology topology, String primary, int slot) {
+    Node owner = topology.owner(slot);
+    return owner == null ? topology.copies(primary).stale().get(slot) : !owner.id().equals(primary);
   }
 
   /** Asks the event store of a node. */

@@ -13,11 +13,13 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import java.util.List;
 
-/** SAVE, BGSAVE, LASTSAVE and BGREWRITEAOF. */
+/** SAVE, BGSAVE, LASTSAVE, BGREWRITEAOF and DISK.PURGE. */
 public final class PersistenceCommands {
   private final Persistence persistence;
+  private final DiskPurge purge;
 
-  public PersistenceCommands(Persistence persistence) {
+  public PersistenceCommands(Persistence persistence, DiskPurge purge) {
+    this.purge = purge;
     this.persistence = persistence;
   }
 
@@ -40,6 +42,16 @@ public final class PersistenceCommands {
             .history("3.2.2", "option SCHEDULE")
             .history("8.1.0", "option CANCEL, of Valkey")
             .run(this::saveInBackground),
+        row(
+                "DISK.PURGE",
+                1,
+                "server",
+                "0.1.0",
+                ADMIN | NOSCRIPT | NO_ASYNC_LOADING | NO_MULTI | STALE,
+                "")
+            .complexity("O(N), N = keys of all databases, and events on the disk")
+            .summary("Replies when deleted data is in none of the server's files.")
+            .run((request, out) -> Offload.replyOk(request, out, purge::run)),
         row("LASTSAVE", 1, "server", "1.0.0", LOADING | STALE | FAST, "")
             .acl("admin", "dangerous")
             .tips("nondeterministic_output")

@@ -32,6 +32,9 @@ public final class EventIndex {
    * The tombstone of a deleted stream is an entry without events, whose first version is the
    * stream's next one at that time. So it takes memory only until its part is flushed.
    *
+   * A stream that is reset begins a new generation, which has a digest of its own. A tombstone of
+   * another kind holds the position at which it begins.
+   *
    * The whole index can be rebuilt from the events, which happens when a file is missing or
    * damaged.
    */
@@ -158,6 +161,16 @@ public final class EventIndex {
   /** The first version of a stream that is not deleted. */
   public long deletedBefore(Digest stream) throws IOException {
     return hasTombstones ? OpenFiles.read(() -> nextVersion(stream.ofTombstone())) : 0;
+  }
+
+  /** The position from which the records of a stream count: 0, or that after its last reset. */
+  public long generation(Digest name) throws IOException {
+    return deletedBefore(name.ofGenerations());
+  }
+
+  /** The digest under which a stream is indexed now, given that of its name. */
+  public Digest current(Digest name) throws IOException {
+    return name.ofGeneration(generation(name));
   }
 
   public boolean hasDeletions() {

@@ -12,6 +12,7 @@ public record Digest(long high, long low) implements Comparable<Digest> {
 
   private static final long SNAPSHOT = 0x9e3779b97f4a7c15L;
   private static final long TOMBSTONE = 0xc2b2ae3d27d4eb4fL;
+  private static final long GENERATION = 0x165667b19e3779f9L;
 
   public static Digest of(byte[] a, int off, int len, Digest seed) {
     return new Digest(
@@ -26,6 +27,16 @@ public record Digest(long high, long low) implements Comparable<Digest> {
   /** The digest under which the index has this stream's tombstone. */
   public Digest ofTombstone() {
     return new Digest(high ^ TOMBSTONE, low);
+  }
+
+  /** The digest whose tombstone says where this stream's current generation begins. */
+  public Digest ofGenerations() {
+    return new Digest(high ^ GENERATION, low);
+  }
+
+  /** The digest of this stream's generation that begins at a position; the first begins at 0. */
+  public Digest ofGeneration(long first) {
+    return first == 0 ? this : new Digest(high ^ first * GENERATION, low ^ first);
   }
 
   /** The sort key for ids: the upper half, without the bits reserved for other data. */

@@ -1,11 +1,14 @@
 package io.hydrion.event.segment;
 
+import static java.util.Objects.requireNonNull;
+
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An event as a record of a segment. Numbers are little-endian.
@@ -39,9 +42,18 @@ public final class EventRecord {
     DELETION(3),
     SNAPSHOT(4),
     /** A stream's snapshot was deleted. */
-    NO_SNAPSHOT(5);
+    NO_SNAPSHOT(5),
+    /** The earlier records of a stream no longer count: it begins again at version 0. */
+    RESET(8);
 
-    private static final Kind[] VALUES = values();
+    /** By code; 6 and 7 belong to {@link EventSegments}. */
+    private static final @Nullable Kind[] BY_CODE = new Kind[RESET.code + 1];
+
+    static {
+      for (Kind kind : values()) {
+        BY_CODE[kind.code] = kind;
+      }
+    }
 
     /** The on-disk code. */
     final byte code;
@@ -61,7 +73,10 @@ public final class EventRecord {
 
   /** Whether a payload is that of an event, and not one of the log's own. */
   static boolean isEvent(byte[] a, int at, int length) {
-    return length >= HEAD && a[at] > 0 && a[at] <= Kind.VALUES.length;
+    return length >= HEAD
+        && a[at] > 0
+        && a[at] < Kind.BY_CODE.length
+        && Kind.BY_CODE[a[at]] != null;
   }
 
   public static int size(byte[] stream, byte[] id, byte[] type, byte[] data) {
@@ -132,7 +147,7 @@ public final class EventRecord {
   }
 
   public Kind kind() {
-    return Kind.VALUES[a[at] - 1];
+    return requireNonNull(Kind.BY_CODE[a[at]]);
   }
 
   public long position() {
@@ -241,7 +256,7 @@ public final class EventRecord {
     int payload = from + WalDirectory.RECORD_HEAD;
     int kept = HEAD + streamLength() + idLength();
     System.arraycopy(a, at, to, payload, kept);
-    to[payload] = Kind.ERASED.code;
+    to[payload] = (kind().isOfSnapshots() ? Kind.NO_SNAPSHOT : Kind.ERASED).code;
     Bytes.putShort(to, payload + 4, 0);
     putHead(to, from, kept);
     return payload + kept;

@@ -5,6 +5,7 @@ import io.hydrion.persistence.wal.WalDirectory;
 import io.hydrion.persistence.wal.WalReader;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -102,6 +103,22 @@ public final class EventSegments {
     }
     disk.delete(old.file());
     files.forget(old.file());
+  }
+
+  /** Deletes what is left of replaced segments, and makes all deletions durable. */
+  public void deleteReplaced() throws IOException {
+    for (String name : disk.list(directory)) {
+      EventSegment found = EventSegment.of(directory, name);
+      boolean isReplaced =
+          found != null
+              && of(found.first()).first() == found.first()
+              && of(found.first()).generation() > found.generation();
+      if (isReplaced || name.endsWith(EncryptedDisk.COPY_SUFFIX)) {
+        disk.delete(directory.resolve(name));
+        files.forget(directory.resolve(name));
+      }
+    }
+    disk.syncDirectory(directory);
   }
 
   // ---- opening

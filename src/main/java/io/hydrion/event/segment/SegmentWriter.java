@@ -235,9 +235,11 @@ public final class SegmentWriter {
    * @throws IOException when a sync has failed
    */
   public boolean rotate(long next) throws IOException {
-    if (size < segmentBytes) {
-      return false;
-    }
+    return size >= segmentBytes && rotateNow(next);
+  }
+
+  /** As {@link #rotate}, for a segment that has at least one event, however short it is. */
+  public boolean rotateNow(long next) throws IOException {
     syncLock.lock();
     try {
       EventSegment made = EventSegment.of(segments.directory(), next, 0);

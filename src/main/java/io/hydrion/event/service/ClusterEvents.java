@@ -17,6 +17,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -135,15 +136,36 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
       scanned = 0;
       used.clear();
     }
-    scanned =
-        scan(
-            scanned,
-            stream -> {
-              used.set(slot(stream));
-              return false;
-            },
-            records -> {});
+    scanned = findSlots(scanned, used);
     return used.get(slot);
+  }
+
+  @Override
+  public BitSet slots() throws IOException {
+    BitSet slots = new BitSet();
+    long unused = findSlots(0, slots);
+    return slots;
+  }
+
+  private long findSlots(long from, BitSet found) throws IOException {
+    return scan(
+        from,
+        stream -> {
+          found.set(slot(stream));
+          return false;
+        },
+        records -> {});
+  }
+
+  @Override
+  public void drop(BitSet slots, IntPredicate mayDrop) throws IOException {
+    StoreReplication store = new StoreReplication(events.store());
+    try {
+      long unused =
+          export(slots, 0, records -> store.reset(records, stream -> mayDrop.test(slot(stream))));
+    } catch (AppendException e) {
+      throw new IOException(e.getMessage(), e);
+    }
   }
 
   private long scan(long from, Predicate<byte[]> streams, Sink to) throws IOException {

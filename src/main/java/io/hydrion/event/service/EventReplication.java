@@ -232,5 +232,6 @@ public final class EventReplication implements ReplicatedState {
         LOG.warn("A copy of the primary's events is left over: {}", e.toString());
       }
     }
+    events.setCopying(false);
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.event.service;
 
+import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.EVENTS_DIRNAME;
 import static io.hydrion.config.Directives.EVENTS_DURABILITY;
 import static io.hydrion.config.Directives.EVENTS_SYNC_BYTES;
@@ -19,11 +20,14 @@ import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -47,6 +51,9 @@ public final class EventService implements AutoCloseable {
   private volatile @Nullable EventStore store;
   private volatile @Nullable StorePeers peers;
   private boolean isClosed;
+
+  /** Whether a copy of the primary's store is being built or installed. */
+  private boolean isCopying;
 
   public EventService(
       Settings settings,
@@ -177,8 +184,50 @@ public final class EventService implements AutoCloseable {
 
   /** Opens an empty store for a copy of another one. */
   EventStore newCopy() throws IOException {
+    setCopying(true);
     dropCopy();
     return EventStores.open(directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk);
+  }
+
+  void setCopying(boolean value) {
+    lock.lock();
+    try {
+      isCopying = value;
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Removes deleted events from the disk, with the stores that a full sync has left. Blocks.
+   *
+   * @see EventStore#purge
+   */
+  public void purge() throws IOException {
+    EventStore purged = exists() ? store() : null;
+    try {
+      if (purged != null) {
+        purged.purge().join();
+      }
+    } catch (CompletionException | RejectedExecutionException e) {
+      throw e.getCause() instanceof UncheckedIOException io ? io.getCause() : new IOException(e);
+    }
+    lock.lock();
+    try {
+      if (isCopying || (purged != null && purged != store)) {
+        throw new IOException("a full sync is replacing the events; try again");
+      }
+      boolean hasOthers = disk.exists(directory(COPY)) || disk.exists(directory(OLD));
+      if (purged != null) {
+        delete(directory(OLD)); // otherwise it may be the only store
+      }
+      dropCopy();
+      if (purged != null || hasOthers) {
+        disk.syncDirectory(settings.get(DIR));
+      }
+    } finally {
+      lock.unlock();
+    }
   }
 
   void dropCopy() throws IOException {

@@ -15,10 +15,16 @@ final class AppendRequest {
   private static final int OVERHEAD = 256;
 
   final EventRecord.Kind kind;
+
+  /** The digest of the stream's name. */
   final Digest stream;
+
+  /** The digest of the stream's generation, once the appender has taken the request. */
+  Digest key;
+
   final byte[] streamName;
   final byte[] id;
-  final @Nullable Digest idDigest;
+  @Nullable Digest idDigest;
   final byte[] type;
   final byte[] data;
 
@@ -75,7 +81,12 @@ final class AppendRequest {
     this.data = data;
     this.version = version;
     this.original = original;
-    idDigest = id.length == 0 ? null : Digest.of(id, 0, id.length, stream);
+    setKey(stream);
+  }
+
+  void setKey(Digest generation) {
+    key = generation;
+    idDigest = id.length == 0 ? null : Digest.of(id, 0, id.length, key);
   }
 
   /** Creates a request that applies to a whole stream. */
@@ -125,7 +136,7 @@ final class AppendRequest {
 
   /** The index key of its events. */
   Digest indexed() {
-    return kind.isOfSnapshots() ? stream.ofSnapshots() : stream;
+    return kind.isOfSnapshots() ? key.ofSnapshots() : key;
   }
 
   void fail(Reason reason, Throwable cause) {

@@ -29,6 +29,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -94,7 +95,7 @@ final class Appender {
   private byte[] buffer = new byte[SegmentWriter.ROOM + BATCH];
   private int to;
 
-  /** Deletions of this turn. */
+  /** The tombstones of this turn's deletions and resets. */
   private final Map<Digest, Long> deletions = new HashMap<>();
 
   Appender(
@@ -207,6 +208,38 @@ final class Appender {
     }
   }
 
+  /**
+   * Appends resets on the calling thread.
+   *
+   * @param mayReset is asked for each stream, while no other records can be adopted
+   * @throws AppendException for the first that can't be appended
+   */
+  void reset(List<AppendRequest> requests, Predicate<byte[]> mayReset) {
+    turns.lock();
+    try {
+      if (!requests.stream().allMatch(request -> mayReset.test(request.streamName))) {
+        throw new AppendException(Reason.BUSY, "streams are moving; try again", -1);
+      }
+      finish(requests);
+    } finally {
+      turns.unlock();
+      LockSupport.unpark(parked); // to sync in time
+    }
+  }
+
+  /** Closes the active segment, so that it can be scavenged. */
+  void closeSegment() throws IOException {
+    turns.lock();
+    try {
+      writer.sync();
+      if (end > writer.segment().first() && !writer.rotateNow(end)) {
+        throw new IOException("no new file for events can be begun");
+      }
+    } finally {
+      turns.unlock();
+    }
+  }
+
   private void finish(List<AppendRequest> requests) {
     for (AppendRequest request : requests) {
       waiting.addAndGet(request.memory());
@@ -285,7 +318,10 @@ final class Appender {
         break;
       }
       StreamRouter current = router;
-      if (current != null && request.isNew() && current.divert(request)) {
+      if (current != null
+          && request.isNew()
+          && request.kind != Kind.RESET
+          && current.divert(request)) {
         request.future.whenComplete((where, failure) -> waiting.addAndGet(-request.memory()));
         continue;
       }
@@ -325,6 +361,10 @@ final class Appender {
   /** Accepts or rejects a request. */
   private void take(AppendRequest request) {
     try {
+      long generation = deletedBefore(request.stream.ofGenerations());
+      if (generation > 0) {
+        request.setKey(request.stream.ofGeneration(generation));
+      }
       if (request.original != null && !request.isMoved) {
         applyRecords(request, request.original);
         return;
@@ -346,7 +386,7 @@ final class Appender {
       }
       Digest stream = request.indexed();
       long nextVersion = OpenFiles.read(() -> index.nextVersion(stream));
-      if (!request.kind.isOfSnapshots()) {
+      if (request.kind == Kind.EVENT || request.kind == Kind.DELETION) {
         check(request, nextVersion);
       } else if (request.kind == Kind.SNAPSHOT) {
         checkSnapshot(request);
@@ -387,6 +427,7 @@ final class Appender {
     boolean isThere =
         switch (request.kind) {
           case SNAPSHOT, NO_SNAPSHOT -> false;
+          case RESET -> true; // it is about the other store
           case DELETION -> version <= index.deletedBefore(stream);
           case EVENT, ERASED -> version < nextVersion && hasVersion(request, original);
         };
@@ -404,7 +445,7 @@ final class Appender {
 
   private boolean hasVersion(AppendRequest request, AppendRequest.Original original)
       throws IOException {
-    long[] at = OpenFiles.read(() -> index.positions(request.stream, request.version, 1, next));
+    long[] at = OpenFiles.read(() -> index.positions(request.key, request.version, 1, next));
     return at.length > 0 && hasSame(request, original, at[0]);
   }
 
@@ -443,14 +484,14 @@ final class Appender {
   }
 
   private long deletedBefore(Digest stream) throws IOException {
-    Long deletedNow = deletions.get(stream);
+    Long deletedNow = deletions.isEmpty() ? null : deletions.get(stream);
     return deletedNow != null ? deletedNow : index.deletedBefore(stream);
   }
 
   /** Refuses a snapshot of a version that the stream lacks: its readers would skip events. */
   private void checkSnapshot(AppendRequest request) throws IOException {
-    long first = deletedBefore(request.stream);
-    long nextVersion = OpenFiles.read(() -> index.nextVersion(request.stream));
+    long first = deletedBefore(request.key);
+    long nextVersion = OpenFiles.read(() -> index.nextVersion(request.key));
     if (nextVersion <= first) {
       throw new AppendException(Reason.STREAM_NOT_FOUND, "stream not found", 0);
     } else if (request.version < first || request.version >= nextVersion) {
@@ -460,7 +501,7 @@ final class Appender {
   }
 
   private void check(AppendRequest request, long nextVersion) throws IOException {
-    boolean exists = nextVersion > deletedBefore(request.stream);
+    boolean exists = nextVersion > deletedBefore(request.key);
     long current = exists ? nextVersion : 0;
     long expected = request.version;
     if (expected == EventStore.NO_STREAM && exists) {
@@ -493,7 +534,9 @@ final class Appender {
             request.type,
             request.data);
     if (request.kind == Kind.DELETION) {
-      deletions.put(request.stream, nextVersion);
+      deletions.put(request.key, nextVersion);
+    } else if (request.kind == Kind.RESET) {
+      deletions.put(request.stream.ofGenerations(), position + 1);
     } else {
       index.recent().add(request.indexed(), nextVersion, position);
     }
@@ -543,7 +586,7 @@ final class Appender {
   /** Rolls back the records that could not be written, and every decision that depended on them. */
   private void rollBack(Reason reason, Throwable why) {
     for (AppendRequest request : batch.reversed()) {
-      if (request.isWritten() && request.kind != Kind.DELETION) {
+      if (request.isWritten() && request.kind != Kind.DELETION && request.kind != Kind.RESET) {
         index.recent().undo(request.indexed(), request.idDigest);
       }
       request.fail(reason, why);

@@ -53,6 +53,11 @@ final class EventReader {
     return Digest.of(stream, 0, stream.length, index.seed());
   }
 
+  /** The digest under which a stream is indexed now. */
+  private Digest key(String stream) throws IOException {
+    return index.current(digest(Bytes.utf8(stream)));
+  }
+
   /** Reads up to {@code most} events. */
   Page page(Selection which, int most) throws IOException {
     return page(which, most, record -> true);
@@ -89,20 +94,38 @@ final class EventReader {
 
   private boolean isSeen(EventRecord record, boolean includesDeleted) throws IOException {
     return switch (record.kind()) {
-      case EVENT -> includesDeleted || !isDeleted(record);
-      case DELETION -> includesDeleted;
-      case ERASED, SNAPSHOT, NO_SNAPSHOT -> false;
+      case EVENT -> includesDeleted ? !isReset(record) : !isDeleted(record);
+      case DELETION -> includesDeleted && !isReset(record);
+      case ERASED, SNAPSHOT, NO_SNAPSHOT, RESET -> false;
     };
   }
 
+  /** Whether the stream of an event or a snapshot has been deleted or reset since. */
   boolean isDeleted(EventRecord record) throws IOException {
+    if (!index.hasDeletions()) {
+      return false;
+    }
+    Digest name = record.stream(index.seed());
+    long generation = index.generation(name);
+    return record.position() < generation
+        || record.version() < index.deletedBefore(name.ofGeneration(generation));
+  }
+
+  /** Whether a record is a reset, or one has followed it in its stream. */
+  boolean isReset(EventRecord record) throws IOException {
     return index.hasDeletions()
-        && record.version() < index.deletedBefore(record.stream(index.seed()));
+        && record.position() < index.generation(record.stream(index.seed()));
+  }
+
+  /** Whether a record is the newest snapshot or snapshot tombstone of its stream. */
+  boolean isLastSnapshot(EventRecord record) throws IOException {
+    Digest stream = index.current(record.stream(index.seed()));
+    return OpenFiles.read(() -> lastSnapshot(stream)) == record.position();
   }
 
   private Page pageOfStream(Selection which, String stream, int most) throws IOException {
     long to = end.getAsLong();
-    Digest digest = digest(Bytes.utf8(stream));
+    Digest digest = key(stream);
     long next = which.from();
     if (!which.includesDeleted()) {
       next = Math.max(next, index.deletedBefore(digest));
@@ -138,7 +161,7 @@ final class EventReader {
   }
 
   StreamVersions versions(String name) throws IOException {
-    Digest stream = digest(Bytes.utf8(name));
+    Digest stream = key(name);
     return OpenFiles.read(
         () -> {
           long first = index.deletedBefore(stream);
@@ -182,12 +205,12 @@ final class EventReader {
   // ---- snapshots
 
   /** The position of a stream's newest snapshot or snapshot tombstone; -1 if there is neither. */
-  long lastSnapshot(Digest stream) throws IOException {
+  private long lastSnapshot(Digest stream) throws IOException {
     return last(stream.ofSnapshots()).position();
   }
 
   @Nullable StoredSnapshot snapshot(String name) throws IOException {
-    Digest stream = digest(Bytes.utf8(name));
+    Digest stream = key(name);
     return OpenFiles.read(() -> Optional.ofNullable(snapshot(name, stream))).orElse(null);
   }
 

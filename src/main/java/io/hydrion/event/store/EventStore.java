@@ -24,6 +24,7 @@ import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.List;
@@ -149,7 +150,7 @@ public final class EventStore implements Closeable {
           new Appender(
               index, segments, writer, end, durability, environment.clock, threads, subscriptions);
       reader = new EventReader(index, segments, appender::end);
-      scavenger = new Scavenger(segments, reader, writer, index.seed());
+      scavenger = new Scavenger(segments, reader, writer);
     } catch (IOException | RuntimeException e) {
       files.close();
       lock.close();
@@ -166,7 +167,8 @@ public final class EventStore implements Closeable {
       if (index.added(record.position())) { // even if many earlier events were scavenged
         index.flush();
       }
-      Digest stream = record.stream(index.seed());
+      Digest name = record.stream(index.seed());
+      Digest stream = index.current(name);
       switch (record.kind()) {
         case EVENT, ERASED -> {
           index.recent().add(stream, record.version(), record.position());
@@ -176,6 +178,7 @@ public final class EventStore implements Closeable {
           }
         }
         case DELETION -> index.delete(stream, record.version());
+        case RESET -> index.delete(name.ofGenerations(), record.position() + 1);
         case SNAPSHOT, NO_SNAPSHOT -> {
           Digest snapshots = stream.ofSnapshots();
           index.recent().add(snapshots, index.nextVersion(snapshots), record.position());
@@ -377,6 +380,22 @@ public final class EventStore implements Closeable {
           }
         });
     return report;
+  }
+
+  /**
+   * As {@link #scavenge}, including the active segment: afterwards no file has the type or data of
+   * an event or snapshot that was deleted before the call.
+   */
+  public CompletableFuture<Void> purge() {
+    return CompletableFuture.runAsync(
+        () -> {
+          try {
+            scavenger.purge(appender);
+          } catch (IOException e) {
+            throw new UncheckedIOException(e);
+          }
+        },
+        threads.maintenance());
   }
 
   /** Does what the appending thread would do now; for a store without one. */

@@ -1,11 +1,9 @@
 package io.hydrion.event.store;
 
 import io.hydrion.event.ScavengeReport;
-import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventSegment;
 import io.hydrion.event.segment.EventSegments;
-import io.hydrion.event.segment.OpenFiles;
 import io.hydrion.event.segment.RecordCursor;
 import io.hydrion.event.segment.SegmentWriter;
 import io.hydrion.persistence.wal.WalDirectory;
@@ -19,8 +17,8 @@ import java.util.List;
  * others read and append.
  *
  * <p>An event of a deleted stream keeps its location and id, so that neither is reused. Deletions
- * are kept too, as is the last record of each segment, from which the end of the store is
- * determined. A segment is rewritten as a file of the next generation, which atomically replaces
+ * and resets are kept too, as is the last record of each segment, from which the end of the store
+ * is determined. A segment is rewritten as a file of the next generation, which atomically replaces
  * the old one.
  */
 final class Scavenger {
@@ -30,13 +28,11 @@ final class Scavenger {
   private final EventSegments segments;
   private final EventReader reader;
   private final SegmentWriter writer;
-  private final Digest seed;
 
-  Scavenger(EventSegments segments, EventReader reader, SegmentWriter writer, Digest seed) {
+  Scavenger(EventSegments segments, EventReader reader, SegmentWriter writer) {
     this.segments = segments;
     this.reader = reader;
     this.writer = writer;
-    this.seed = seed;
   }
 
   /** What to do with a record. */
@@ -52,15 +48,33 @@ final class Scavenger {
   private Verdict verdict(EventRecord record, long end) throws IOException {
     return switch (record.kind()) {
       case EVENT -> reader.isDeleted(record) ? Verdict.ERASED : Verdict.KEPT;
-      case SNAPSHOT, NO_SNAPSHOT ->
-          record.position() == end - 1 || isLastSnapshot(record) ? Verdict.KEPT : Verdict.DROPPED;
-      case ERASED, DELETION -> Verdict.KEPT;
+      case SNAPSHOT, NO_SNAPSHOT -> verdictOnSnapshot(record, end);
+      case ERASED, DELETION, RESET -> Verdict.KEPT;
     };
   }
 
-  private boolean isLastSnapshot(EventRecord record) throws IOException {
-    Digest stream = record.stream(seed);
-    return OpenFiles.read(() -> reader.lastSnapshot(stream)) == record.position();
+  private Verdict verdictOnSnapshot(EventRecord record, long end) throws IOException {
+    boolean isLast = reader.isLastSnapshot(record);
+    if (!isLast && record.position() < end - 1) {
+      return Verdict.DROPPED;
+    }
+    return record.kind() == EventRecord.Kind.SNAPSHOT && (!isLast || reader.isDeleted(record))
+        ? Verdict.ERASED
+        : Verdict.KEPT;
+  }
+
+  /** Scavenges all segments, and deletes the files that failures have left. */
+  void purge(Appender appender) throws IOException {
+    long end = appender.end();
+    if (countObsolete(segments.list().getLast(), end) > 0) {
+      appender.closeSegment();
+    }
+    try {
+      ScavengeReport unused = scavenge();
+    } finally {
+      segments.disk().delete(segments.directory().resolve(TEMPORARY));
+    }
+    segments.deleteReplaced();
   }
 
   /** Scavenges all segments except the active one. */

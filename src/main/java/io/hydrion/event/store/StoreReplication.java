@@ -2,12 +2,15 @@ package io.hydrion.event.store;
 
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
+import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
-import io.hydrion.event.segment.OpenFiles;
+import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -122,17 +125,19 @@ public final class StoreReplication {
     return store.appender.awaitEnd();
   }
 
-  /** As {@link #records}, but keeps only those of some streams, and no outdated snapshots. */
+  /**
+   * As {@link #records}, but keeps only those of some streams: no outdated snapshots, and nothing
+   * from before a {@link #reset}.
+   */
   public Records export(long from, Predicate<byte[]> streams) throws IOException {
     Records all = records(from);
     ByteArrayOutputStream kept = new ByteArrayOutputStream();
     EventRecord record = new EventRecord();
     for (int at = 0; at < all.bytes.length; at += record.size()) {
       record.read(all.bytes, at, all.bytes.length);
-      if (streams.test(record.streamBytes())
-          && (!record.kind().isOfSnapshots()
-              || OpenFiles.read(() -> store.reader.lastSnapshot(record.stream(store.index.seed())))
-                  == record.position())) {
+      if (!store.reader.isReset(record)
+          && streams.test(record.streamBytes())
+          && (!record.kind().isOfSnapshots() || store.reader.isLastSnapshot(record))) {
         kept.write(all.bytes, at, record.size());
       }
     }
@@ -150,5 +155,23 @@ public final class StoreReplication {
     requests.forEach(request -> request.isMoved = true);
     store.appender.applyRecords(requests, false);
     store.writer.sync();
+  }
+
+  /**
+   * Gives up the streams of {@link #export exported} records: this store and its copies treat them
+   * as if they had never had any, so they can be scavenged, and adopted again from version 0.
+   *
+   * @param mayReset is asked for each stream, while no records can be adopted
+   * @throws AppendException when it says no, or nothing can be written
+   */
+  public void reset(byte[] records, Predicate<byte[]> mayReset) throws IOException {
+    Map<Digest, AppendRequest> resets = new LinkedHashMap<>();
+    for (AppendRequest of : requests(records, 0, records.length)) {
+      resets.computeIfAbsent(
+          of.stream,
+          stream ->
+              new AppendRequest(EventRecord.Kind.RESET, stream, of.streamName, Bytes.EMPTY, 0));
+    }
+    store.appender.reset(List.copyOf(resets.values()), mayReset);
   }
 }

@@ -15,6 +15,7 @@ import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Scheduler;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 
@@ -105,6 +106,21 @@ public final class ActiveExpiry {
         }
       }
     }
+  }
+
+  /**
+   * Removes expired keys and fields for the time of one cycle, on the timers' thread.
+   *
+   * @return whether none are left that this server may remove now
+   */
+  public CompletableFuture<Boolean> catchUp(Scheduler timers) {
+    return CompletableFuture.supplyAsync(
+        () -> {
+          long capped = timeCapReached;
+          run(CYCLE_NS_MAX);
+          return timeCapReached == capped;
+        },
+        task -> timers.after(0, task));
   }
 
   /** Removes expired keys and fields, for at most this many nanoseconds. */

@@ -376,4 +376,17 @@ public final class AofDirectory extends LogDirectory {
       lock.unlock();
     }
   }
+
+  @Override
+  public void purge() throws IOException {
+    lock.lock();
+    try {
+      files.deleteUnused(current);
+      if (!files.manifest().history().isEmpty()) {
+        files.replaceManifest(files.manifest().withoutHistory());
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
 }

@@ -4,11 +4,14 @@ import io.hydrion.persistence.aof.AofManifest.Part;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.persistence.log.LogDirectory;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 
 /**
  * The files of a multi-part AOF: their names, and which of them the manifest makes part of the log.
@@ -187,6 +190,36 @@ final class AofFiles {
     }
     disk.rename(temporary, manifestPath());
     syncDirectory();
+  }
+
+  /**
+   * Deletes the history, and the files of the log that the manifest does not name.
+   *
+   * @param current a file to keep
+   */
+  void deleteUnused(Path current) throws IOException {
+    List<Path> used = manifest.parts().stream().map(this::path).toList();
+    List<Path> history = manifest.history().stream().map(this::path).toList();
+    Pattern ofLog =
+        Pattern.compile("(temp-)?" + Pattern.quote(name) + "(\\.([0-9]+\\.)?(base|incr).*)?");
+    List<String> names = disk.list(directory);
+    for (String file : names) {
+      Path path = directory.resolve(file);
+      boolean isData =
+          ofLog.matcher(file).matches()
+              || history.contains(path)
+              || file.endsWith(EncryptedDisk.COPY_SUFFIX);
+      if (isData && !used.contains(path) && !path.equals(current)) {
+        disk.delete(path);
+      }
+    }
+    if (!names.isEmpty()) {
+      syncDirectory();
+    }
+    if (!used.isEmpty() && !used.contains(oldPath()) && disk.exists(oldPath())) {
+      disk.delete(oldPath());
+      disk.syncDirectory(dir);
+    }
   }
 
   /** The size of a file that the log needs. */

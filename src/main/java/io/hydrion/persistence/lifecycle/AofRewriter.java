@@ -13,9 +13,11 @@ import io.hydrion.persistence.snapshot.Snapshot;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Scheduler;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -163,7 +165,7 @@ public final class AofRewriter {
     try {
       Snapshot snapshot = begin();
       LOG.info("Background append only file rewriting started");
-      snapshots.finishInBackground("hydrion-rewrite", () -> finish(snapshot));
+      snapshots.finishInBackground("hydrion-rewrite", () -> finish(snapshot, files -> {}));
       begun = true;
     } catch (IOException e) {
       LOG.error("Can't rewrite append only file in background: {}", e.toString());
@@ -187,9 +189,37 @@ public final class AofRewriter {
     boolean acquired = snapshots.acquire();
     assert acquired;
     try {
-      return finish(begin());
+      return finish(begin(), files -> {});
     } finally {
       snapshots.release();
+    }
+  }
+
+  /**
+   * Rewrites the log, and deletes all its older files. The caller has the right to make a snapshot.
+   */
+  void purge() throws IOException {
+    Snapshot snapshot;
+    try {
+      snapshot = begin();
+    } catch (IOException e) {
+      stats = stats.ended(false, seconds(), 0);
+      throw e;
+    }
+    try {
+      if (!finish(snapshot, AofRewriter::purge)) {
+        throw new IOException("the append log was not rewritten, see the server's log");
+      }
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
+    }
+  }
+
+  private static void purge(LogDirectory files) {
+    try {
+      files.purge();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
@@ -215,7 +245,10 @@ public final class AofRewriter {
     return snapshots.begin(() -> current = durability.cut());
   }
 
-  private boolean finish(Snapshot snapshot) {
+  /**
+   * @param installed runs if the new log is in force, before the rewrite counts as ended
+   */
+  private boolean finish(Snapshot snapshot, Consumer<LogDirectory> installed) {
     LogRewrite rewrite = current;
     current = null;
     boolean worked = false;
@@ -224,6 +257,9 @@ public final class AofRewriter {
         snapshot.drop();
       } else {
         worked = install(snapshot, rewrite);
+        if (worked) {
+          installed.accept(rewrite.log().directory());
+        }
       }
     } finally {
       end(rewrite, worked, snapshot.bytesBeforeChanges());

@@ -563,6 +563,34 @@ public final class AppendLogService implements AutoCloseable {
     return spared ? FsyncPolicy.NO : FsyncPolicy.of(settings.get(APPENDFSYNC));
   }
 
+  // ---- purging
+
+  /** Locks the data directory until the server stops, unless it has done so already. */
+  void lockDirectory() throws IOException {
+    directoryLock.acquire();
+  }
+
+  /**
+   * Leaves no file of the log that is older than this call. A log that is turned off is rewritten
+   * too, since a later start may load it. The caller has the right to make a snapshot.
+   */
+  void purge() throws IOException {
+    LogDirectory other = directory(!isWal());
+    if (other.exists()) {
+      throw new IOException("there is an append log in another format than log-format; remove it");
+    }
+    LogDirectory own = directory(isWal());
+    if (wanted || own.exists()) {
+      lockDirectory();
+      aofRewriter.purge();
+    } else if (!disk.list(settings.resolve(settings.get(isWal() ? WAL_DIRNAME : APPENDDIRNAME)))
+        .isEmpty()) {
+      lockDirectory();
+      own.purge(); // of a log that never had its snapshot
+    }
+    other.purge();
+  }
+
   // ---- around a rewrite
 
   /** Whether the next rewrite starts a log. */

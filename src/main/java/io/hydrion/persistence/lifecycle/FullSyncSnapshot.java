@@ -39,6 +39,7 @@ final class FullSyncSnapshot {
   private final boolean hasRest;
   private Replication replicationOffset = Replication.NONE;
   private Runnable stop = () -> {};
+  private final Runnable onClosed;
 
   /** How many bytes can be read. */
   private volatile long written;
@@ -59,8 +60,11 @@ final class FullSyncSnapshot {
    *
    * @param mark 40 characters that nobody can foresee; they follow a copy of unknown length
    * @param hasRest whether there is more in it than keys and functions
+   * @param onClosed runs when the file is gone
    */
-  FullSyncSnapshot(Disk disk, Path path, String mark, boolean hasRest) throws IOException {
+  FullSyncSnapshot(Disk disk, Path path, String mark, boolean hasRest, Runnable onClosed)
+      throws IOException {
+    this.onClosed = onClosed;
     this.disk = disk;
     this.path = path;
     this.mark = mark;
@@ -153,6 +157,7 @@ final class FullSyncSnapshot {
     if (readers == 0 && !isWriting) {
       in.close();
       delete();
+      onClosed.run();
     }
   }
 

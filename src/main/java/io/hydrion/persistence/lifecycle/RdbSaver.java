@@ -263,7 +263,7 @@ public final class RdbSaver implements AutoCloseable {
   }
 
   /** Saves; the caller has the right to make a snapshot. */
-  private boolean saveAlone() {
+  boolean saveAlone() {
     stats = stats.counted();
     boolean worked = finish(begin());
     if (worked) {

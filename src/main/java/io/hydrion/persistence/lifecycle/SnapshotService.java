@@ -31,6 +31,9 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -71,6 +74,9 @@ public final class SnapshotService {
    * top. Its monitor guards the choice of a copy.
    */
   private final Semaphore copies = new Semaphore(Keyspace.SNAPSHOTS_MAX - 1);
+
+  /** The files of the copies that exist, named or not, each by a token of its own. */
+  private final Map<Object, Path> copyFiles = new ConcurrentHashMap<>();
 
   /** The latest copy for other servers, which may be gone. */
   private volatile @Nullable FullSyncSnapshot shared;
@@ -138,6 +144,17 @@ public final class SnapshotService {
   /** Whether a snapshot for other servers is being written. */
   public boolean isCopying() {
     return copies.availablePermits() < Keyspace.SNAPSHOTS_MAX - 1;
+  }
+
+  /** Tells whether any of the copies for other servers that exist at this moment still does. */
+  BooleanSupplier currentCopies() {
+    List<Object> tokens = List.copyOf(copyFiles.keySet());
+    return () -> tokens.stream().anyMatch(copyFiles::containsKey);
+  }
+
+  /** Whether a file belongs to a copy for other servers that still exists. */
+  boolean isOfCopy(Path file) {
+    return copyFiles.containsValue(file);
   }
 
   /** Acquires the right to make a snapshot; false when another thread has it. */
@@ -363,6 +380,8 @@ public final class SnapshotService {
       }
     }
     Path file = settings.resolve("temp-slots-" + runId + "-" + slots.nextSetBit(0) + ".rdb");
+    Object token = new Object();
+    copyFiles.put(token, file);
     try {
       writeKeys(newSnapshot(slots, atMoment), file);
       try (Disk.Input input = disk.open(file)) {
@@ -370,6 +389,7 @@ public final class SnapshotService {
       }
     } finally {
       deleteQuietly(file);
+      copyFiles.remove(token);
       copies.release();
     }
   }
@@ -433,10 +453,14 @@ public final class SnapshotService {
   /** Begins to write a copy in a thread of its own, which gives the right to do so back. */
   private FullSyncSnapshot beginCopy(Taker to) throws IOException {
     long id = to.session().id();
+    Path path = settings.resolve("temp-sync-" + runId + "-" + id + ".rdb");
+    Object token = new Object();
+    copyFiles.put(token, path);
     boolean isBegun = false;
     try {
-      Path path = settings.resolve("temp-sync-" + runId + "-" + id + ".rdb");
-      FullSyncSnapshot copy = new FullSyncSnapshot(disk, path, newMark(), to.wantsRest());
+      FullSyncSnapshot copy =
+          new FullSyncSnapshot(
+              disk, path, newMark(), to.wantsRest(), () -> copyFiles.remove(token));
       Snapshot snapshot = to.wantsKeys() ? newSnapshot(to::atMoment) : null;
       if (snapshot != null) {
         copy.begin(snapshot.replicationOffset(), snapshot::abort);
@@ -452,6 +476,7 @@ public final class SnapshotService {
       throw e;
     } finally {
       if (!isBegun) {
+        copyFiles.remove(token);
         copies.release();
       }
     }

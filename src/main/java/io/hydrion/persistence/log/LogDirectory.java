@@ -167,6 +167,12 @@ public abstract class LogDirectory {
   /** Deletes files made obsolete by a rewrite; failures do no harm. */
   public abstract void clean();
 
+  /**
+   * Durably deletes all files that a start would not load, also those that the settings keep. Not
+   * during a rewrite.
+   */
+  public abstract void purge() throws IOException;
+
   /** Updates the size of the current file. */
   public void currentSize(long bytes) {
     currentSize = bytes;

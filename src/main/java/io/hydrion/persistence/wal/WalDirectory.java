@@ -316,4 +316,14 @@ public final class WalDirectory extends LogDirectory {
       lock.unlock();
     }
   }
+
+  @Override
+  public void purge() throws IOException {
+    lock.lock();
+    try {
+      files.deleteUnused(lastCheckpoint(), current);
+    } finally {
+      lock.unlock();
+    }
+  }
 }

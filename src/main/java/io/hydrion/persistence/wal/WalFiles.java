@@ -2,6 +2,7 @@ package io.hydrion.persistence.wal;
 
 import io.hydrion.persistence.log.LogDirectory;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ final class WalFiles {
   private static final String CHECKPOINT_PREFIX = "checkpoint-";
   private static final String SNAPSHOT_PREFIX = "snapshot-";
   private static final String SNAPSHOT_SUFFIX = ".rdb";
+  private static final String DISCARDED_SUFFIX = ".discarded";
 
   private final Disk disk;
   private final Path directory;
@@ -143,7 +145,7 @@ final class WalFiles {
   /** Renames segments that are no longer part of the log. */
   void discard(List<Long> rest) throws IOException {
     for (long first : rest) {
-      disk.rename(segment(first), directory.resolve(segmentName(first) + ".discarded"));
+      disk.rename(segment(first), directory.resolve(segmentName(first) + DISCARDED_SUFFIX));
     }
     segments.removeAll(List.copyOf(rest));
     syncDirectory();
@@ -201,6 +203,24 @@ final class WalFiles {
     }
     checkpoints.removeIf(at -> at < oldest);
     segments.removeIf(first -> first < oldest);
+  }
+
+  /** As {@link #deleteBefore} the last checkpoint, and also what failures have left. */
+  void deleteUnused(long last, Path current) throws IOException {
+    List<String> names = disk.list(directory);
+    deleteBefore(last, current);
+    for (String file : names) {
+      long at = positionOf(file, SNAPSHOT_PREFIX, SNAPSHOT_SUFFIX);
+      if ((at >= 0 && !checkpoints.contains(at))
+          || directory.resolve(file).equals(temporarySnapshot())
+          || file.endsWith(DISCARDED_SUFFIX)
+          || file.endsWith(EncryptedDisk.COPY_SUFFIX)) {
+        disk.delete(directory.resolve(file));
+      }
+    }
+    if (!names.isEmpty()) {
+      syncDirectory();
+    }
   }
 
   void createDirectory() throws IOException {

@@ -1,0 +1,133 @@
+package io.hydrion.command.server;
+
+import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.event.service.EventService;
+import io.hydrion.persistence.lifecycle.DatasetPurge;
+import io.hydrion.replication.Replication;
+import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Supplier;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/** Takes deleted data out of all files of a server (DISK.PURGE). Thread-safe. */
+public final class DiskPurge implements AutoCloseable {
+  /*
+   * The work has a thread of its own: that of a client may be interrupted, which would close the
+   * logs. A purge that has begun may miss later deletions, so those who call meanwhile share the
+   * next one. Each step replaces files atomically; after a failure or a crash, the next purge does
+   * them all again.
+   */
+  private static final Logger LOG = LogManager.getLogger(DiskPurge.class);
+  private static final String FAILED = "ERR Deleted data may still be on disk: ";
+
+  private final Supplier<CompletableFuture<Boolean>> expiry;
+  private final Supplier<@Nullable SlotMigrations> migrations;
+  private final EventService events;
+  private final Replication replication;
+  private final DatasetPurge dataset;
+
+  /** The result of the purge that has not begun yet: an error reply, or null. */
+  private @Nullable CompletableFuture<@Nullable String> next;
+
+  private @Nullable Thread thread;
+
+  /**
+   * @param expiry removes some expired keys, and tells whether those were all
+   * @param migrations gives null outside a cluster
+   */
+  public DiskPurge(
+      Supplier<CompletableFuture<Boolean>> expiry,
+      Supplier<@Nullable SlotMigrations> migrations,
+      EventService events,
+      Replication replication,
+      DatasetPurge dataset) {
+    this.expiry = expiry;
+    this.migrations = migrations;
+    this.events = events;
+    this.replication = replication;
+    this.dataset = dataset;
+  }
+
+  /**
+   * Waits for a purge that begins after this call.
+   *
+   * @return the error reply; null on success
+   */
+  @Nullable String run() {
+    try {
+      return request().get();
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return FAILED + "interrupted";
+    } catch (ExecutionException e) {
+      throw new IllegalStateException(e);
+    }
+  }
+
+  private synchronized CompletableFuture<@Nullable String> request() {
+    if (next == null) {
+      next = new CompletableFuture<>();
+    }
+    if (thread == null) {
+      thread = Thread.ofPlatform().daemon().name("hydrion-purge").start(this::serve);
+    }
+    return next;
+  }
+
+  /** The result of the purge to begin now; null when the thread is to end. */
+  private synchronized @Nullable CompletableFuture<@Nullable String> take() {
+    CompletableFuture<@Nullable String> taken = next;
+    next = null;
+    if (taken == null) {
+      thread = null;
+    }
+    return taken;
+  }
+
+  private void serve() {
+    for (CompletableFuture<@Nullable String> result; (result = take()) != null; ) {
+      try {
+        purge();
+        LOG.info("Deleted data has been purged from the disk");
+        result.complete(null);
+      } catch (IOException e) {
+        LOG.warn("Purging the disk failed: {}", e.toString());
+        result.complete(FAILED + OsErrors.text(e));
+      } catch (RuntimeException | Error e) {
+        result.completeExceptionally(e);
+      }
+    }
+  }
+
+  private void purge() throws IOException {
+    do {
+      dataset.checkAborted();
+    } while (!expiry.get().join()); // a snapshot would have expired keys
+    SlotMigrations mover = migrations.get();
+    if (mover != null) {
+      mover.dropHiddenCopies();
+    }
+    events.purge();
+    dataset.awaitCopies(); // after the events, which a full sync reads from their files
+    replication.purgeBacklog(dataset::isAborted);
+    dataset.run();
+  }
+
+  /** Makes a running purge fail, and waits for its end. */
+  @Override
+  public void close() {
+    dataset.abort();
+    Thread running;
+    synchronized (this) {
+      running = thread;
+    }
+    if (running != null) {
+      Uninterruptibles.run(running::join);
+    }
+  }
+}
