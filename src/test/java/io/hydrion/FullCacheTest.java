@@ -392,6 +392,15 @@ class FullCacheTest {
     assertThat(table("DELETE", "t", "WHERE", "id = 2")).isEqualTo(2000L);
   }
 
+  @Test
+  void tableWithOneLongValueAmongDeletedRows_isSaved() throws IOException {
+    start(true, "");
+    table("CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
+    table("LOAD", "t", "FORMAT", "CSV", "id,s\n0," + "x".repeat(MB) + "\n1,y".repeat(20_000));
+    table("DELETE", "t", "WHERE", "id = 1");
+    assertThat(client.save()).isEqualTo("OK");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"no", "yes"})
   void updateOfAWholeTable_worksOrIsRefused_atEverySize(String isLogged) throws IOException {

@@ -449,7 +449,7 @@ public final class Directives {
       text("encryption-key-file", "").immutable().hiddenName();
   public static final Directive<Boolean> ENCRYPTION_MIGRATE =
       bool("encryption-migrate", "no").immutable().hiddenName();
-  public static final Directive<Boolean> SECURE_DELETE = bool("secure-delete", "no");
+  public static final Directive<Boolean> SECURE_DELETE = bool("secure-delete", "no").hiddenName();
   public static final Directive<Boolean> RDBCHECKSUM = bool("rdbchecksum", "yes").immutable();
   public static final Directive<Boolean> RDBCOMPRESSION = bool("rdbcompression", "yes");
   public static final Directive<Boolean> RDB_DEL_SYNC_FILES =

@@ -8,6 +8,7 @@ import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.StringPool;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
@@ -91,11 +92,13 @@ public final class TableCodec {
     }
   }
 
-  /** A segment of a group in which the deleted rows repeat the value of the first live one. */
+  /** A segment of a group in which the deleted rows repeat the value of a live one. */
   private static Segment withoutDeleted(RowGroup group, int at, Type type) {
     Segment segment = group.segments().get(at);
     if (group.live() == group.size() || group.live() == 0) {
       return segment;
+    } else if (type.storage() == Type.Storage.BYTES) {
+      return stringsWithoutDeleted(group, segment, type);
     }
     int live = 0;
     while (group.isDeleted(live)) {
@@ -117,6 +120,38 @@ public final class TableCodec {
       scratch.release(mark);
     }
     return new OpenSegment(kept.view(), 0);
+  }
+
+  /** Strings are not copied, and the shortest one is repeated: a few may stand for gigabytes. */
+  private static Segment stringsWithoutDeleted(RowGroup group, Segment segment, Type type) {
+    int[] entries = new int[group.size()];
+    boolean[] nulls = new boolean[group.size()];
+    StringPool pool = StringPool.EMPTY;
+    int shortest = 0;
+    int leastLength = Integer.MAX_VALUE;
+    Scratch scratch = new Scratch();
+    for (int from = 0; from < group.size(); from += Scratch.ROWS) {
+      Scratch.Mark mark = scratch.mark();
+      Vector values = segment.read(from, Math.min(Scratch.ROWS, group.size() - from), scratch);
+      pool = values.pool();
+      for (int i = 0; i < values.size(); i++) {
+        entries[from + i] = values.entry(i);
+        nulls[from + i] = values.isNull(i);
+        int length = values.isNull(i) ? 0 : pool.length(values.entry(i));
+        if (!group.isDeleted(from + i) && length < leastLength) {
+          shortest = from + i;
+          leastLength = length;
+        }
+      }
+      scratch.release(mark);
+    }
+    for (int row = 0; row < group.size(); row++) {
+      if (group.isDeleted(row)) {
+        entries[row] = entries[shortest];
+        nulls[row] = nulls[shortest];
+      }
+    }
+    return new OpenSegment(Vector.ofStrings(type, group.size(), pool, entries, nulls), 0);
   }
 
   /**
