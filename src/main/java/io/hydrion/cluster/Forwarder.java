@@ -61,7 +61,11 @@ final class Forwarder implements ClusterState.Forwarding {
       int slot,
       byte[] commands,
       int count,
-      Consumer<byte[]> then) {}
+      Consumer<byte[]> then) {
+    Call by(ForwardedClient other) {
+      return new Call(other, kind, slot, commands, count, then);
+    }
+  }
 
   private record Redirect(Call call, boolean asks) {}
 
@@ -75,6 +79,9 @@ final class Forwarder implements ClusterState.Forwarding {
 
   /** The connections on which the client is blocked. */
   private final Map<ForwardingTransport.Link, NodeInfo> waits = new ConcurrentHashMap<>();
+
+  /** The command on keys that the client is blocked in; null: none. */
+  private volatile @Nullable Call blocked;
 
   private volatile boolean hasWritten;
   private volatile boolean isClosed;
@@ -157,6 +164,8 @@ final class Forwarder implements ClusterState.Forwarding {
     ForwardingTransport.Link link = transport.link(call.caller, to.info(), call.kind != Kind.BRIEF);
     if (call.kind == Kind.BLOCKING) {
       waits.put(link, to.info());
+      blocked = call;
+      checkPermissions();
     }
     if (isClosed) {
       close(); // a blocking command must not take an element for nobody
@@ -172,13 +181,23 @@ final class Forwarder implements ClusterState.Forwarding {
           }
           if (call.kind == Kind.BLOCKING) {
             waits.remove(link);
+            blocked = null;
           }
-          take(call, reply);
+          if (reply != null && Replies.hasCode(reply, "UNBLOCKED") && hasOldRules(call)) {
+            transmit(call.by(ForwardedClient.of(session)), topology, asks);
+          } else {
+            take(call, reply);
+          }
         });
   }
 
   private static boolean isRedirection(byte[] reply) {
     return reply[0] == '-' && Proxy.isRedirection(Bytes.string(reply).substring(1));
+  }
+
+  /** The error of a script comes with a second minus sign. */
+  private static byte[] unescape(byte[] reply) {
+    return reply[0] == '-' && reply[1] == '-' ? Arrays.copyOfRange(reply, 1, reply.length) : reply;
   }
 
   private void take(Call call, byte @Nullable [] received) {
@@ -200,7 +219,7 @@ final class Forwarder implements ClusterState.Forwarding {
       }
     }
     if (isFinal) {
-      call.then.accept(reply);
+      call.then.accept(unescape(reply));
     }
     if (resumes) {
       session.output().resume();
@@ -301,6 +320,19 @@ final class Forwarder implements ClusterState.Forwarding {
           result.thenCombine(reply, (old, next) -> Arrays.equals(next, UNBLOCKED) ? next : old);
     }
     return result;
+  }
+
+  /** Ends the wait, which may not have begun yet; the command is then sent again. */
+  @Override
+  public void checkPermissions() {
+    Call call = blocked;
+    if (call != null && !isClosed && hasOldRules(call)) {
+      var unused = unblock(true).thenRun(() -> timers.after(RETRY_MS, this::checkPermissions));
+    }
+  }
+
+  private boolean hasOldRules(Call call) {
+    return call.caller.rules() != ForwardedClient.of(session).rules();
   }
 
   /** The caller for commands that must run whatever the client's permissions are. */

@@ -10,9 +10,11 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
+import java.util.Arrays;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +60,20 @@ final class SlotInterceptor implements CommandInterceptor {
   public boolean mayForward(Request request, String refusal) {
     return refusal.equals(HELD)
         || (!refusal.equals(OUT_OF_ORDER) && proxy.mayQueue(request, refusal));
+  }
+
+  /** A script's own MOVED must not look like a redirection, or it would be run again. */
+  @Override
+  public void replied(Request request, RespWriter out, int from) {
+    String name = request.command().name();
+    if (out.length() > from
+        && out.bytes()[from] == '-'
+        && !request.isNested()
+        && (name.startsWith("eval") || name.startsWith("fcall"))) {
+      byte[] error = Arrays.copyOfRange(out.bytes(), from, out.length());
+      out.truncate(from + 1);
+      out.raw(error); // see Forwarder.unescape
+    }
   }
 
   @Override

@@ -618,6 +618,9 @@ public final class CommandExecutor {
         assert out.drained() != drained
             || Replies.areWhole(
                 out.bytes(), length, out.length(), mayReplyOften(request.command()));
+        if (current != null && session.peer() == Session.Peer.NODE && out.drained() == drained) {
+          current.replied(request, out, length);
+        }
       } else {
         refuse(request, refusal, out);
       }

@@ -1,5 +1,6 @@
 package io.hydrion.execution;
 
+import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  */
 @FunctionalInterface
 public interface CommandInterceptor {
+  /** Called after a command of another node has written its reply, from an offset on. */
+  default void replied(Request request, RespWriter out, int from) {}
+
   /** The error to reply in place of running a command; null when it may run. */
   @Nullable String refuse(Request request);
 

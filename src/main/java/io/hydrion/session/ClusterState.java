@@ -30,6 +30,9 @@ public final class ClusterState {
     /** Runs CLIENT UNBLOCK where the client waits; completes with the reply. */
     CompletableFuture<byte[]> unblock(boolean withError);
 
+    /** Has a command that waits there checked again, if the client's permissions have changed. */
+    void checkPermissions();
+
     /** Ends its waits there, because it has disconnected. */
     void close();
   }

@@ -1,9 +1,11 @@
 package io.hydrion.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.testing.TestSocket;
 import java.io.IOException;
 import java.net.ServerSocket;
 import java.time.Duration;
@@ -231,5 +233,61 @@ class ClusterProxyTest extends TwoNodes {
     }
     assertThat(call(third, "DBSIZE")).isEqualTo("0");
     assertThat(call(third, "GET a")).startsWith("MOVED");
+  }
+
+  @Test
+  void scriptThatReturnsARedirection_runsOnce() {
+    try (Jedis client = connect(first)) {
+      for (String error : List.of("MOVED 1 x:1", "ASK 1 x:1", "TRYAGAIN later", "-X y")) {
+        for (String end : List.of("return {err = ARGV[1]}", "error({err = ARGV[1]})")) {
+          client.del("a");
+          String script = "redis.call('incr', KEYS[1]) " + end;
+          Throwable direct;
+          try (Jedis owner = connect(second)) {
+            direct = catchThrowable(() -> owner.eval(script, 1, "a", error));
+          }
+          assertThat(catchThrowable(() -> client.eval(script, 1, "a", error)))
+              .hasMessage(direct.getMessage());
+          assertThat(client.get("a")).isEqualTo("2");
+        }
+      }
+    }
+  }
+
+  @Test
+  void forwardedWait_endsWhenItsRightsDo_andOutlastsOtherChanges() throws IOException {
+    call(first, "ACL SETUSER alice on nopass ~a +blpop");
+    try (TestSocket alice = new TestSocket(first.port())) {
+      alice.call("AUTH", "alice", "x");
+      alice.send(new String[] {"BLPOP", "a", "0"});
+      await()
+          .atMost(PATIENCE)
+          .until(() -> call(second, "INFO clients").contains("blocked_clients:1"));
+      call(first, "ACL SETUSER alice ~b");
+      call(second, "RPUSH a 1");
+      assertThat(alice.read()).isEqualTo(List.of("a", "1"));
+
+      alice.send(new String[] {"BLPOP", "a", "0"});
+      await()
+          .atMost(PATIENCE)
+          .until(() -> call(second, "INFO clients").contains("blocked_clients:1"));
+      call(first, "ACL SETUSER alice resetkeys");
+      assertThat(String.valueOf(alice.read())).contains("NOPERM");
+    }
+  }
+
+  @Test
+  void largeRepliesForOneClient_doNotBreakTheLinkThatOthersShare() throws IOException {
+    call(second, "SETRANGE a 2000000 x");
+    try (Jedis owner = connect(second);
+        TestSocket client = new TestSocket(first.port())) {
+      owner.configSet("client-output-buffer-limit", "normal 8mb 0 0");
+      String[][] commands = new String[50][];
+      Arrays.fill(commands, new String[] {"GET", "a"});
+      client.send(commands);
+      for (int i = 0; i < commands.length; i++) {
+        assertThat(String.valueOf(client.read()).length()).isEqualTo(2_000_001);
+      }
+    }
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.execution.dispatch;
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
 import io.hydrion.execution.ServerContext;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.PubSub;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -30,6 +31,9 @@ public final class UserConnections implements Users.Clients {
         user,
         session -> {
           session.updatePermissions();
+          if (session.cluster().forwarding() instanceof ClusterState.Forwarding elsewhere) {
+            elsewhere.checkPermissions();
+          }
           boolean seesEvents =
               session.isLimited() && session.subscriptions().eventSubscriptions() > 0;
           if (seesEvents || (channels != null && isBeyond(session, channels))) {

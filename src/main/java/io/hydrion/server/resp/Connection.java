@@ -375,11 +375,21 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
   }
 
-  /** Suspends commands while too many replies wait for the log. */
+  /**
+   * Whether another node has yet to read its replies. It always does, and many clients share its
+   * connection: that must not be closed for what one of them asks.
+   */
+  private boolean isBackedUp() {
+    return session.peer() == Session.Peer.NODE && !channel.isWritable();
+  }
+
+  /** Suspends commands while too many replies wait for the log, or for another node. */
   private boolean stall() {
     ReplyQueue waiting = order;
     boolean waits = awaited != 0 || (waiting != null && waiting.isHeld());
-    if (waits && !stalled && (pendingBytes() > HELD_MAX || (waiting != null && waiting.isFull()))) {
+    boolean isFull =
+        waits && !stalled && (pendingBytes() > HELD_MAX || (waiting != null && waiting.isFull()));
+    if (isFull || (!stalled && isBackedUp())) {
       stalled = true;
       channel.config().setAutoRead(false);
     }
@@ -647,6 +657,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       awaited = 0;
       channel.flush();
       loop.worker.stats().writes++;
+      if (isBackedUp()) {
+        boolean unused = stall();
+      }
     } else {
       boolean unused = stall();
     }
@@ -687,6 +700,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext ctx) {
     backend.context().clientMemory().update(session);
+    if (stalled && session.peer() == Session.Peer.NODE && channel.isWritable()) {
+      execute(this::resumeStalled);
+    }
     Runnable task = onDrained;
     if (task != null && channel.isWritable()) {
       onDrained = null;
