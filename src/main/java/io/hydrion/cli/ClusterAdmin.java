@@ -1,5 +1,7 @@
 package io.hydrion.cli;
 
+import java.util.Arrays;
+import java.util.stream.Collectors;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -104,10 +106,10 @@ public final class ClusterAdmin extends Tool {
   private record Details(String keys, long offset, String moves) {}
 
   private int status() throws IOException {
-    String state;
+    Map<String, String> info;
     List<Line> lines;
     try (RespConnection any = new RespConnection(host, port, tls, password, TIMEOUT_MILLIS)) {
-      state = fields(any.call("CLUSTER", "INFO")).getOrDefault("cluster_state", "?");
+      info = fields(any.call("CLUSTER", "INFO"));
       lines = any.call("CLUSTER", "NODES").lines().map(Line::of).toList();
     }
     Map<String, Line> byId = new HashMap<>();
@@ -129,8 +131,32 @@ public final class ClusterAdmin extends Tool {
       }
     }
     print(rows);
-    out.println(state.equals("ok") ? "All slots are served." : "The cluster is down.");
-    return state.equals("ok") ? 0 : 1;
+    boolean isUp = "ok".equals(info.get("cluster_state"));
+    out.println(isUp ? "All slots are served." : "The cluster is down.");
+    printHealth(info, byId);
+    return isUp ? 0 : 1;
+  }
+
+  private void printHealth(Map<String, String> info, Map<String, Line> byId) {
+    Line leader = byId.get(info.getOrDefault("cluster_leader", ""));
+    if (leader != null) {
+      out.println(
+          "The leader is %s. The voters are %s."
+              .formatted(
+                  leader.address(),
+                  Arrays.stream(info.getOrDefault("cluster_voters", "").split(","))
+                      .map(id -> byId.get(id) instanceof Line voter ? voter.address() : id)
+                      .collect(Collectors.joining(", "))));
+      out.println(
+          "Replicas in sync: %s. Further failures that the voters can take: %s; the weakest shard: %s."
+              .formatted(
+                  info.get("cluster_replicas_in_sync"),
+                  info.get("cluster_quorum_tolerance"),
+                  info.get("cluster_shard_tolerance")));
+    }
+    for (int i = 0; info.containsKey("cluster_problem_" + i); i++) {
+      out.println(info.get("cluster_problem_" + i));
+    }
   }
 
   private @Nullable Details details(Line line, Map<String, Line> byId) {

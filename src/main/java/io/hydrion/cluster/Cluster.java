@@ -170,6 +170,11 @@ public final class Cluster implements AutoCloseable {
     hasJoined = true;
   }
 
+  /** Whether it follows the topology, which it does once its files are loaded. */
+  public boolean hasJoined() {
+    return hasJoined;
+  }
+
   /** Whether the cluster has yet to accept a change of this node's address or hostname. */
   public boolean isAnnouncing() {
     return !announcement.isDone();

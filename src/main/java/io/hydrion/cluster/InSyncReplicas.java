@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** The replicas of this node that have all acknowledged changes, and may take over. Thread-safe. */
 public final class InSyncReplicas {
@@ -43,6 +44,8 @@ public final class InSyncReplicas {
   private TopologyView view;
 
   private static final class Member {
+    @Nullable Replica connection;
+
     /** The next stream offset that it must reach. */
     long target;
 
@@ -85,6 +88,11 @@ public final class InSyncReplicas {
           && clock.millis() - replica.lastContactMillis() <= SILENCE_MILLIS_MAX) {
         Member member = members.computeIfAbsent(name, any -> new Member(offset, now));
         member.heardNanos = now;
+        if (member.connection != replica) { // it may have restarted
+          member.connection = replica;
+          member.isWhole = false;
+          member.target = offset;
+        }
         if (isInSync(member, replica.acknowledged(), offset, now)) {
           told.add(name);
         }

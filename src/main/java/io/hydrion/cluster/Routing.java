@@ -79,12 +79,12 @@ final class Routing implements Request.Route {
   /**
    * Decides, once all keys have been added.
    *
-   * @param isMajority whether the node may serve its slots at all
+   * @param isUp whether the node may serve its slots at all
    * @param mayReadWhenDown as {@code cluster-allow-reads-when-down} says
    * @param mayPublishWhenDown as {@code cluster-allow-pubsubshard-when-down} says
    */
   Verdict decide(
-      Request request, boolean isMajority, boolean mayReadWhenDown, boolean mayPublishWhenDown) {
+      Request request, boolean isUp, boolean mayReadWhenDown, boolean mayPublishWhenDown) {
     if (slot == NONE) {
       return Verdict.RUN;
     }
@@ -93,7 +93,7 @@ final class Routing implements Request.Route {
       return Verdict.NOT_SERVED;
     } else if (isCrossing) {
       return Verdict.CROSS_SLOT;
-    } else if (!view.isUp() || !isMajority) {
+    } else if (!isUp) {
       if (isChannel ? !mayPublishWhenDown : !mayReadWhenDown) {
         return Verdict.DOWN;
       } else if (!isChannel && request.isWrite()) {

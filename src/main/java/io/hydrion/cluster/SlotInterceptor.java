@@ -33,6 +33,9 @@ final class SlotInterceptor implements CommandInterceptor {
   /** How long forwarded commands wait for the topology that has routed them. */
   private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
 
+  /** The view in which a script or a transaction began, and its declared slot; negative: none. */
+  private record Admitted(TopologyView view, int slot) implements CommandInterceptor.Admission {}
+
   private final Cluster cluster;
   private final Proxy proxy;
   private final Settings settings;
@@ -134,17 +137,15 @@ final class SlotInterceptor implements CommandInterceptor {
         && (known.number() != view.topology().epoch() || view.isHolding())) {
       return "TRYAGAIN Slots are moving"; // the other node may expect keys that are not here
     }
+    if (isCalledByScript) {
+      return refuseCall(request, view);
+    }
     Routing routing = new Routing(view);
     request.route(routing);
-    Routing.Verdict verdict =
-        routing.decide(
-            request,
-            cluster.hasMajority(),
-            settings.get(CLUSTER_ALLOW_READS_WHEN_DOWN),
-            settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
-    if (isCalledByScript) { // its slots cannot be taken away before it ends
-      return scriptError(request, verdict, routing.slot());
-    } else if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
+    boolean isUp = view.isUp() && cluster.hasMajority();
+    Routing.Verdict verdict = decide(request, routing, isUp);
+    request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
+    if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
     } else if (verdict != Routing.Verdict.RUN && isOutdated(request, view)) {
       return OUTDATED;
@@ -163,6 +164,34 @@ final class SlotInterceptor implements CommandInterceptor {
       case DOWN -> Cluster.DOWN;
       case READS_ONLY -> Cluster.DOWN + " and only accepts read commands";
     };
+  }
+
+  /**
+   * Checks a command of a script. What happens to the cluster while it runs must not stop it
+   * half-way: if this node is deposed meanwhile, the new primary has all of its writes or none.
+   */
+  private @Nullable String refuseCall(Request request, TopologyView current) {
+    Routing routing = new Routing(current);
+    request.route(routing);
+    if (!(request.worker().admission instanceof Admitted admission)) {
+      boolean isUp = current.isUp() && cluster.hasMajority();
+      return scriptError(request, decide(request, routing, isUp), routing.slot());
+    }
+    // Only the declared slot is locked from the start; any other may have been migrated.
+    Node self = current.self();
+    if (routing.slot() == admission.slot || (self != null && !self.isPrimary())) {
+      routing = new Routing(admission.view);
+      request.route(routing);
+    }
+    return scriptError(request, decide(request, routing, true), routing.slot());
+  }
+
+  private Routing.Verdict decide(Request request, Routing routing, boolean isUp) {
+    return routing.decide(
+        request,
+        isUp,
+        settings.get(CLUSTER_ALLOW_READS_WHEN_DOWN),
+        settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
   }
 
   private static boolean isOutdated(Request request, TopologyView view) {

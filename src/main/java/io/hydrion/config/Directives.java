@@ -589,8 +589,9 @@ public final class Directives {
       choice("cluster-preferred-endpoint-type", "ip", "ip", "hostname", "unknown-endpoint");
   public static final Directive<Integer> CLUSTER_REPLICA_VALIDITY_FACTOR =
       integer("cluster-replica-validity-factor", 0, INT_MAX, 10)
-          .alias("cluster-slave-validity-factor")
-          .stored();
+          .alias("cluster-slave-validity-factor");
+  public static final Directive<Boolean> CLUSTER_UNCLEAN_FAILOVER =
+      bool("cluster-unclean-failover", "no").hiddenName();
   public static final Directive<Integer> CLUSTER_MIGRATION_BARRIER =
       integer("cluster-migration-barrier", 0, INT_MAX, 1).stored();
   public static final Directive<Integer> CLUSTER_PORT =

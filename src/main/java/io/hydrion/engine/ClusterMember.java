@@ -1,9 +1,20 @@
 package io.hydrion.engine;
 
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.util.Slots;
+import io.hydrion.config.ConfigException;
+import java.util.IntSummaryStatistics;
+import java.util.stream.IntStream;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
+import static io.hydrion.config.Directives.CLUSTER_REPLICA_VALIDITY_FACTOR;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_UNCLEAN_FAILOVER;
 import static io.hydrion.config.Directives.PORT;
+import static io.hydrion.config.Directives.REPL_PING_REPLICA_PERIOD;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 
 import io.hydrion.cluster.Cluster;
@@ -11,8 +22,12 @@ import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.RaftQuorum;
+import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.Settings;
+import io.hydrion.replication.PrimaryLink;
+import io.hydrion.replication.ReplicationHistory;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,10 +104,57 @@ final class ClusterMember implements AutoCloseable {
 
   private static Progress progress(Engine engine) {
     Cluster cluster = engine.cluster();
+    SlotMigrations moves = engine.migrations();
+    ReplicationHistory history = engine.replication.history();
+    boolean isLoading = cluster == null || !cluster.hasJoined();
     return new Progress(
-        engine.replication.history().offset(),
+        isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
         engine.context.keyspace().size(0) > 0,
-        cluster == null ? Set.of() : cluster.inSync().report());
+        cluster == null ? Set.of() : cluster.inSync().report(),
+        moves != null && moves.isStopping(),
+        acceptsLoss(engine));
+  }
+
+  /** Whether an unclean failover is allowed, and a replica's data is recent enough for one. */
+  private static boolean acceptsLoss(Engine engine) {
+    Settings settings = engine.context.settings();
+    long factor = settings.get(CLUSTER_REPLICA_VALIDITY_FACTOR);
+    PrimaryLink link = engine.replication.link();
+    if (factor == 0) {
+      return true; // as in Redis
+    } else if (link == null || link.isUp()) {
+      return settings.get(CLUSTER_UNCLEAN_FAILOVER);
+    }
+    double ageMax =
+        (double) factor * settings.get(CLUSTER_NODE_TIMEOUT)
+            + 1000.0 * settings.get(REPL_PING_REPLICA_PERIOD);
+    return settings.get(CLUSTER_UNCLEAN_FAILOVER)
+        && link.downMillis() >= 0
+        && engine.context.clock().millis() - link.downMillis() <= ageMax;
+  }
+
+  /**
+   * Stops the start of a new node with seeds whose files have keys, such as those of a backup.
+   *
+   * @throws ConfigException with instructions
+   */
+  void refuseStrayKeys(Keyspace keyspace) {
+    if (!quorum.hasStrayKeys()) {
+      return;
+    }
+    IntSummaryStatistics slots =
+        IntStream.range(0, Slots.COUNT)
+            .filter(
+                slot ->
+                    keyspace.shardOfSlot(slot).partition(0) instanceof Partition partition
+                        && partition.slotSize(slot) > 0)
+            .summaryStatistics();
+    throw CLUSTER_SEEDS.error(
+        ("This new node has keys in slots %d to %d, which cluster-seeds might give to other nodes."
+                + " Start each such node without seeds, give it its slots with CLUSTER"
+                + " ADDSLOTSRANGE, and unite the nodes with CLUSTER MEET; seeds may be set after"
+                + " that. Or start with an empty directory.")
+            .formatted(slots.getMin(), slots.getMax()));
   }
 
   /** The port for other nodes. */

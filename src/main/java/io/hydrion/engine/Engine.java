@@ -214,7 +214,8 @@ public final class Engine implements AutoCloseable {
             cron::busyNanos,
             scripts,
             persistence,
-            replication);
+            replication,
+            this::cluster);
     Dispatcher dispatcher =
         new Dispatcher(context, executor, transactions, pause, eviction, reclaimer, sessions, cron);
     backend =
@@ -454,6 +455,7 @@ public final class Engine implements AutoCloseable {
                 eviction,
                 expiry,
                 persistence.snapshots(),
+                persistence.rdbSaver(),
                 persistence.durability(),
                 replication,
                 streams,

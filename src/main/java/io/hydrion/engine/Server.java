@@ -197,6 +197,9 @@ public final class Server implements AutoCloseable {
       return false;
     }
     engine.beginService();
+    if (member != null) {
+      member.refuseStrayKeys(engine.context.keyspace());
+    }
     announcement.run();
     if (isProcess && !Boolean.getBoolean("hydrion.dev")) { // set by the launcher
       if (member == null) {
@@ -361,9 +364,14 @@ public final class Server implements AutoCloseable {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }
     }
+    if (moves != null && !isStopRequested()) {
+      moves.prepareStop();
+    }
     boolean can = engine.shutdown.prepare(options);
     if (can) {
       engine.shutdown.stop();
+    } else if (moves != null) {
+      moves.cancelStop();
     }
     return can;
   }

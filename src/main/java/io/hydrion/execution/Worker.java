@@ -65,6 +65,9 @@ public final class Worker implements MessageSender {
   /** The size of the allocation for which the last command is to be repeated. */
   public long lackingBytes;
 
+  /** That of the running script or transaction; null outside a cluster, or if that was down. */
+  public CommandInterceptor.@Nullable Admission admission;
+
   /** Long commands of the current client that are about to start; null: none. */
   private LongCommands.@Nullable Turn longTurn;
 

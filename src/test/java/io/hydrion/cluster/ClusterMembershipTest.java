@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
@@ -160,5 +161,34 @@ class ClusterMembershipTest {
     ok(seed, "CLUSTER FORGET " + id);
     awaitCluster(start("b", seed(seed)));
     awaitCluster(seed);
+  }
+
+  @Test
+  void copyOfADirectory_doesNotStartBesideItsOriginal() throws IOException {
+    Hydrion original = start("original", "");
+    Path copy = Files.createDirectories(directory.resolve("copy/cluster"));
+    Files.copy(directory.resolve("original/cluster/node.json"), copy.resolve("node.json"));
+
+    assertThatThrownBy(() -> start("copy", ""))
+        .hasMessageContaining("Node " + id(original) + " is already running at");
+  }
+
+  @Test
+  void newNodeWithKeys_isRefusedWithSeeds_andServesThemAsItIsTold() throws IOException {
+    String home = Files.createDirectories(directory.resolve("restored")).toString();
+    try (Hydrion alone = Hydrion.start(Config.builder().port(0).set("dir", home).build())) {
+      ok(alone, "MSET a 1 b 2");
+      ok(alone, "SAVE");
+    }
+    Hydrion other = start("other", "");
+
+    assertThatThrownBy(() -> start("restored", seed(other)))
+        .hasMessageContaining("keys in slots 3300 to 15495");
+
+    Hydrion restored = start("restored", "");
+    ok(restored, "CLUSTER ADDSLOTSRANGE 0 16383");
+    meet(restored, other);
+    awaitReply(restored, "CLUSTER INFO", "cluster_state:ok");
+    assertThat(call(restored, "GET b")).isEqualTo("2");
   }
 }

@@ -7,12 +7,17 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Config;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 
@@ -245,5 +250,53 @@ class ClusterSafetyTest extends TwoNodes {
 
     await().atMost(PATIENCE).until(() -> call(first, "CLUSTER MOVES").contains("moves_failed:1"));
     assertThat(count(first, "b")).isEqualTo("1");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void script_runsToItsEnd_whenTheClusterGoesDownOrTheNodeIsDeposed(boolean isDeposed)
+      throws Exception {
+    addSilentReplica(first);
+    TopologyChange change =
+        isDeposed
+            ? new TopologyChange.Promote("f".repeat(40), true)
+            : new TopologyChange.Failed(id(second), true);
+    String script =
+        "redis.call('decr', KEYS[1])"
+            + " repeat until redis.call('cluster', 'info'):find(ARGV[1])"
+            + " return redis.call('incr', KEYS[2])";
+    String epoch = "cluster_current_epoch:" + (authority.topology().epoch() + 1);
+    try (Jedis client = connect(first)) {
+      CompletableFuture<Object> reply =
+          CompletableFuture.supplyAsync(
+              () -> client.eval(script, List.of("{b}x", "{b}y"), List.of(epoch)),
+              Thread::startVirtualThread);
+      await()
+          .atMost(PATIENCE)
+          .until(() -> call(first, "INFO commandstats").contains("cmdstat_decr"));
+
+      authority.propose(change).join();
+
+      assertThat(reply.join()).isEqualTo(1L);
+    }
+  }
+
+  @Test
+  void savedKeys_areSavedByTheirNewOwner_beforeTheirSlotMoves() throws IOException {
+    call(first, "SET b 1");
+    call(first, "SAVE");
+
+    startMove("b", first, second);
+    await().atMost(PATIENCE).until(() -> call(first, "CLUSTER MOVES").contains("moves_done:1"));
+
+    try (Jedis owner = connect(second)) {
+      Path saved = Path.of(owner.configGet("dir").get("dir"), "dump.rdb");
+      Path copy = Files.createDirectory(directory.resolve("copy"));
+      Files.copy(saved, copy.resolve("dump.rdb"));
+      try (Hydrion restarted =
+          Hydrion.start(Config.builder().port(0).set("dir", "" + copy).build())) {
+        assertThat(call(restarted, "GET b")).isEqualTo("1");
+      }
+    }
   }
 }

@@ -31,6 +31,7 @@ import io.hydrion.cluster.raft.Proposals;
 import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.cluster.raft.Voter;
 import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
@@ -80,6 +81,7 @@ public final class ClusterAgent implements AutoCloseable {
   private static final long LEASE_MILLIS_MIN = 500;
   private static final long LEASE_MILLIS_MAX = 600_000;
   private static final long ANSWER_MILLIS = 5000;
+  private static final long PROBE_MILLIS = 2000;
   private static final long RETRY_MILLIS = 50;
 
   /** How often a node may announce its details: each announcement costs many messages. */
@@ -91,11 +93,14 @@ public final class ClusterAgent implements AutoCloseable {
   /**
    * The state of a server's data.
    *
-   * @param offset how much of the replication stream it has, in bytes
+   * @param offset see {@link Heartbeat#offset}
    * @param hasKeys whether it has data that clients would miss
    * @param inSync the replicas that have all acknowledged writes, as {@code host:port}
+   * @param isStopping whether it is about to save its keys for the last time
+   * @param acceptsLoss see {@link Heartbeat#acceptsLoss}
    */
-  public record Progress(long offset, boolean hasKeys, Set<String> inSync) {}
+  public record Progress(
+      long offset, boolean hasKeys, Set<String> inSync, boolean isStopping, boolean acceptsLoss) {}
 
   /** The life cycle. It only moves forward. */
   private enum Phase {
@@ -172,6 +177,9 @@ public final class ClusterAgent implements AutoCloseable {
   /** The newest topology that the listeners have applied. */
   private volatile Topology delivered = Topology.EMPTY;
 
+  private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
+  private volatile long healthNanos;
+
   private volatile CompletableFuture<Void> released = new CompletableFuture<>();
   private final CompletableFuture<Void> rejected = new CompletableFuture<>();
 
@@ -179,6 +187,9 @@ public final class ClusterAgent implements AutoCloseable {
   private @Nullable Leader leadership;
 
   private boolean wasListed;
+
+  /** Whether the topology may still call it a replica in sync for what it had before its start. */
+  private boolean isSuspect = true;
 
   private long announcedNanos;
   private final CompletableFuture<@Nullable Void> replaced = new CompletableFuture<>();
@@ -230,6 +241,8 @@ public final class ClusterAgent implements AutoCloseable {
       bus.listen(settings.get(BIND), port);
       hasAnyPort = info.busPort() == 0;
       this.info = withPort(info);
+      refuseIfRunningAt(identity.address());
+      membership.runsAt(this.info.busAddress());
       gossip =
           new Gossip(
               (to, message) -> bus.sendOneWay(to, Kind.GOSSIP, membership.label(message)),
@@ -295,6 +308,23 @@ public final class ClusterAgent implements AutoCloseable {
             this::move);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
+  }
+
+  /** Keeps a copy of a node's directory from voting and serving beside the original. */
+  private void refuseIfRunningAt(@Nullable String address) throws IOException {
+    if (address == null || address.equals(info.busAddress())) {
+      return;
+    }
+    boolean isRunning =
+        bus.ask(address, Kind.HELLO, new byte[0], PROBE_MILLIS)
+            .thenApply(json -> ClusterJson.readUnchecked(json, MemberMetadata.class).id().equals(id))
+            .exceptionally(failure -> false)
+            .join();
+    if (isRunning) {
+      throw new IOException(
+          "Node %s is already running at %s, and this directory is a copy of its own. To start a new node, use an empty directory."
+              .formatted(id, address));
+    }
   }
 
   private synchronized void advance(UnaryOperator<Phase> transition) {
@@ -419,6 +449,11 @@ public final class ClusterAgent implements AutoCloseable {
     return heartbeats.offset(node);
   }
 
+  ClusterHealth health() {
+    boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
+    return isFresh ? health : ClusterHealth.NO_LEADER;
+  }
+
   List<MetadataQuorum.Link> links() {
     return bus.links();
   }
@@ -430,7 +465,9 @@ public final class ClusterAgent implements AutoCloseable {
       long now = clock.nanos();
       String own = membership.cluster();
       if (own == null) {
-        discovery.search(now);
+        if (!mayLackSlotsForItsKeys()) {
+          discovery.search(now);
+        }
       } else {
         merger.compare(own, voting.voter() != null);
         lead();
@@ -456,6 +493,18 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   // ---- finding a cluster
+
+  /**
+   * Whether this node has never been in a cluster, and would get slots that have nothing to do with
+   * the keys in its files: clients would no longer see most of them.
+   */
+  boolean mayLackSlotsForItsKeys() {
+    if (membership.cluster() != null || !membership.usesSeeds()) {
+      return false;
+    }
+    Progress current = progress.get();
+    return current.offset() == Heartbeat.LOADING || current.hasKeys();
+  }
 
   /** The leader looks for nodes that gossip has lost: without seeds, they cannot find it. */
   private void contactMissing() {
@@ -617,7 +666,10 @@ public final class ClusterAgent implements AutoCloseable {
         current.offset(),
         inSync,
         phase.isShuttingDown(),
-        !phase.hasServed());
+        !phase.hasServed(),
+        current.hasKeys(),
+        isSuspect || current.isStopping(),
+        current.acceptsLoss());
   }
 
   private void report(long now) {
@@ -645,6 +697,16 @@ public final class ClusterAgent implements AutoCloseable {
       accept(verdict.topology()); // before the lease: it is for this topology
     }
     renew(askedNanos, verdict.leaseNanos());
+    Node self = topology.node(id);
+    if (verdict.leaseNanos() > 0 && self != null) { // so its topology is the newest
+      isSuspect &= self.isInSync();
+    }
+    healthNanos = clock.nanos();
+    ClusterHealth told = verdict.health();
+    if (told != null) {
+      told.problems().stream().filter(text -> !health.problems().contains(text)).forEach(LOG::warn);
+      health = told;
+    }
     claimBroughtSlots();
     try {
       updateMembership(verdict.isReleased());
@@ -775,7 +837,13 @@ public final class ClusterAgent implements AutoCloseable {
         && topology.replicas(id).stream().anyMatch(node -> node.isInSync() && !node.hasFailed());
   }
 
-  /** Stops serving, and waits a little until a replica has taken over. */
+  /** An election would take so long that the leases of all nodes end. */
+  private CompletableFuture<Void> handOverLeadership() {
+    Leader leading = leadership;
+    return leading == null ? CompletableFuture.completedFuture(null) : leading.handOver();
+  }
+
+  /** Stops serving, and waits a little until others have taken over its slots and leadership. */
   @Override
   public void close() {
     if (phase == Phase.CLOSED) {
@@ -788,6 +856,11 @@ public final class ClusterAgent implements AutoCloseable {
           report(clock.nanos());
         });
     replaced.completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS).join();
+    loop.call(this::handOverLeadership)
+        .thenCompose(done -> done)
+        .exceptionally(failure -> null) // the others hold an election
+        .completeOnTimeout(null, LEAVING_MILLIS, TimeUnit.MILLISECONDS)
+        .join();
     advance(any -> Phase.CLOSED);
     watch.interrupt();
     loop.shutdown();

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.agent;
 
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -88,6 +89,11 @@ public final class RaftQuorum implements MetadataQuorum {
     return current.id();
   }
 
+  /** Whether this node has loaded keys, and so does not join a cluster by its seeds. */
+  public boolean hasStrayKeys() {
+    return current.mayLackSlotsForItsKeys();
+  }
+
   /** The port on which it listens for other nodes. */
   public int port() {
     return port;
@@ -137,6 +143,11 @@ public final class RaftQuorum implements MetadataQuorum {
   @Override
   public long offset(String node) {
     return current.offset(node);
+  }
+
+  @Override
+  public ClusterHealth health() {
+    return current.health();
   }
 
   @Override

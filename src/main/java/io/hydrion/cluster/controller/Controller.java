@@ -1,6 +1,10 @@
 package io.hydrion.cluster.controller;
 
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import java.util.ArrayList;
@@ -13,6 +17,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +29,9 @@ import org.jspecify.annotations.Nullable;
  * which the leader renews only if a majority of voters has just confirmed its leadership. A replica
  * takes over only after its primary's lease has expired. A new leader does not know which leases
  * its predecessor granted, so it assumes that every node got a full lease at the last moment.
+ *
+ * <p>A replica that may lack confirmed writes does not take over, and a primary that may have lost
+ * some does not empty its replicas. The slots stay down instead, and {@link #problems} says why.
  */
 public final class Controller {
   /** The answer to a node that has to stop serving. */
@@ -36,6 +45,9 @@ public final class Controller {
 
   /** For how many leases to wait for a primary without a replica in sync. */
   private static final int LOSS_LEASES = 3;
+
+  /** For how many leases a new cluster waits for its voters and replicas before it serves. */
+  private static final int FORMING_LEASES = 20;
 
   /** For how many leases a voter may be silent before another one takes its place. */
   private static final int VOTER_LEASES = 10;
@@ -55,8 +67,7 @@ public final class Controller {
    * @param replicas how many each primary has
    * @param places whether a cluster without slots places them by itself
    * @param rebalances whether nodes that join later get slots
-   * @param mayLose whether a replica that may lack some writes takes over when no other is left:
-   *     primaries acknowledge writes before any replica has them
+   * @param mayLose whether primaries acknowledge writes before any replica has them
    */
   public record Rules(
       long leaseNanos, int replicas, boolean places, boolean rebalances, boolean mayLose) {}
@@ -75,6 +86,17 @@ public final class Controller {
 
     /** Whether it has restarted as a primary, perhaps without its keys. */
     boolean isRestarted;
+
+    /** The epoch when it was last suspect. Older reports of its primary say nothing about it. */
+    long suspectEpoch;
+
+    /** Whether it has reported from another address than the topology had. */
+    boolean hasMoved;
+
+    /** Another process with its id, and when that last reported; null: there has been none. */
+    @Nullable NodeInfo duplicate;
+
+    long duplicateNanos;
   }
 
   private final long startNanos;
@@ -82,6 +104,7 @@ public final class Controller {
   private Rules rules;
   private int known;
   private long joinedNanos;
+  private boolean areVotersChanging;
 
   /**
    * @param nowNanos a moment after this node has become the leader
@@ -121,7 +144,15 @@ public final class Controller {
   public long onHeartbeat(
       Heartbeat heartbeat, Topology topology, long confirmedNanos, long nowNanos) {
     NodeState seen = seen(heartbeat.id());
+    if (isDuplicate(heartbeat, nowNanos)) {
+      seen.duplicate = heartbeat.info();
+      seen.duplicateNanos = nowNanos;
+      return STOP;
+    }
     seen.heardNanos = nowNanos;
+    if (isSuspect(heartbeat.id())) {
+      seen.suspectEpoch = topology.epoch();
+    }
     seen.report = heartbeat;
     seen.isRestarted |= heartbeat.isRestarted();
     if (heartbeat.isLeaving()) {
@@ -136,12 +167,22 @@ public final class Controller {
     if (topology.hasSlots(heartbeat.id())) {
       seen.ownedNanos = nowNanos;
     }
+    seen.hasMoved |=
+        node != null && !node.info().busAddress().equals(heartbeat.info().busAddress());
+    if (seen.hasMoved
+        && !heartbeat.hasLease()
+        && nowNanos - startNanos <= longest(rules.leaseNanos)) {
+      return 0; // it may be a copy of a node that has a lease from the last leader
+    }
     if (seen.isRevoked || (node != null && hasLostWrites(node, topology, nowNanos))) {
       return STOP;
     }
     boolean isUpToDate = heartbeat.hasLease() || heartbeat.epoch() >= topology.epoch();
     long left = confirmedNanos + rules.leaseNanos - nowNanos;
-    if (node == null || !isUpToDate || left <= 0 || awaitsReplica(node, topology, nowNanos)) {
+    if (node == null
+        || !isUpToDate
+        || left <= 0
+        || awaitedReplica(node, topology, nowNanos) != null) {
       return 0;
     }
     seen.isRestarted = false;
@@ -149,28 +190,62 @@ public final class Controller {
     return left;
   }
 
-  /** Whether a primary has restarted with less data than one of its replicas. */
-  private boolean hasLostWrites(Node node, Topology topology, long nowNanos) {
-    if (!seen(node.id()).isRestarted || !node.isPrimary() || !topology.hasSlots(node.id())) {
-      return false;
-    }
-    Node next = successor(node, topology, nowNanos);
-    if (next == null) { // a replica that refuses to take over must not be emptied either
-      next = longest(node, topology, nowNanos, Node::isInSync);
-    }
-    return next != null && offset(next.id()) > offset(node.id());
+  /** Whether a node speaks from a new address while it may still be running at its old one. */
+  private boolean isDuplicate(Heartbeat heartbeat, long nowNanos) {
+    Heartbeat last = seen(heartbeat.id()).report;
+    return last != null
+        && !heartbeat.hasLease()
+        && !last.info().busAddress().equals(heartbeat.info().busAddress())
+        && !isSilent(heartbeat.id(), nowNanos, 1);
   }
 
-  /** Whether a restarted primary must wait for the report of a replica that may have more. */
-  private boolean awaitsReplica(Node node, Topology topology, long nowNanos) {
-    return seen(node.id()).isRestarted
-        && topology.replicas(node.id()).stream()
-            .filter(Node::isInSync)
-            .anyMatch(
-                replica ->
-                    isSilent(replica.id(), nowNanos, 1)
-                        ? !rules.mayLose
-                        : seen(replica.id()).report == null);
+  /** Whether a primary has restarted with less data than one of its replicas. */
+  private boolean hasLostWrites(Node node, Topology topology, long nowNanos) {
+    // A replica that refuses to take over must not be emptied either.
+    return topology.hasSlots(node.id())
+        && longest(node, topology, nowNanos, replica -> hasMore(replica, node)) != null;
+  }
+
+  /** Whether a replica in sync has writes that its primary has lost in a restart. */
+  private boolean hasMore(Node replica, Node primary) {
+    Heartbeat its = seen(replica.id()).report;
+    Heartbeat other = seen(primary.id()).report;
+    if (its == null || other == null || !seen(primary.id()).isRestarted || !replica.isInSync()) {
+      return false;
+    } else if (!its.isSuspect()) {
+      return its.offset() > other.offset();
+    }
+    // Both have restarted. The append log of a crashed primary has no offset, but all writes.
+    return its.offset() != Heartbeat.LOADING
+        && its.hasKeys()
+        && (other.offset() == 0
+            ? !other.hasKeys()
+            : other.offset() > 0 && its.offset() > other.offset());
+  }
+
+  /** The replica that a restarted primary must wait for, since it may have more; or null. */
+  private @Nullable Node awaitedReplica(Node node, Topology topology, long nowNanos) {
+    Heartbeat own = seen(node.id()).report;
+    if (own == null || !seen(node.id()).isRestarted || !topology.hasSlots(node.id())) {
+      return null;
+    }
+    boolean isEmpty = own.offset() == 0 && !own.hasKeys();
+    boolean needsAll = !rules.mayLose || (isEmpty && !own.acceptsLoss());
+    return topology.replicas(node.id()).stream()
+        .filter(Node::isInSync)
+        .filter(
+            replica ->
+                own.offset() == Heartbeat.LOADING
+                    || (isSilent(replica.id(), nowNanos, 1)
+                        ? needsAll
+                        : offset(replica.id()) == Heartbeat.LOADING))
+        .findFirst()
+        .orElse(null);
+  }
+
+  private boolean isSuspect(String id) {
+    Heartbeat heartbeat = seen(id).report;
+    return heartbeat != null && heartbeat.isSuspect();
   }
 
   /** Whether a node has been silent for the given number of leases. */
@@ -279,7 +354,11 @@ public final class Controller {
       if (replica.isInSync()) {
         stated.add(replica.id());
       }
-      if (heartbeat.inSync().contains(replica.id())) {
+      boolean isProven =
+          replica.isInSync()
+              || (seen(replica.id()).report != null
+                  && heartbeat.epoch() >= seen(replica.id()).suspectEpoch);
+      if (heartbeat.inSync().contains(replica.id()) && isProven && !isSuspect(replica.id())) {
         actual.add(replica.id());
       }
     }
@@ -288,18 +367,23 @@ public final class Controller {
     }
   }
 
-  /** The most up-to-date in-sync replica; null if none is available. */
+  /** The most up-to-date replica that loses nothing by taking over; null if none is available. */
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
+    boolean areAllKnown =
+        !isSilent(primary.id(), nowNanos, 1) && awaitedReplica(primary, topology, nowNanos) == null;
     return longest(
         primary,
         topology,
         nowNanos,
-        replica -> replica.isInSync() && !replica.info().refusesFailover());
+        replica ->
+            replica.isInSync()
+                && !replica.info().refusesFailover()
+                && (!isSuspect(replica.id()) || (areAllKnown && hasMore(replica, primary))));
   }
 
   /**
-   * The most up-to-date replica, for when none is in sync and the primary does not return; null if
-   * none has any data, or data loss is not allowed.
+   * The replica for an unclean failover, when no other is left and the primary does not return;
+   * null if none has any data, or its settings do not allow that.
    */
   private @Nullable Node lateSuccessor(Node primary, Topology topology, long nowNanos) {
     return rules.mayLose && isSilent(primary.id(), nowNanos, LOSS_LEASES)
@@ -307,7 +391,10 @@ public final class Controller {
             primary,
             topology,
             nowNanos,
-            replica -> offset(replica.id()) > 0 && !replica.info().refusesFailover())
+            replica ->
+                offset(replica.id()) > 0
+                    && requireNonNull(seen(replica.id()).report).acceptsLoss()
+                    && !replica.info().refusesFailover())
         : null;
   }
 
@@ -316,9 +403,9 @@ public final class Controller {
     return topology.replicas(primary.id()).stream()
         .filter(
             replica ->
-                among.test(replica)
+                seen(replica.id()).report != null
                     && !isSilent(replica.id(), nowNanos, 1)
-                    && !seen(replica.id()).isRestarted)
+                    && among.test(replica))
         .max(
             Comparator.<Node>comparingLong(replica -> offset(replica.id()))
                 .thenComparing(Node::id, Comparator.reverseOrder()))
@@ -327,7 +414,78 @@ public final class Controller {
 
   private long offset(String id) {
     Heartbeat heartbeat = seen(id).report;
-    return heartbeat == null ? -1 : heartbeat.offset();
+    return heartbeat == null ? Heartbeat.LOADING : heartbeat.offset();
+  }
+
+  /** What stays wrong until an operator acts or a node returns, and what ends it. */
+  public List<String> problems(Topology topology, long nowNanos) {
+    List<String> problems = new ArrayList<>();
+    for (Node node : topology.nodes()) {
+      String problem = topology.hasSlots(node.id()) ? problem(node, topology, nowNanos) : null;
+      if (problem != null) {
+        problems.add("The slots of " + address(node.info()) + " are down. " + problem);
+      }
+      NodeState seen = seen(node.id());
+      NodeInfo copy = seen.duplicate;
+      if (copy != null
+          && seen.report != null
+          && !copy.equals(seen.report.info())
+          && nowNanos - seen.duplicateNanos < rules.leaseNanos) {
+        problems.add(
+            "The server at %s has the id of the node at %s, and does not serve. Stop it."
+                .formatted(address(copy), address(node.info())));
+      }
+    }
+    return problems;
+  }
+
+  private @Nullable String problem(Node primary, Topology topology, long nowNanos) {
+    if (successor(primary, topology, nowNanos) != null) {
+      return null;
+    }
+    Node best = longest(primary, topology, nowNanos, replica -> true);
+    if (primary.hasFailed()) {
+      return best == null
+          ? "It has failed, and no replica answers. Start it again."
+          : "It has failed, and no replica may take over without loss. Start it again, or accept"
+              + " the loss with CLUSTER FAILOVER FORCE on "
+              + address(best.info())
+              + ".";
+    }
+    Node fuller = longest(primary, topology, nowNanos, replica -> hasMore(replica, primary));
+    Node awaited = awaitedReplica(primary, topology, nowNanos);
+    if (awaited != null && awaited.hasFailed()) {
+      return "It has restarted, and its failed replica %s may have more data. Start that, or give its data up with CLUSTER FORGET %s."
+          .formatted(address(awaited.info()), awaited.id());
+    }
+    return fuller == null || awaited != null
+        ? null
+        : "It has restarted with less data than its replica %s, which may not take over by itself. Send that CLUSTER FAILOVER FORCE."
+            .formatted(address(fuller.info()));
+  }
+
+  private static String address(NodeInfo node) {
+    return node.host() + ':' + node.port();
+  }
+
+  /** How many more failures the cluster can take, and who leads it. */
+  public ClusterHealth health(Topology topology, String leader, Set<String> voters, long nowNanos) {
+    long alive = voters.stream().filter(id -> !isSilent(id, nowNanos, 1)).count();
+    Map<String, Integer> shards = new TreeMap<>();
+    for (String id : topology.slots().keySet()) {
+      long successors =
+          topology.replicas(id).stream()
+              .filter(replica -> replica.isInSync() && !replica.info().refusesFailover())
+              .filter(replica -> !isSuspect(replica.id()) && !isSilent(replica.id(), nowNanos, 1))
+              .count();
+      shards.put(id, (int) successors - (isSilent(id, nowNanos, 1) ? 1 : 0));
+    }
+    return new ClusterHealth(
+        leader,
+        List.copyOf(new TreeSet<>(voters)),
+        (int) alive - (voters.size() / 2 + 1),
+        shards,
+        problems(topology, nowNanos));
   }
 
   /** Gives a new cluster its slots, and nodes without slots to primaries that lack replicas. */
@@ -337,11 +495,7 @@ public final class Controller {
     }
     Collection<Node> alive = topology.nodes().stream().filter(node -> !node.hasFailed()).toList();
     if (topology.nodes().stream().noneMatch(node -> topology.hasSlots(node.id()))) {
-      Map<String, BitSet> slots =
-          Placement.slots(topology, Placement.primaries(alive, rules.replicas));
-      if (slots.values().stream().anyMatch(share -> !share.isEmpty())) {
-        changes.add(new TopologyChange.Place(slots));
-      }
+      form(topology, alive, nowNanos, changes);
       return;
     }
     List<Node> primaries = new ArrayList<>();
@@ -381,6 +535,29 @@ public final class Controller {
       boolean lacksPrimary =
           rules.replicas > 0 && shards < Placement.primaryCount(alive.size(), rules.replicas);
       rebalanceReplicas(topology, primaries, lacksPrimary, changes);
+    }
+  }
+
+  /** Assigns the slots last, so that a cluster survives a failure from its first write on. */
+  private void form(
+      Topology topology, Collection<Node> alive, long nowNanos, List<TopologyChange> changes) {
+    List<Node> primaries = Placement.primaries(topology, alive, rules.replicas);
+    for (Node node : alive) {
+      if (node.isPrimary() && !primaries.contains(node) && topology.replicas(node.id()).isEmpty()) {
+        Node primary = Placement.primaryFor(node, topology, primaries, rules.replicas);
+        if (primary != null) {
+          changes.add(new TopologyChange.Replicate(node.id(), primary.id()));
+          return;
+        }
+      }
+    }
+    boolean isReady =
+        !areVotersChanging && alive.stream().allMatch(node -> node.isPrimary() || node.isInSync());
+    if (isReady || nowNanos - joinedNanos > FORMING_LEASES * rules.leaseNanos) {
+      Map<String, BitSet> slots = Placement.slots(topology, primaries);
+      if (slots.values().stream().anyMatch(share -> !share.isEmpty())) {
+        changes.add(new TopologyChange.Place(slots));
+      }
     }
   }
 
@@ -429,6 +606,7 @@ public final class Controller {
             .toList();
     int count = Placement.voterCount(topology.nodes().size());
     Set<String> wanted = Placement.voters(able, current, self, count);
+    areVotersChanging = !current.containsAll(wanted);
     Set<String> next = new HashSet<>(current);
     for (String id : wanted) {
       if (!current.contains(id)) {
@@ -454,8 +632,11 @@ public final class Controller {
     return alive > (voters.size() - 1) / 2;
   }
 
-  /** The voter that has reported last. */
+  /** The voter that has reported last, of those that are not stopping. */
   public String nextLeader(Set<String> voters, long nowNanos) {
-    return Collections.min(voters, Comparator.comparingLong(id -> nowNanos - seen(id).heardNanos));
+    return Collections.min(
+        voters,
+        Comparator.<String, Boolean>comparing(id -> isSilent(id, nowNanos, 1))
+            .thenComparingLong(id -> nowNanos - seen(id).heardNanos));
   }
 }

@@ -8,10 +8,14 @@ import java.util.Set;
  *
  * @param epoch of the newest topology that it has applied
  * @param hasLease whether it still serves its slots
- * @param offset how much of the replication stream it has, in bytes
+ * @param offset how much of the replication stream it has, in bytes; 0: none, or unknown, as after
+ *     a crash; {@link #LOADING}: it does not know yet
  * @param inSync the ids of its replicas that have all acknowledged writes
  * @param isLeaving whether it is about to stop, and no longer serves
  * @param isRestarted whether it has had no lease since it started, and so may have lost keys
+ * @param isSuspect whether it may lack writes that it has confirmed as a replica: it has restarted
+ *     since it was found in sync, or it is saving its keys in order to stop
+ * @param acceptsLoss whether its settings prefer serving with lost writes to not serving
  */
 public record Heartbeat(
     String id,
@@ -21,4 +25,10 @@ public record Heartbeat(
     long offset,
     Set<String> inSync,
     boolean isLeaving,
-    boolean isRestarted) {}
+    boolean isRestarted,
+    boolean hasKeys,
+    boolean isSuspect,
+    boolean acceptsLoss) {
+  /** The offset of a node that is still loading its files. */
+  public static final long LOADING = -1;
+}

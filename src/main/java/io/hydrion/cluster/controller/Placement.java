@@ -190,13 +190,20 @@ public final class Placement {
 
   /**
    * Which nodes of a new cluster become primaries: as many as can have enough replicas, spread
-   * evenly across zones.
+   * evenly across zones. Those that have replicas already come first.
    */
-  public static List<Node> primaries(Collection<Node> nodes, int replicas) {
-    List<Node> able = nodes.stream().filter(node -> node.info().weight() > 0).toList();
+  public static List<Node> primaries(Topology topology, Collection<Node> nodes, int replicas) {
+    List<Node> able =
+        nodes.stream().filter(node -> node.isPrimary() && node.info().weight() > 0).toList();
     int count = Math.min(able.size(), primaryCount(nodes.size(), replicas));
     List<Node> chosen = new ArrayList<>();
     Map<String, Integer> perZone = new HashMap<>();
+    for (Node node : able) {
+      if (!topology.replicas(node.id()).isEmpty()) {
+        chosen.add(node);
+        perZone.merge(node.info().zone(), 1, Integer::sum);
+      }
+    }
     while (chosen.size() < count) {
       Node next = null;
       for (Node node : able) {

@@ -73,11 +73,16 @@ public final class Membership {
 
   public synchronized void join(String other) throws IOException {
     List<String> rest = former.stream().filter(each -> !each.equals(other)).toList();
-    save(new NodeIdentity(id, other, false, rest));
+    save(new NodeIdentity(id, other, false, rest, saved.address()));
     cluster = other;
     former = rest;
     isJoining = true;
     LOG.info("Node {} belongs to cluster {}", id, other);
+  }
+
+  /** Records where this node runs, so that a copy of its directory can look for it there. */
+  public synchronized void runsAt(String address) throws IOException {
+    save(new NodeIdentity(id, saved.cluster(), saved.returns(), saved.former(), address));
   }
 
   /** Called when a topology lists this node. For one that returns, that may be an old topology. */
@@ -88,13 +93,13 @@ public final class Membership {
   /** Called while the leader lists this node. */
   public synchronized void confirm() throws IOException {
     if (isJoining || saved.cluster() == null) {
-      save(new NodeIdentity(id, cluster, false, former));
+      save(new NodeIdentity(id, cluster, false, former, saved.address()));
       isJoining = false;
     }
   }
 
   public synchronized void planReturn(boolean returns) throws IOException {
-    save(new NodeIdentity(id, cluster, returns, former));
+    save(new NodeIdentity(id, cluster, returns, former, saved.address()));
     isJoining = false;
   }
 
@@ -120,7 +125,7 @@ public final class Membership {
     if (next.size() > FORMER_MAX) {
       next.removeFirst();
     }
-    return new NodeIdentity(nextId, null, false, next);
+    return new NodeIdentity(nextId, null, false, next, saved.address());
   }
 
   private void save(NodeIdentity next) throws IOException {

@@ -17,9 +17,10 @@ import org.jspecify.annotations.Nullable;
  * @param cluster the id of the cluster that it belongs to; null: it has not found one yet
  * @param returns whether it joins that cluster again if it finds itself removed
  * @param former the clusters that it has been removed from, oldest first
+ * @param address of its bus at its last start; null: it has not run yet
  */
 public record NodeIdentity(
-    String id, @Nullable String cluster, boolean returns, List<String> former) {
+    String id, @Nullable String cluster, boolean returns, List<String> former, @Nullable String address) {
   private static final String NAME = "node.json";
   private static final int BYTES_MAX = 4096;
 
@@ -32,7 +33,7 @@ public record NodeIdentity(
       throws IOException {
     NodeIdentity identity = load(disk, directory);
     if (identity == null) {
-      identity = new NodeIdentity(Node.randomId(random), null, false, List.of());
+      identity = new NodeIdentity(Node.randomId(random), null, false, List.of(), null);
       identity.save(disk, directory);
     }
     return identity;

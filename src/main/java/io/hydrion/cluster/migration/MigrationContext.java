@@ -8,6 +8,7 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.persistence.lifecycle.AppendLogService;
+import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Scheduler;
@@ -22,6 +23,7 @@ public record MigrationContext(
     Eviction eviction,
     ActiveExpiry expiry,
     SnapshotService snapshots,
+    RdbSaver rdbSaver,
     AppendLogService durability,
     Replication replication,
     MigratingStreams streams,

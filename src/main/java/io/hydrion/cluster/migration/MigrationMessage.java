@@ -39,8 +39,11 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
     LEARN(7),
     /** Records of the event streams in the slots. */
     EVENTS(8),
-    /** A question for the event store, which is the only one whose answer is not empty. */
-    STREAM(9);
+    /** A question for the event store, which answers it. */
+    STREAM(9),
+
+    /** A primary that stops asks a replica to take over. The answer is empty, or says why not. */
+    SUCCEED(10);
 
     private final int id;
 

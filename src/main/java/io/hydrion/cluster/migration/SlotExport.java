@@ -34,6 +34,8 @@ public final class SlotExport {
 
   private static final long ANSWER_MILLIS = 30_000;
 
+  private static final long SAVE_MILLIS = 500_000;
+
   /** Clients wait meanwhile. */
   private static final long TAKE_MILLIS = 1000;
 
@@ -167,7 +169,7 @@ public final class SlotExport {
     SlotFilter filter = new SlotFilter(server.context(), slots, sender);
     try {
       catchUp(changes, filter);
-      settle();
+      settleAndSave();
       catchUp(changes, filter);
       state = State.HANDING_OVER;
       commit(changes, filter);
@@ -225,6 +227,16 @@ public final class SlotExport {
     isUnsettled = true;
     ask(new MigrationMessage(kind, number, body), timeoutMillis());
     sent += body.length;
+  }
+
+  /** As {@link #settle}. If the keys are in a file here, a node without a log saves them. */
+  private void settleAndSave() throws IOException {
+    boolean isOnDisk = server.context().journal().log() != null || server.rdbSaver().hasFile();
+    if (isOnDisk && sent > 0) {
+      ask(new MigrationMessage(Kind.SETTLE, number, new byte[] {1}), SAVE_MILLIS);
+      isUnsettled = false;
+    }
+    settle();
   }
 
   /** Waits until a crash of the new node would not lose what it has received. */

@@ -114,7 +114,7 @@ final class SlotImport {
       case BEGIN -> begin();
       case EVENTS -> server.streams().receive(message.body());
       case COMMANDS -> receive(message.body());
-      case SETTLE -> settle();
+      case SETTLE -> settle(message.body().length > 0);
       case TAKE -> {
         end(true);
         if (!server.cluster().owns(server.cluster().id(), slots)) { // a voter may know already
@@ -122,7 +122,7 @@ final class SlotImport {
         }
       }
       case DROP -> end(false);
-      case CEDE, LEARN, STREAM -> throw new IOException("not about a move");
+      case CEDE, SUCCEED, LEARN, STREAM -> throw new IOException("not about a move");
     }
   }
 
@@ -139,11 +139,17 @@ final class SlotImport {
     }
   }
 
-  /** Waits until the append log and the replicas have what has arrived. */
-  private void settle() throws IOException {
+  /**
+   * Waits until the append log and the replicas have what has arrived.
+   *
+   * @param wasSaved whether the other node has these keys on disk, so that this one must too
+   */
+  private void settle(boolean wasSaved) throws IOException {
     AppendLog log = server.context().journal().log();
     if (log != null) {
       server.durability().await(log.appendedPosition());
+    } else if (wasSaved && !server.rdbSaver().saveAfterOthers()) {
+      throw new IOException("the keys cannot be saved here");
     }
     if (!server.replication().replicas().awaitNow(REPLICAS_MILLIS_MAX)) {
       throw new IOException("the replicas are too far behind");

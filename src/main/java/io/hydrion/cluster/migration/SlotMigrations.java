@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_REBALANCE;
 import static io.hydrion.config.Directives.CLUSTER_REPLICAS;
 import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.controller.Placement;
@@ -13,6 +14,7 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
+import io.hydrion.util.Bytes;
 import io.hydrion.store.Partition;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -21,6 +23,7 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -60,6 +63,9 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   /** More than a primary takes to hand over, or to give up. */
   private static final long TAKE_OVER_MILLIS = 15_000;
 
+  /** How long a primary that stops waits for a replica. Containers are killed after ten seconds. */
+  private static final long STOP_MILLIS = 6000;
+
   private final MigrationContext server;
   private final Cluster cluster;
   private final Settings settings;
@@ -78,6 +84,11 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   private BitSet sweeping = new BitSet();
 
   private volatile boolean isLeaving;
+
+  /** Held while this replica takes over. It must not save its keys for the last time meanwhile. */
+  private final Object takeOverLock = new Object();
+
+  private volatile boolean isStopping;
 
   /** Which primaries there are, and since when; moves wait until that has settled. */
   private List<String> primaries = List.of();
@@ -207,6 +218,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       MigrationMessage message = MigrationMessage.read(question);
       if (message.kind() == Kind.CEDE) {
         return switchOver(message.from());
+      } else if (message.kind() == Kind.SUCCEED) {
+        return CompletableFuture.supplyAsync(this::succeed, Thread::startVirtualThread);
       } else if (message.kind() == Kind.STREAM) {
         return server.streams().answer(message.body());
       } else if (message.kind() == Kind.LEARN) {
@@ -243,6 +256,57 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
    * @return the error reply; null when this node is the primary
    */
   public @Nullable String takeOver() {
+    synchronized (takeOverLock) {
+      return isStopping ? "ERR This node is shutting down" : askForRole();
+    }
+  }
+
+  /** Answers a primary that stops: with the reason why this node has not taken over, if any. */
+  private byte[] succeed() {
+    return Bytes.utf8(Objects.requireNonNullElse(takeOver(), ""));
+  }
+
+  /**
+   * Prepares a shutdown: a primary hands its role and all writes over to a replica in sync, if one
+   * is staying. Call {@link #cancelStop} if the server then keeps running.
+   */
+  public void prepareStop() {
+    synchronized (takeOverLock) {
+      isStopping = true;
+    }
+    for (Node replica : cluster.view().topology().replicas(cluster.id())) {
+      if (replica.isInSync()
+          && !replica.hasFailed()
+          && !replica.info().refusesFailover()
+          && cluster.hasMajority()
+          && cluster.view().topology().hasSlots(cluster.id())) {
+        String error =
+            server
+                .quorum()
+                .ask(
+                    replica.id(),
+                    MigrationMessage.of(Kind.SUCCEED, cluster.id()).toBytes(),
+                    STOP_MILLIS)
+                .handle(
+                    (reply, failure) -> failure == null ? new String(reply, UTF_8) : "" + failure)
+                .join();
+        if (!error.isEmpty()) {
+          LOG.warn("Node {} does not take over: {}", replica.id(), error);
+        }
+      }
+    }
+  }
+
+  public void cancelStop() {
+    isStopping = false;
+  }
+
+  /** Whether the server is shutting down. */
+  public boolean isStopping() {
+    return isStopping;
+  }
+
+  private @Nullable String askForRole() {
     Node self = cluster.view().self();
     String primary = self == null ? null : self.primary();
     if (primary == null) {

@@ -5,9 +5,11 @@ import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Topology;
 import java.io.IOException;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -28,6 +30,9 @@ public final class Heartbeats {
    */
   private static final int OFFSET_LISTS_MAX = 50;
 
+  /** After this many reports without a verdict, a node doubts its voter's idea of the leader. */
+  private static final int MISSES_MAX = 3;
+
   private record Request(String cluster, Heartbeat report, boolean wantsOffsets) {}
 
   /**
@@ -47,12 +52,14 @@ public final class Heartbeats {
    * @param topology null: the node has the newest one
    * @param isReleased see {@link Leader#hasReleased}
    * @param offsets null unless the node has asked for them
+   * @param health comes with the offsets
    */
   public record Verdict(
       @Nullable Topology topology,
       long leaseNanos,
       boolean isReleased,
-      @Nullable Map<String, Long> offsets) {}
+      @Nullable Map<String, Long> offsets,
+      @Nullable ClusterHealth health) {}
 
   private final String id;
   private final ClusterBus bus;
@@ -68,6 +75,10 @@ public final class Heartbeats {
   private boolean isReporting;
   private @Nullable String leader;
   private @Nullable String toldAddress;
+  private int misses;
+
+  /** The leader that this node's voter names, if it does not answer as one. */
+  private @Nullable String refuted;
 
   /**
    * @param anybody the address of any node of this cluster, which may know the leader
@@ -95,9 +106,14 @@ public final class Heartbeats {
 
   /** The id of the leader, according to this node's voter or to other nodes; null: unknown. */
   public @Nullable String leader() {
+    String voted = voted();
+    return voted != null && !voted.equals(refuted) ? voted : leader;
+  }
+
+  /** A voter that has been removed without noticing never hears of another leader. */
+  private @Nullable String voted() {
     Voter current = voting.voter();
-    String voted = current == null ? null : current.leader();
-    return voted != null ? voted : leader;
+    return current == null ? null : current.leader();
   }
 
   /** The bus address of the leader; null when it is unknown, or this node. */
@@ -129,6 +145,7 @@ public final class Heartbeats {
     boolean wantsOffsets = offsets.isEmpty() || now - offsetsNanos > period;
     Consumer<Verdict> take =
         verdict -> {
+          misses = 0;
           if (verdict.offsets != null) {
             offsets = verdict.offsets;
             offsetsNanos = now;
@@ -148,6 +165,9 @@ public final class Heartbeats {
     if (to != null) {
       byte[] question = ClusterJson.write(new Request(own, report.get(), wantsOffsets));
       isReporting = true;
+      if (++misses > MISSES_MAX) {
+        refuted = voted();
+      }
       bus.ask(to, Kind.REPORT, question, timeoutMillis)
           .whenComplete((json, failure) -> loop.execute(() -> answered(own, to, json, take)));
     }
@@ -165,6 +185,7 @@ public final class Heartbeats {
       leader = answer.leader;
       toldAddress = answer.verdict != null ? address : answer.address;
       if (answer.verdict != null) {
+        refuted = Objects.equals(refuted, leader) ? null : refuted;
         then.accept(answer.verdict);
       }
     } catch (IOException e) {
@@ -193,6 +214,7 @@ public final class Heartbeats {
         question.report.epoch() < newest.epoch() ? newest : null,
         leaseNanos,
         isReleased,
-        question.wantsOffsets ? leading.offsets() : null);
+        question.wantsOffsets ? leading.offsets() : null,
+        question.wantsOffsets ? leading.health() : null);
   }
 }

@@ -2,6 +2,7 @@ package io.hydrion.cluster.raft;
 
 import io.hydrion.cluster.controller.Controller;
 import io.hydrion.cluster.controller.Heartbeat;
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -115,6 +116,19 @@ public final class Leader {
 
   Map<String, Long> offsets() {
     return controller.offsets(topology.get());
+  }
+
+  ClusterHealth health() {
+    return controller.health(topology.get(), id, voter.voters(), clock.nanos());
+  }
+
+  /** Lets another voter lead; completes when it does, or cannot. */
+  public CompletableFuture<Void> handOver() {
+    Set<String> others = new HashSet<>(voter.voters());
+    others.remove(id);
+    return others.isEmpty()
+        ? CompletableFuture.completedFuture(null)
+        : voter.transferLeadership(controller.nextLeader(others, clock.nanos()));
   }
 
   /** Runs pending work; called several times per lease. */

@@ -71,6 +71,11 @@ public final class LocalQuorum implements MetadataQuorum {
     return service == null ? 0 : service.offset();
   }
 
+  @Override
+  public ClusterHealth health() {
+    return ClusterHealth.LOCAL;
+  }
+
   /** Empty: the nodes call each other directly. */
   @Override
   public List<Link> links() {

@@ -71,6 +71,9 @@ public interface MetadataQuorum extends AutoCloseable {
 
   List<Link> links();
 
+  /** What the leader has said about the cluster, about a second ago. */
+  ClusterHealth health();
+
   /** Sets whether this node, which is about to leave, joins again at its next start. */
   void planReturn(boolean returns) throws IOException;
 

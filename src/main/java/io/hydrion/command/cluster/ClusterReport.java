@@ -3,6 +3,7 @@ package io.hydrion.command.cluster;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.migration.SlotExport;
 import io.hydrion.cluster.migration.SlotMigrations;
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Endpoint;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
@@ -133,6 +134,17 @@ final class ClusterReport {
     line(text, "cluster_stats_messages_sent", 0);
     line(text, "cluster_stats_messages_received", 0);
     line(text, "total_cluster_links_buffer_limit_exceeded", 0);
+    ClusterHealth health = cluster.quorum().health();
+    line(text, "cluster_leader", health.leader());
+    line(text, "cluster_voters", String.join(",", health.voters()));
+    line(
+        text, "cluster_replicas_in_sync", topology.nodes().stream().filter(Node::isInSync).count());
+    line(text, "cluster_quorum_tolerance", health.quorumTolerance());
+    line(text, "cluster_shard_tolerance", health.leastShardTolerance());
+    for (int i = 0; i < health.problems().size(); i++) {
+      // Clients split these lines at their colon, of which they expect one.
+      line(text, "cluster_problem_" + i, health.problems().get(i).replace(":", " "));
+    }
     out.verbatim("txt", Bytes.of(text.toString()));
   }
 

@@ -16,6 +16,8 @@ import static io.hydrion.config.Directives.UNIXSOCKET;
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.audit.AuditLog;
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.command.replication.ReplicationReport;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.config.Settings;
@@ -131,6 +133,17 @@ public final class InfoSections {
     }
   }
 
+  private void cluster() {
+    out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
+    if (sources.cluster().get() instanceof Cluster cluster) {
+      ClusterHealth health = cluster.quorum().health();
+      out.put(Metric.CLUSTER_IS_LEADER, health.leader().equals(cluster.id()) ? 1 : 0);
+      out.put(Metric.CLUSTER_QUORUM_TOLERANCE, health.quorumTolerance());
+      out.put(Metric.CLUSTER_SHARD_TOLERANCE, health.leastShardTolerance());
+      out.put(Metric.CLUSTER_PROBLEMS, health.problems().size());
+    }
+  }
+
   private static String title(Section section) {
     String name = section.name();
     return section == Section.CPU
@@ -154,7 +167,7 @@ public final class InfoSections {
       case COMMANDSTATS -> commandStats();
       case ERRORSTATS -> context.telemetry().errors().byCode().forEach(this::errorStats);
       case LATENCYSTATS -> latencyStats();
-      case CLUSTER -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
+      case CLUSTER -> cluster();
       case KEYSPACE -> keyspace();
       case KEYSIZES -> keySizes();
       case DEBUG -> debug();

@@ -1,5 +1,6 @@
 package io.hydrion.command.info;
 
+import io.hydrion.cluster.Cluster;
 import io.hydrion.execution.Pause;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.eviction.Eviction;
@@ -10,6 +11,8 @@ import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.replication.Replication;
 import io.hydrion.script.Scripts;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The parts of a server that INFO and MEMORY report on.
@@ -27,7 +30,8 @@ public record InfoSources(
     LongSupplier cronNanos,
     Scripts scripts,
     Persistence persistence,
-    Replication replication) {
+    Replication replication,
+    Supplier<@Nullable Cluster> cluster) {
   /** Resets the statistics (CONFIG RESETSTAT). */
   public void reset() {
     context.telemetry().counters().reset();

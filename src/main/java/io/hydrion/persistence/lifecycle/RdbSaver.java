@@ -262,6 +262,23 @@ public final class RdbSaver implements AutoCloseable {
     }
   }
 
+  /** As {@link #save}, but it also waits for a background save; false when it failed. */
+  public boolean saveAfterOthers() {
+    if (!snapshots.await()) {
+      return false;
+    }
+    try {
+      return saveAlone();
+    } finally {
+      snapshots.release();
+    }
+  }
+
+  /** Whether there is an RDB file. */
+  public boolean hasFile() throws IOException {
+    return disk.exists(file());
+  }
+
   /** Saves; the caller has the right to make a snapshot. */
   boolean saveAlone() {
     stats = stats.counted();

@@ -72,7 +72,7 @@ class ClusterAgentTest {
             new SplittableRandom(ports.get() * 31 + name.hashCode()),
             new FileDisk(),
             directory.resolve(name),
-            () -> new ClusterAgent.Progress(0, false, allReplicas(self[0])));
+            () -> new ClusterAgent.Progress(0, false, allReplicas(self[0]), false, false));
     self[0] = node;
     nodes.add(node);
     settings.put(node, own);

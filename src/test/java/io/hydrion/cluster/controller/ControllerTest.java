@@ -3,6 +3,7 @@ package io.hydrion.cluster.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
@@ -16,6 +17,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What the leader decides when nodes come and go, one lease after the other. */
 class ControllerTest {
@@ -29,9 +32,24 @@ class ControllerTest {
   private Topology topology = Topology.EMPTY;
   private long now;
 
+  private record Data(long offset, boolean hasKeys) {}
+
+  private final Map<String, Data> data = new HashMap<>();
+  private final Set<String> restarted = new HashSet<>();
+  private final Set<String> suspect = new HashSet<>();
+  private boolean acceptsLoss;
+
+  private void restart(String id, long offset, boolean hasKeys) {
+    alive.add(id);
+    data.put(id, new Data(offset, hasKeys));
+    restarted.add(id);
+    suspect.add(id);
+  }
+
   private void start(int first, int end) {
     for (int i = first; i < end; i++) {
       alive.add("node" + i);
+      following.add("node" + i);
     }
   }
 
@@ -46,11 +64,27 @@ class ControllerTest {
                 .filter(following::contains)
                 .collect(Collectors.toSet());
         NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
-        controller.onHeartbeat(
-            new Heartbeat(id, info, topology.epoch(), true, 100, inSync, false, false),
-            topology,
-            now,
-            now);
+        Data its = data.getOrDefault(id, new Data(100, true));
+        boolean isRestarted = restarted.contains(id);
+        Heartbeat heartbeat =
+            new Heartbeat(
+                id,
+                info,
+                topology.epoch(),
+                !isRestarted,
+                its.offset,
+                inSync,
+                false,
+                isRestarted,
+                its.hasKeys,
+                suspect.contains(id),
+                acceptsLoss);
+        if (controller.onHeartbeat(heartbeat, topology, now, now) > 0) {
+          restarted.remove(id);
+          if (!topology.node(id).isInSync()) {
+            suspect.remove(id);
+          }
+        }
       }
       for (TopologyChange change : controller.decide(topology, now)) {
         if (!(change instanceof TopologyChange.Promote promote)
@@ -58,6 +92,7 @@ class ControllerTest {
           topology = topology.with(change);
         }
       }
+      topology.nodes().forEach(node -> controller.endPromotion(node.id()));
     }
   }
 
@@ -99,7 +134,6 @@ class ControllerTest {
   /** Forms a cluster of one primary, and returns its replica, which is in sync. */
   private Node startPair() throws Exception {
     start(0, 2);
-    following.addAll(alive);
     run(5);
     return topology.replicas(topology.owner(0).id()).getFirst();
   }
@@ -167,7 +201,17 @@ class ControllerTest {
     assertThat(topology.hasSlots(primary.id())).isTrue();
     Heartbeat empty =
         new Heartbeat(
-            primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
+            primary.id(),
+            primary.info(),
+            topology.epoch(),
+            false,
+            0,
+            Set.of(),
+            false,
+            true,
+            false,
+            true,
+            false);
     assertThat(controller.onHeartbeat(empty, topology, now, now)).isEqualTo(Controller.STOP);
 
     infos.clear();
@@ -192,29 +236,166 @@ class ControllerTest {
   }
 
   @Test
-  void replicaThatMayLackWrites_takesOverOnlyWhenNothingElseHelps() throws Exception {
-    start(0, 2);
-    run(10);
-    Node primary = topology.nodes().stream().filter(Node::isPrimary).findFirst().orElseThrow();
-    assertThat(topology.replicas(primary.id())).noneMatch(Node::isInSync);
-    alive.remove(primary.id());
+  void replicaThatLacksWrites_takesOverOnlyIfThatIsAllowed() throws Exception {
+    Node replica = startPair();
+    following.clear();
+    run(1);
+    alive.remove(replica.primary());
+    run(20);
+    assertThat(topology.hasSlots(replica.id())).isFalse();
+    assertThat(controller.problems(topology, now))
+        .singleElement()
+        .asString()
+        .contains("CLUSTER FAILOVER FORCE on " + replica.id() + ":1");
+
+    acceptsLoss = true;
+    run(1);
+    assertThat(topology.hasSlots(replica.id())).isTrue();
+    assertThat(controller.problems(topology, now)).isEmpty();
+  }
+
+  /** An offset of 0 with keys is that of an append log after a crash. */
+  @ParameterizedTest
+  @CsvSource({
+    "90, true, 0, false, false",
+    "90, true, 50, true, false",
+    "0, true, 100, true, false",
+    "0, false, 0, false, false",
+    "50, true, 90, true, true",
+    "0, false, 90, true, true",
+    "0, false, 0, true, true"
+  })
+  void bothNodesOfAShardRestart_theOneWithMoreServes(
+      long primaryOffset, boolean primaryHasKeys, long offset, boolean hasKeys, boolean isPromoted)
+      throws Exception {
+    Node replica = startPair();
+    alive.clear();
     run(2);
-    assertThat(topology.hasSlots(primary.id())).isTrue();
-    run(4);
-    assertThat(topology.hasSlots(primary.id())).isFalse();
+    restart(replica.id(), offset, hasKeys);
+    run(20);
+    assertThat(topology.hasSlots(replica.id())).as("before the primary is back").isFalse();
+
+    restart(replica.primary(), Heartbeat.LOADING, false);
+    run(5);
+    assertThat(topology.hasSlots(replica.id())).as("while the primary loads").isFalse();
+    data.put(replica.primary(), new Data(primaryOffset, primaryHasKeys));
+    run(3);
+
+    assertThat(topology.hasSlots(replica.id())).isEqualTo(isPromoted);
+    assertThat(restarted).isEmpty();
+    assertThat(topology.replicas(topology.owner(0).id())).allMatch(Node::isInSync);
+  }
+
+  @Test
+  void primaryThatRestartsEmpty_waitsForItsFailedReplica_untilThatIsForgotten() throws Exception {
+    Node replica = startPair();
+    alive.clear();
+    run(2);
+    restart(replica.primary(), 0, false);
+    run(20);
+    assertThat(restarted).contains(replica.primary());
+    assertThat(controller.problems(topology, now))
+        .singleElement()
+        .asString()
+        .contains("CLUSTER FORGET " + replica.id());
+
+    topology = topology.with(new TopologyChange.Forget(replica.id()));
+    run(1);
+    assertThat(restarted).isEmpty();
+  }
+
+  @Test
+  void lastReportOfADeadPrimary_doesNotVouchForAReplicaThatHasRestartedSince() throws Exception {
+    controller.setRules(new Controller.Rules(10 * LEASE, 1, true, true, true));
+    start(0, 2);
+    run(20);
+    Node replica = topology.replicas(topology.owner(0).id()).getFirst();
+    alive.clear();
+    restart(replica.id(), 0, false);
+    run(60);
+    assertThat(topology.hasSlots(replica.id())).isFalse();
+  }
+
+  @Test
+  void copyOfANode_getsNoLease_untilTheOriginalHasBeenSilentForOne() throws Exception {
+    start(0, 1);
+    run(5);
+    NodeInfo elsewhere = new NodeInfo("elsewhere", 1, 2, "", "", 1);
+    Heartbeat copy =
+        new Heartbeat(
+            "node0",
+            elsewhere,
+            topology.epoch(),
+            false,
+            100,
+            Set.of(),
+            false,
+            true,
+            true,
+            true,
+            false);
+    Controller next = new Controller(new Controller.Rules(LEASE, 1, true, true, true), now);
+
+    assertThat(next.onHeartbeat(copy, topology, now, now)).as("under a new leader").isZero();
+    assertThat(controller.onHeartbeat(copy, topology, now, now)).isEqualTo(Controller.STOP);
+    assertThat(controller.problems(topology, now))
+        .singleElement()
+        .asString()
+        .contains("elsewhere:1");
+
+    now += 2 * LEASE;
+    assertThat(controller.onHeartbeat(copy, topology, now, now)).isPositive();
+    NodeInfo home = topology.node("node0").info();
+    Heartbeat original =
+        new Heartbeat(
+            "node0", home, topology.epoch(), false, 100, Set.of(), false, true, true, true, false);
+    assertThat(controller.onHeartbeat(original, topology, now, now)).isEqualTo(Controller.STOP);
+  }
+
+  @Test
+  void newCluster_getsItsSlotsOnceItsReplicasAndVotersAreInPlace() throws Exception {
+    start(0, 6);
+    following.clear();
+    run(5);
+    assertThat(primaries()).isEqualTo(3);
+    assertThat(topology.slots()).as("before the replicas are in sync").isEmpty();
+
+    following.addAll(alive);
+    Set<String> voters = Set.of("node0");
+    while (voters.size() < 5) {
+      voters = controller.voters(topology, voters, "node0", now);
+      run(1);
+    }
+    assertThat(topology.slots()).as("before the last voter is added").isEmpty();
+
+    controller.voters(topology, voters, "node0", now);
+    run(1);
+    assertThat(topology.slots()).hasSize(3);
+    ClusterHealth health = controller.health(topology, "node0", voters, now);
+    assertThat(health.quorumTolerance()).isEqualTo(2);
+    assertThat(health.leastShardTolerance()).isOne();
   }
 
   @Test
   void primaryThatRestartsEmpty_underANewLeader_leavesItsSlotsToItsReplica() throws Exception {
     start(0, 2);
-    following.addAll(alive);
     run(10);
     Node primary = topology.owner(0);
     Node replica = topology.replicas(primary.id()).getFirst();
     Controller next = new Controller(new Controller.Rules(LEASE, 1, true, true, false), now);
     Heartbeat empty =
         new Heartbeat(
-            primary.id(), primary.info(), topology.epoch(), false, 0, Set.of(), false, true);
+            primary.id(),
+            primary.info(),
+            topology.epoch(),
+            false,
+            0,
+            Set.of(),
+            false,
+            true,
+            false,
+            true,
+            false);
 
     assertThat(next.onHeartbeat(empty, topology, now, now))
         .as("before the replica reports")
@@ -222,7 +403,17 @@ class ControllerTest {
     assertThat(next.decide(topology, now)).isEmpty();
     next.onHeartbeat(
         new Heartbeat(
-            replica.id(), replica.info(), topology.epoch(), true, 100, Set.of(), false, false),
+            replica.id(),
+            replica.info(),
+            topology.epoch(),
+            true,
+            100,
+            Set.of(),
+            false,
+            false,
+            true,
+            false,
+            false),
         topology,
         now,
         now);
@@ -236,8 +427,9 @@ class ControllerTest {
   void surplusReplicas_formANewShard_butTheOneInSyncStays() throws Exception {
     controller.setRules(new Controller.Rules(LEASE, 3, true, true, true));
     start(0, 4);
-    following.add("node3");
     run(10);
+    following.retainAll(Set.of("node3"));
+    run(1);
     assertThat(primaries()).isEqualTo(1);
     for (String needed : List.of("node0", "node3")) {
       assertThatThrownBy(() -> topology.with(new TopologyChange.Reassign(needed, null)))

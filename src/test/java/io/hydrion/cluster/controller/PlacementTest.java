@@ -141,7 +141,7 @@ class PlacementTest {
     for (int i = 0; i < 6; i++) {
       join("node" + i, "zone" + i / 2, 1);
     }
-    assertThat(Placement.primaries(topology.nodes(), 1))
+    assertThat(Placement.primaries(topology, topology.nodes(), 1))
         .extracting(node -> node.info().zone())
         .containsExactlyInAnyOrder("zone0", "zone1", "zone2");
     Node primary = topology.node("node0");

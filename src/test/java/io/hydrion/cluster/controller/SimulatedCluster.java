@@ -152,6 +152,7 @@ final class SimulatedCluster {
     final double rate;
     Lease lease = new Lease();
     boolean hasServed;
+    boolean isSuspect;
     Topology known = Topology.EMPTY;
     long skew;
     boolean isUp;
@@ -205,6 +206,7 @@ final class SimulatedCluster {
       life++;
       lease = new Lease();
       hasServed = false;
+      isSuspect = true;
       known = Topology.EMPTY;
       leading = 0;
       asked = -1;
@@ -364,7 +366,7 @@ final class SimulatedCluster {
     void report() {
       if (leading != 0) {
         Heartbeat heartbeat = newReport();
-        lease.renew(clock(), controller.onHeartbeat(heartbeat, known, confirmed, clock()));
+        renew(clock(), controller.onHeartbeat(heartbeat, known, confirmed, clock()));
         return;
       }
       if (asked >= 0 && clock() - asked < LEASE / 2) {
@@ -395,8 +397,14 @@ final class SimulatedCluster {
       if (asked == began) {
         asked = -1;
         know(topology);
-        lease.renew(began, nanos);
+        renew(began, nanos);
       }
+    }
+
+    void renew(long began, long nanos) {
+      lease.renew(began, nanos);
+      Node self = known.node(id);
+      isSuspect &= nanos <= 0 || self == null || self.isInSync();
     }
 
     Heartbeat newReport() {
@@ -410,7 +418,17 @@ final class SimulatedCluster {
       }
       hasServed |= lease.isHeld(clock());
       return new Heartbeat(
-          id, info, known.epoch(), lease.isHeld(clock()), offset, inSync, false, !hasServed);
+          id,
+          info,
+          known.epoch(),
+          lease.isHeld(clock()),
+          offset,
+          inSync,
+          false,
+          !hasServed,
+          offset > 0,
+          isSuspect,
+          false);
     }
   }
 

@@ -1,0 +1,45 @@
+package io.hydrion.cluster.topology;
+
+import io.hydrion.util.text.Printable;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What the leader knows about the state of its cluster. Nodes are named by their ids.
+ *
+ * @param leader empty: unknown
+ * @param quorumTolerance how many more voters may fail; negative: there is no majority
+ * @param shardTolerance by primary, how many more nodes of its shard may fail; negative: it is down
+ * @param problems why slots are down, and what an operator can do, in sentences
+ */
+public record ClusterHealth(
+    String leader,
+    List<String> voters,
+    int quorumTolerance,
+    Map<String, Integer> shardTolerance,
+    List<String> problems) {
+  /** For a node that does not hear from a leader. */
+  public static final ClusterHealth NO_LEADER =
+      new ClusterHealth(
+          "",
+          List.of(),
+          -1,
+          Map.of(),
+          List.of("This node does not reach a leader, which needs a majority of the voters."));
+
+  /** For nodes in one process, which need no leader. */
+  public static final ClusterHealth LOCAL =
+      new ClusterHealth("", List.of(), 0, Map.of(), List.of());
+
+  /** Reports show these texts, which another node has sent, as they are. */
+  public ClusterHealth {
+    leader = Printable.host(leader);
+    voters = voters.stream().map(Printable::host).toList();
+    problems = problems.stream().map(Printable::line).toList();
+  }
+
+  /** How many more nodes may fail in the weakest shard. */
+  public int leastShardTolerance() {
+    return shardTolerance.values().stream().mapToInt(count -> count).min().orElse(0);
+  }
+}

@@ -1,0 +1,240 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cli.Main;
+import io.hydrion.config.Config;
+import io.hydrion.testing.RealRedis;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+
+/**
+ * The two nodes of a shard are processes that get killed, stopped and started. Three nodes without
+ * slots keep the majority.
+ */
+@Tag("long")
+class ClusterRestartTest {
+  private static final String TIMEOUT = "4000";
+
+  @TempDir private Path directory;
+  private final List<Hydrion> bystanders = new ArrayList<>();
+  private final List<Server> servers = new ArrayList<>();
+  private Server primary;
+  private Server replica;
+
+  private final class Server {
+    final Path home;
+    final int port = RealRedis.freePort();
+    final int busPort = RealRedis.freePort();
+    final String options;
+    Process process;
+
+    Server(String name, String options) throws IOException {
+      home = Files.createDirectories(directory.resolve(name));
+      this.options = options;
+      servers.add(this);
+    }
+
+    void launch() throws IOException {
+      List<String> command = new ArrayList<>();
+      command.add(ProcessHandle.current().info().command().orElse("java"));
+      command.addAll(List.of("-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"));
+      command.addAll(List.of(System.getProperty("java.class.path"), Main.class.getName()));
+      command.addAll(List.of("server", "--save", ""));
+      String common =
+          "--bind 127.0.0.1 --http-port 0 --cluster-enabled yes --cluster-node-timeout %s --port %d --cluster-port %d %s"
+              .formatted(TIMEOUT, port, busPort, options);
+      command.addAll(List.of(common.strip().split(" ")));
+      process =
+          new ProcessBuilder(command)
+              .directory(home.toFile())
+              .redirectErrorStream(true)
+              .redirectOutput(ProcessBuilder.Redirect.appendTo(home.resolve("out").toFile()))
+              .start();
+    }
+
+    void start() throws IOException {
+      launch();
+      awaitReply("PING", "PONG");
+    }
+
+    void kill() throws InterruptedException {
+      process.destroyForcibly().waitFor();
+    }
+
+    void stop() throws InterruptedException {
+      process.destroy();
+      assertThat(process.waitFor()).isZero();
+    }
+
+    String call(String command) {
+      try (Jedis client = new Jedis("127.0.0.1", port, 60_000)) {
+        return TwoNodes.call(client, command);
+      }
+    }
+
+    void awaitReply(String command, String... parts) {
+      await()
+          .atMost(PATIENCE)
+          .ignoreExceptionsInstanceOf(JedisConnectionException.class)
+          .untilAsserted(() -> assertThat(call(command)).contains(parts));
+    }
+  }
+
+  @AfterEach
+  void closeAll() throws Exception {
+    for (Server server : servers) {
+      server.kill();
+      Files.readAllLines(server.home.resolve("out")).forEach(System.out::println);
+    }
+    bystanders.parallelStream().forEach(Hydrion::close);
+  }
+
+  /** The primary founds the cluster, and so leads it. */
+  private void form(String options) throws IOException {
+    primary = new Server("primary", options);
+    replica = new Server("replica", options);
+    primary.launch();
+    replica.start();
+    primary.awaitReply("CLUSTER ADDSLOTSRANGE 0 16383", "OK");
+    meet(replica.port, replica.busPort, replica.call("CLUSTER MYID"));
+    for (int i = 0; i < 3; i++) {
+      Hydrion node =
+          Hydrion.start(
+              Config.builder()
+                  .port(0)
+                  .bind("127.0.0.1")
+                  .set("cluster-enabled", "yes")
+                  .set("cluster-node-timeout", TIMEOUT)
+                  .build());
+      bystanders.add(node);
+      meet(node.port(), node.clusterPort(), TwoNodes.id(node));
+    }
+    replica.awaitReply("CLUSTER REPLICATE " + primary.call("CLUSTER MYID"), "OK");
+    awaitInfo("cluster_state:ok", "cluster_quorum_tolerance:2", "cluster_shard_tolerance:1");
+  }
+
+  private void meet(int port, int busPort, String id) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () -> {
+              primary.call("CLUSTER MEET 127.0.0.1 " + port + " " + busPort);
+              assertThat(primary.call("CLUSTER NODES")).contains(id);
+            });
+  }
+
+  private void awaitInfo(String... parts) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () -> assertThat(TwoNodes.call(bystanders.getFirst(), "CLUSTER INFO")).contains(parts));
+  }
+
+  private void awaitReplicaRefused() {
+    awaitInfo("cluster_state:fail", "CLUSTER FAILOVER FORCE on 127.0.0.1 " + replica.port);
+  }
+
+  @Test
+  void replicaThatComesBackEmpty_doesNotWipeTheShard() throws Exception {
+    form("");
+    assertThat(primary.call("SET a 1")).isEqualTo("OK");
+    assertThat(primary.call("SAVE")).isEqualTo("OK");
+    primary.kill();
+    replica.kill();
+
+    replica.start();
+    awaitReplicaRefused();
+    primary.start();
+
+    awaitInfo("cluster_state:ok", "cluster_shard_tolerance:1");
+    assertThat(primary.call("ROLE")).startsWith("[master");
+    assertThat(primary.call("GET a")).isEqualTo("1");
+  }
+
+  @Test
+  void primaryThatComesBackEmpty_doesNotWipeTheOnlySavedCopy() throws Exception {
+    form("");
+    assertThat(primary.call("SET a 1")).isEqualTo("OK");
+    replica.awaitReply("INFO keyspace", "keys=1");
+    assertThat(replica.call("SAVE")).isEqualTo("OK");
+    primary.kill();
+    replica.kill();
+
+    primary.start();
+    awaitInfo("may have more data");
+    replica.start();
+
+    replica.awaitReply("ROLE", "[master");
+    replica.awaitReply("GET a", "1");
+  }
+
+  @Test
+  void replicaThatHasMissedWrites_waitsForItsPrimary() throws Exception {
+    form("--appendonly yes --appendfsync always");
+    assertThat(primary.call("SET a 1")).isEqualTo("OK");
+    replica.stop();
+    awaitInfo("cluster_replicas_in_sync:0");
+    assertThat(primary.call("SET a 2")).isEqualTo("OK");
+    primary.stop();
+
+    replica.start();
+    awaitReplicaRefused();
+    primary.start();
+
+    awaitInfo("cluster_state:ok", "cluster_shard_tolerance:1");
+    assertThat(primary.call("GET a")).isEqualTo("2");
+  }
+
+  @Test
+  void rollingRestart_givesNoErrorAndLosesNoWrite() throws Exception {
+    form("");
+    AtomicBoolean isOver = new AtomicBoolean();
+    CompletableFuture<Long> counted =
+        CompletableFuture.supplyAsync(() -> count(isOver), Thread::startVirtualThread);
+    try {
+      for (Server server : List.of(primary, replica)) {
+        server.stop();
+        server.start();
+        server.awaitReply("INFO replication", "master_link_status:up");
+        awaitInfo("cluster_quorum_tolerance:2", "cluster_shard_tolerance:1");
+      }
+    } finally {
+      isOver.set(true);
+    }
+    assertThat(counted.join()).isPositive();
+  }
+
+  /** Increments a key as a cluster client does: it follows redirections. */
+  private long count(AtomicBoolean isOver) {
+    long count = 0;
+    Server owner = primary;
+    while (!isOver.get()) {
+      try (Jedis client = new Jedis("127.0.0.1", owner.port, 60_000)) {
+        client.readwrite();
+        for (String reply;
+            !isOver.get() && !(reply = TwoNodes.call(client, "INCR a")).startsWith("MOVED"); ) {
+          assertThat(reply).isEqualTo(Long.toString(++count));
+        }
+      } catch (JedisConnectionException stopped) {
+        // It had handed over before.
+      }
+      owner = owner == primary ? replica : primary;
+    }
+    return count;
+  }
+}
