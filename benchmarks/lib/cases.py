@@ -206,4 +206,6 @@ def sized(name, size):
 VALUES = [case for name, size in SIZES.items() for case in sized(name, size)]
 VALUES.append(Case("connect", ["-k", "0", "-t", "ping_mbulk"], 1, 1.3))
 
-SUITES = {"core": CORE, "types": TYPES, "scripts": SCRIPTS, "sizes": VALUES}
+TLS = [Case(f"get-p{depth}", ["-t", "get"], depth, 1.0, once=strings(1)) for depth in (1, 16)]
+
+SUITES = {"core": CORE, "types": TYPES, "scripts": SCRIPTS, "sizes": VALUES, "tls": TLS}

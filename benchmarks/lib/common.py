@@ -76,14 +76,18 @@ class Server:
     :param core: the core it is pinned to, or None
     :param args: what else its command line has; without it nothing is kept on disk
     :param directory: where it keeps its files, to be found there by the next; None: nowhere
+    :param tls: whether load comes to a TLS port
     """
 
-    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None):
+    def __init__(self, name, command, core=None, args=(), start_limit_s=300, directory=None, tls=False):
         self.name, self.label = name, name
         self.is_kept = directory is not None
         self.dir = directory or tempfile.mkdtemp(prefix=f"bench-{name}-")
         self.port = free_port()
         line = [*command, "--port", str(self.port), "--save", "", "--dir", self.dir, "--appendonly", "no", *args]
+        self.load_args = ["-p", str(self.port)]
+        if tls:
+            line += self._open_tls()
         pin = (lambda: os.sched_setaffinity(0, {core})) if core is not None else None
         self.log = open(pathlib.Path(self.dir) / "log", "wb")
         self.started_s = time.monotonic()
@@ -109,6 +113,14 @@ class Server:
         except BaseException:
             self.stop()
             raise
+
+    def _open_tls(self):
+        """Makes a certificate, sends the load to a TLS port, and returns the directives for that."""
+        port, key, certificate = str(free_port()), f"{self.dir}/tls.key", f"{self.dir}/tls.crt"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost",
+                        "-keyout", key, "-out", certificate], check=True, capture_output=True)
+        self.load_args = ["-p", port, "--tls", "--insecure"]
+        return ["--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no"]
 
     def last_words(self):
         return (pathlib.Path(self.dir) / "log").read_text(errors="replace")[-2000:]
@@ -248,7 +260,7 @@ class Load:
     """One redis-benchmark process, and what it printed: ops, ops/s, latencies in ms."""
 
     def __init__(self, server, args, ops, keys, pipeline=1, clients=50, core=None, threads=None):
-        line = ["redis-benchmark", "-p", str(server.port), "-c", str(clients), "-n", str(ops), "-d", str(VALUE_BYTES),
+        line = ["redis-benchmark", *server.load_args, "-c", str(clients), "-n", str(ops), "-d", str(VALUE_BYTES),
                 "-r", str(keys), "-P", str(pipeline)]
         if threads:
             line += ["--threads", str(threads)]

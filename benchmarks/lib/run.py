@@ -38,13 +38,14 @@ def warm(server, case, seconds, core):
     return case.operations(s.rate * seconds)
 
 
-def measure(cases, start, rounds, first_round, seconds, samples):
+def measure(cases, start, rounds, first_round, seconds, samples, tls):
     """One launch of both servers: all cases, some rounds of each. Adds to `samples`, by case name and
     server name; returns what is to be known of both servers."""
     server_core, load_core = cores()[:2]
     # Who starts first gets the better memory at times.
     names = ["redis", "hydrion"] if first_round % 2 == 0 else ["hydrion", "redis"]
-    with Server(names[0], start[names[0]], server_core) as one, Server(names[1], start[names[1]], server_core) as two:
+    with (Server(names[0], start[names[0]], server_core, tls=tls) as one,
+          Server(names[1], start[names[1]], server_core, tls=tls) as two):
         by_name = {one.name: one, two.name: two}
         for case in cases:
             for s in (one, two):
@@ -73,7 +74,7 @@ def main():
     p.add_argument("--seconds", type=float, help="length of one measurement (2)")
     p.add_argument("--quick", action="store_true", help="2 short rounds, no case of 5 M keys: a look, not a result")
     p.add_argument("--out", help="write the report there (default: results/run.md or types.md after a run of all cases)")
-    p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), other types, scripts, or sizes of values")
+    p.add_argument("--suite", choices=SUITES, default="core", help="which cases: strings (core), other types, scripts, sizes of values, or GET over TLS")
     p.add_argument("--list", action="store_true", help="print the cases and their targets")
     a = p.parse_args()
     suite = SUITES[a.suite]
@@ -93,7 +94,7 @@ def main():
     say(f"{len(cases)} cases, {rounds} rounds of {seconds:g} s each, over {launches} launches of A (Redis) and B (Hydrion)")
     for launch in range(launches):
         now = (rounds - done) // (launches - launch)
-        redis, hydrion = measure(cases, start, now, done, seconds, samples)
+        redis, hydrion = measure(cases, start, now, done, seconds, samples, a.suite == "tls")
         done += now
     rows, detail, misses = [], [], 0
     for case in cases:
@@ -114,6 +115,8 @@ def main():
     data = "values of 64 bytes, random keys of 1,000,000 (5m: 5,000,000), all present"
     if a.suite == "sizes":
         data = "100 MiB of values (evict: new keys in a full cache of 256 MiB), 1k in pipelines of 16"
+    elif a.suite == "tls":
+        data += ", over TLS"
     body = "\n\n".join([
         f"Servers on core {cores()[0]}, load on core {cores()[1]}; 50 connections, {data};"
         f" persistence off; {rounds} interleaved rounds of {seconds:g} s, both servers running,"
