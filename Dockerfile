@@ -28,7 +28,7 @@ ENV HYDRION_JAVA_HOME=/opt/java PATH=/opt/hydrion:$PATH
 USER hydrion
 WORKDIR /data
 VOLUME /data
-EXPOSE 6379 9080
+EXPOSE 6379 6380 9080
 HEALTHCHECK --interval=5s --timeout=3s --start-period=120s --retries=3 \
   CMD ["/opt/hydrion/healthcheck"]
 ENTRYPOINT ["/opt/hydrion/hydrion"]

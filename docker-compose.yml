@@ -1,4 +1,4 @@
-# docker compose up -d --wait && redis-cli -u "redis://$(docker compose port hydrion 6379)" ping
+# docker compose up -d --wait && redis-cli -u "redis://$(docker compose port hydrion 6380)" ping
 # docker compose up -d --wait --scale hydrion=6
 #
 # One server or many: they find each other. Any of them serves any client. Docker picks their ports
@@ -16,7 +16,7 @@ services:
       HYDRION_HTTP_BIND: "*"
       HYDRION_HTTP_ALLOWED_HOSTS: hydrion # the name by which other containers reach it
     ports:
-      - "127.0.0.1:6379-6478:6379"
+      - "127.0.0.1:6379-6478:6380" # the proxy port, for any client
       - "127.0.0.1:9080-9179:9080"
     volumes:
       - ./conf/cluster.conf:/etc/hydrion/cluster.conf:ro

@@ -28,7 +28,7 @@ metadata:
 spec:
   selector: {app: hydrion}
   ports:
-    - {name: resp, port: 6379}
+    - {name: resp, port: 6379, targetPort: proxy} # for clients without cluster support
     - {name: http, port: 9080}
 ---
 apiVersion: policy/v1
@@ -81,6 +81,8 @@ spec:
             - "yes"
             - --cluster-seeds
             - hydrion:6379
+            - --cluster-proxy-port
+            - "6380"
           env:
             - name: HYDRION_REQUIREPASS
               valueFrom: {secretKeyRef: {name: hydrion, key: password}}
@@ -88,6 +90,7 @@ spec:
               valueFrom: {secretKeyRef: {name: hydrion, key: secret}}
           ports:
             - {name: resp, containerPort: 6379}
+            - {name: proxy, containerPort: 6380}
             - {name: http, containerPort: 9080}
             - {name: cluster, containerPort: 16379}
           readinessProbe:

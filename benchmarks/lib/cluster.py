@@ -10,7 +10,7 @@ import threading
 import time
 
 from common import ROOT, commands, fail, need_tools, process_cpu_ns, report, say, table
-from nodes import PORT, Cluster, Connection, slot_of
+from nodes import PORT, PROXY_PORT, Cluster, Connection, slot_of
 
 KEYS_OF_SLOT = 1_000_000
 REQUESTS = 400_000
@@ -195,7 +195,7 @@ def rolling(c):
 
 
 def load(node):
-    subprocess.run(["redis-benchmark", "-h", node.address, "-p", str(PORT), "-n", str(REQUESTS), "-P", "16", "-r", "10000",
+    subprocess.run(["redis-benchmark", "-h", node.address, "-p", str(PROXY_PORT), "-n", str(REQUESTS), "-P", "16", "-r", "10000",
                     "SET", "{b}:__rand_int__", "x"], capture_output=True, check=True, timeout=60)
 
 

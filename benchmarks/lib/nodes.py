@@ -15,6 +15,7 @@ import time
 from common import encode, fail, read_reply
 
 PORT = 6379
+PROXY_PORT = 6380
 SLOTS = 16384
 CLONE_NEWNET = 0x40000000
 NETS = itertools.count()
@@ -228,7 +229,8 @@ class Cluster:
                 options += ["--cluster-node-timeout", str(timeout_ms)]
             if not self.is_redis:
                 seeds = " ".join(f"{self.net.subnet}.{i + 10}:{PORT}" for i in range(size))
-                options += ["--cluster-seeds", seeds, "--cluster-secret", self.net.tag, "--http-port", "0"]
+                options += ["--cluster-seeds", seeds, "--cluster-secret", self.net.tag, "--http-port", "0",
+                            "--cluster-proxy-port", str(PROXY_PORT)]
             self.options = options
             for i in range(size):
                 self.nodes.append(Node(self.net, i, command, options))

@@ -2,12 +2,16 @@ package io.hydrion;
 
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.config.Directives;
 import io.hydrion.config.Settings;
 import io.hydrion.engine.Server;
 import io.hydrion.server.Backend;
+import io.hydrion.testing.RealRedis;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.random.RandomGenerator;
 
 /** Starts embedded servers with parts that only tests replace. */
@@ -29,5 +33,18 @@ public final class TestServers {
 
   public static Backend backend(Hydrion server) {
     return server.server.engine().backend();
+  }
+
+  /** Adds a free proxy port. */
+  public static Config.Builder withProxyPort(Config.Builder config) {
+    try {
+      return config.set("cluster-proxy-port", Integer.toString(RealRedis.freePort()));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  public static int proxyPort(Hydrion server) {
+    return backend(server).settings().get(Directives.CLUSTER_PROXY_PORT);
   }
 }

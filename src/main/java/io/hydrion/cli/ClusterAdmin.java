@@ -1,13 +1,13 @@
 package io.hydrion.cli;
 
-import java.util.Arrays;
-import java.util.stream.Collectors;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -162,7 +162,6 @@ public final class ClusterAdmin extends Tool {
   private @Nullable Details details(Line line, Map<String, Line> byId) {
     try (RespConnection node =
         new RespConnection(line.host, line.port, tls, password, TIMEOUT_MILLIS)) {
-      node.call("READWRITE"); // from now on only this node's keys count
       String keys = node.call("DBSIZE");
       Map<String, String> role = fields(node.call("INFO", "replication"));
       String offset =

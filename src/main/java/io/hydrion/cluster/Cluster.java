@@ -6,8 +6,6 @@ import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_HOSTNAME;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_PORT;
 import static io.hydrion.config.Directives.CLUSTER_ANNOUNCE_TLS_PORT;
-import static io.hydrion.config.Directives.CLUSTER_PROXY;
-import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_NO_FAILOVER;
 import static io.hydrion.config.Directives.CLUSTER_REQUIRE_FULL_COVERAGE;
 import static io.hydrion.config.Directives.CLUSTER_SPLIT_COMMANDS;
@@ -159,11 +157,6 @@ public final class Cluster implements AutoCloseable {
         TLS_PORT,
         TLS_REPLICATION);
     settings.addListener(this::refresh, CLUSTER_REQUIRE_FULL_COVERAGE);
-    settings.addListener(() -> proxy.setOn(settings.get(CLUSTER_PROXY)), CLUSTER_PROXY);
-    if (settings.get(CLUSTER_PROXY_PORT) != 0) {
-      settings.addListener(
-          () -> proxy.exclude(settings.get(PORT), settings.get(TLS_PORT)), PORT, TLS_PORT);
-    }
     settings.addListener(
         () -> proxy.setMaySplit(settings.get(CLUSTER_SPLIT_COMMANDS)), CLUSTER_SPLIT_COMMANDS);
     adopt(quorum.topology());

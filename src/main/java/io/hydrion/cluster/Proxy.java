@@ -56,13 +56,7 @@ final class Proxy {
 
   private final Cluster cluster;
   private final Scheduler timers;
-  private volatile boolean isOn;
   private volatile boolean maySplit;
-
-  /** How the address of the port for cluster clients ends; null: it serves all clients. */
-  private volatile @Nullable String directPort;
-
-  private volatile @Nullable String directTlsPort;
 
   private final @Nullable ForwardingTransport transport;
 
@@ -72,32 +66,17 @@ final class Proxy {
     this.timers = timers;
   }
 
-  void setOn(boolean value) {
-    isOn = value;
-  }
-
-  /** Stops forwarding for the clients of two TCP ports; 0: none. */
-  void exclude(int port, int tlsPort) {
-    directPort = ":" + (port == 0 ? tlsPort : port);
-    directTlsPort = tlsPort == 0 ? null : ":" + tlsPort;
-  }
-
   void setMaySplit(boolean value) {
     maySplit = value;
   }
 
-  /** Whether a client relies on the nodes to route its commands. */
+  /**
+   * Whether a client relies on the nodes to route its commands: by the proxy port, HTTP or a call.
+   */
   boolean serves(Session session) {
-    return isOn
-        && transport != null
-        && !session.cluster().knowsCluster()
-        && session.peer() == Session.Peer.CLIENT
-        && !cameTo(directPort, session)
-        && !cameTo(directTlsPort, session);
-  }
-
-  private static boolean cameTo(@Nullable String port, Session session) {
-    return port != null && session.localAddress().endsWith(port);
+    return transport != null
+        && !session.cluster().isDirect()
+        && session.peer() == Session.Peer.CLIENT;
   }
 
   /** Whether a refused command may be queued, so that EXEC decides for the whole transaction. */

@@ -106,11 +106,11 @@ public final class Exposure {
     addClientPort("RESP over TLS", settings.get(TLS_PORT), bind);
     addClientPort(
         encryptsHttp ? "HTTP over TLS" : "HTTP", settings.get(HTTP_PORT), settings.httpAddresses());
+    if (settings.get(PORT) != 0 || settings.get(TLS_PORT) != 0) {
+      String name = settings.get(TLS_PORT) == 0 ? "RESP proxy" : "RESP proxy over TLS";
+      addClientPort(name, settings.get(CLUSTER_PROXY_PORT), bind);
+    }
     if (settings.get(CLUSTER_ENABLED)) {
-      if (settings.get(PORT) != 0 || settings.get(TLS_PORT) != 0) {
-        String name = settings.get(TLS_PORT) == 0 ? "RESP proxy" : "RESP proxy over TLS";
-        addClientPort(name, settings.get(CLUSTER_PROXY_PORT), bind);
-      }
       addPort("cluster bus", Announcement.busPort(settings), bind);
     }
     String socket = settings.getOrNull(UNIXSOCKET);

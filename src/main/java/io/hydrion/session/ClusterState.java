@@ -42,7 +42,7 @@ public final class ClusterState {
 
   private volatile boolean readsFromReplicas;
 
-  private volatile boolean knowsCluster;
+  private volatile boolean isDirect;
 
   private volatile boolean followsRedirects;
 
@@ -72,13 +72,15 @@ public final class ClusterState {
     readsFromReplicas = value;
   }
 
-  /** Whether the client sends commands to the nodes that have their keys, or can learn to. */
-  public boolean knowsCluster() {
-    return knowsCluster;
+  /**
+   * Whether the client has come to a port that answers as Redis Cluster does, and never forwards.
+   */
+  public boolean isDirect() {
+    return isDirect;
   }
 
-  public void setKnowsCluster(boolean value) {
-    knowsCluster = value;
+  public void setDirect(boolean value) {
+    isDirect = value;
   }
 
   /** Who must have a change before the client is told of it. */
@@ -118,6 +120,6 @@ public final class ClusterState {
   }
 
   boolean isPristine() {
-    return !readsFromReplicas && !knowsCluster && acks == Acks.DEFAULT;
+    return !readsFromReplicas && acks == Acks.DEFAULT;
   }
 }

@@ -61,7 +61,7 @@ class ClusterMovesTest {
     for (int i = 0; i < settings.length; i += 2) {
       config.set(settings[i], settings[i + 1]);
     }
-    Hydrion server = TestServers.start(config.build(), authority);
+    Hydrion server = TestServers.start(TestServers.withProxyPort(config).build(), authority);
     servers.add(server);
     return server;
   }
@@ -146,7 +146,9 @@ class ClusterMovesTest {
   @Test
   void joiningAndLeavingNodes_getAndGiveTheirShareUnderLoad() {
     Writer aware = new Writer(clusterClient(), "aware");
-    Writer plain = new Writer(RedisClient.create("127.0.0.1", servers.getFirst().port()), "plain");
+    Writer plain =
+        new Writer(
+            RedisClient.create("127.0.0.1", TestServers.proxyPort(servers.getFirst())), "plain");
     aware.awaitRounds(1);
     plain.awaitRounds(1);
 
@@ -202,7 +204,7 @@ class ClusterMovesTest {
   void valuesOfAllTypes_arriveAsTheyWere() {
     Hydrion first = servers.getFirst();
     List<String> keys = new ArrayList<>();
-    try (Jedis jedis = new Jedis("127.0.0.1", first.port())) {
+    try (Jedis jedis = new Jedis("127.0.0.1", TestServers.proxyPort(first))) {
       for (int i = 0; i < 40; i++) {
         jedis.set("string" + i, "x".repeat(i * 1000));
         jedis.pexpire("string" + i, 1_000_000 + i);

@@ -5,14 +5,13 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.testing.TestSocket;
 import java.io.IOException;
-import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -141,7 +140,8 @@ class ClusterProxyTest extends TwoNodes {
 
       assertThat(client.functionLoad(LIBRARY)).isEqualTo("lib");
       assertThat(client.fcall("f", List.of("a"), List.of())).isEqualTo(7L);
-      assertThat(other.functionLoad(LIBRARY)).as("as cluster clients do").isEqualTo("lib");
+      assertThat(catchThrowable(() -> other.functionLoad(LIBRARY)))
+          .hasMessageContaining("already exists");
       move(second, join(), () -> {});
       assertThat(client.fcall("f", List.of("a"), List.of())).isEqualTo(7L);
       client.functionDelete("lib");
@@ -220,22 +220,6 @@ class ClusterProxyTest extends TwoNodes {
   }
 
   @Test
-  void proxyPort_leavesTheMainPortToClusterClients() throws IOException {
-    int port;
-    try (ServerSocket free = new ServerSocket(0)) {
-      port = free.getLocalPort();
-    }
-    Hydrion third = join(Map.of("cluster-proxy-port", Integer.toString(port)));
-    try (Jedis plain = new Jedis("127.0.0.1", port, 60_000)) {
-      plain.set("a", "1");
-      plain.set("b", "2");
-      assertThat(plain.keys("*")).containsExactlyInAnyOrder("a", "b");
-    }
-    assertThat(call(third, "DBSIZE")).isEqualTo("0");
-    assertThat(call(third, "GET a")).startsWith("MOVED");
-  }
-
-  @Test
   void scriptThatReturnsARedirection_runsOnce() {
     try (Jedis client = connect(first)) {
       for (String error : List.of("MOVED 1 x:1", "ASK 1 x:1", "TRYAGAIN later", "-X y")) {
@@ -257,7 +241,7 @@ class ClusterProxyTest extends TwoNodes {
   @Test
   void forwardedWait_endsWhenItsRightsDo_andOutlastsOtherChanges() throws IOException {
     call(first, "ACL SETUSER alice on nopass ~a +blpop");
-    try (TestSocket alice = new TestSocket(first.port())) {
+    try (TestSocket alice = new TestSocket(TestServers.proxyPort(first))) {
       alice.call("AUTH", "alice", "x");
       alice.send(new String[] {"BLPOP", "a", "0"});
       await()
@@ -280,7 +264,7 @@ class ClusterProxyTest extends TwoNodes {
   void largeRepliesForOneClient_doNotBreakTheLinkThatOthersShare() throws IOException {
     call(second, "SETRANGE a 2000000 x");
     try (Jedis owner = connect(second);
-        TestSocket client = new TestSocket(first.port())) {
+        TestSocket client = new TestSocket(TestServers.proxyPort(first))) {
       owner.configSet("client-output-buffer-limit", "normal 8mb 0 0");
       String[][] commands = new String[50][];
       Arrays.fill(commands, new String[] {"GET", "a"});

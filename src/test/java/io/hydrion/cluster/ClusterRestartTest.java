@@ -225,7 +225,6 @@ class ClusterRestartTest {
     Server owner = primary;
     while (!isOver.get()) {
       try (Jedis client = new Jedis("127.0.0.1", owner.port, 60_000)) {
-        client.readwrite();
         for (String reply;
             !isOver.get() && !(reply = TwoNodes.call(client, "INCR a")).startsWith("MOVED"); ) {
           assertThat(reply).isEqualTo(Long.toString(++count));

@@ -56,7 +56,9 @@ class ClusterTest {
     for (int i = 0; i < NODES; i++) {
       Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
       config.set("cluster-rebalance", "no"); // it would move slots while the tests check them
-      SERVERS.add(TestServers.start(config.set("cluster-enabled", "yes").build(), AUTHORITY));
+      SERVERS.add(
+          TestServers.start(
+              TestServers.withProxyPort(config).set("cluster-enabled", "yes").build(), AUTHORITY));
     }
     for (int i = 0; i < NODES; i++) {
       BitSet slots = new BitSet();
@@ -87,6 +89,10 @@ class ClusterTest {
   }
 
   private static Jedis plain(int node) {
+    return new Jedis("127.0.0.1", TestServers.proxyPort(SERVERS.get(node)));
+  }
+
+  private static Jedis direct(int node) {
     return new Jedis("127.0.0.1", SERVERS.get(node).port());
   }
 
@@ -291,13 +297,13 @@ class ClusterTest {
   }
 
   @Test
-  void replica_servesReadersAndPassesOnTheRest_thenTakesOver() {
+  void replica_servesReadersAndPassesOnTheRest_thenTakesOver() throws Exception {
     LocalQuorum authority = new LocalQuorum();
-    Config config =
-        Config.builder().port(0).bind("127.0.0.1").set("cluster-enabled", "yes").build();
-    try (Hydrion primary = TestServers.start(config, authority);
-        Hydrion replica = TestServers.start(config, authority);
-        Jedis writer = new Jedis("127.0.0.1", replica.port());
+    Config.Builder config =
+        Config.builder().port(0).bind("127.0.0.1").set("cluster-enabled", "yes");
+    try (Hydrion primary = TestServers.start(config.build(), authority);
+        Hydrion replica = TestServers.start(TestServers.withProxyPort(config).build(), authority);
+        Jedis writer = new Jedis("127.0.0.1", TestServers.proxyPort(replica));
         Jedis reader = new Jedis("127.0.0.1", replica.port())) {
       text(primary, "CLUSTER", "ADDSLOTSRANGE", "0", "16383");
       String id = text(primary, "CLUSTER", "MYID");
@@ -310,6 +316,22 @@ class ClusterTest {
       assertThat(text(replica, "CLUSTER", "FAILOVER", "FORCE")).isEqualTo("OK");
       assertThat(reader.set("a", "2")).isEqualTo("OK");
       assertThat(primary.client().get("a")).isEqualTo("2");
+    }
+  }
+
+  @Test
+  void portOfTheSlotMap_answersForOneNode_whateverTheClientHasAsked() {
+    try (Jedis all = plain(0);
+        Jedis one = direct(0)) {
+      all.set("b", "1");
+      all.set("a", "1");
+      assertThatThrownBy(() -> one.get("a")).hasMessageStartingWith("MOVED 15495");
+      assertThat(one.keys("*")).containsExactly("b");
+
+      one.flushDB();
+
+      all.clusterNodes();
+      assertThat(all.keys("*")).containsExactly("a");
     }
   }
 

@@ -40,14 +40,16 @@ class ClusterTlsPortsTest extends TwoNodes {
       throw new UncheckedIOException(e);
     }
     ours.directives(tlsPorts.getLast()).forEach(config::set);
-    return config.set("tls-cluster", "yes").set("repl-diskless-sync-delay", "0");
+    return config
+        .set("cluster-proxy-port", "0")
+        .set("tls-cluster", "yes")
+        .set("repl-diskless-sync-delay", "0");
   }
 
   @Test
   void clients_areToldPortsOfTheirOwnKind() throws Exception {
     try (Jedis plain = connect(first);
         Jedis secure = ours.connect(tlsPorts.get(0))) {
-      assertThat(call(secure, "SET a forwarded")).isEqualTo("OK");
       assertNames(plain, second.port());
       assertNames(secure, tlsPorts.get(1));
       assertThat(call(plain, "CLUSTER SHARDS"))

@@ -54,7 +54,7 @@ abstract class TwoNodes {
             .set("cluster-enabled", "yes")
             .set("cluster-secret", "s3cret")
             .set("cluster-rebalance", "no");
-    directives.forEach(configure(config)::set);
+    directives.forEach(configure(TestServers.withProxyPort(config))::set);
     servers.add(TestServers.start(config.build(), authority));
     return servers.getLast();
   }
@@ -72,7 +72,13 @@ abstract class TwoNodes {
     servers.forEach(Hydrion::close);
   }
 
+  /** To the proxy port, if there is one. */
   static Jedis connect(Hydrion server) {
+    int port = TestServers.proxyPort(server);
+    return port == 0 ? direct(server) : new Jedis("127.0.0.1", port, 60_000);
+  }
+
+  static Jedis direct(Hydrion server) {
     return new Jedis("127.0.0.1", server.port(), 60_000);
   }
 

@@ -94,13 +94,11 @@ public final class ClusterCommands {
   }
 
   private static void asking(Cluster cluster, Request request, RespWriter out) {
-    request.session().cluster().setKnowsCluster(true);
     request.session().setAsking(true);
     out.ok();
   }
 
   private static void readFromReplicas(Request request, boolean value, RespWriter out) {
-    request.session().cluster().setKnowsCluster(true);
     request.session().cluster().setReadsFromReplicas(value);
     out.ok();
   }

@@ -169,7 +169,6 @@ final class ClusterReport {
   }
 
   void nodes(Cluster cluster, Request request, RespWriter out) {
-    request.session().cluster().setKnowsCluster(true);
     StringBuilder text = new StringBuilder();
     for (Node node : cluster.view().topology().nodes()) {
       text.append(line(cluster.view(), node, isEncrypted(request))).append('\n');
@@ -253,7 +252,6 @@ final class ClusterReport {
   // ---- structures
 
   void slots(Cluster cluster, Request request, RespWriter out) {
-    request.session().cluster().setKnowsCluster(true);
     Topology topology = cluster.view().topology();
     record Range(int first, int last, Node owner) {}
     List<Range> ranges = new ArrayList<>();
@@ -311,7 +309,6 @@ final class ClusterReport {
   }
 
   void shards(Cluster cluster, Request request, RespWriter out) {
-    request.session().cluster().setKnowsCluster(true);
     Topology topology = cluster.view().topology();
     List<Node> primaries = topology.nodes().stream().filter(Node::isPrimary).toList();
     out.array(primaries.size());

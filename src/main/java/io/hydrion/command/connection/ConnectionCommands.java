@@ -281,7 +281,6 @@ public final class ConnectionCommands {
     session.setNoEvict(false);
     session.setNoTouch(false);
     session.cluster().setReadsFromReplicas(false);
-    session.cluster().setKnowsCluster(false);
     session.cluster().setAcks(ClusterState.Acks.DEFAULT);
     session.setAsking(false);
     session.replies().replyOn();

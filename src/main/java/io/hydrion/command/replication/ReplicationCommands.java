@@ -206,7 +206,6 @@ public final class ReplicationCommands {
       context.flags().holdForClients();
     }
     session.setPeer(Session.Peer.NODE);
-    session.cluster().setKnowsCluster(true);
     out.ok();
   }
 

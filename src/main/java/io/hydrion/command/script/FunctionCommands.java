@@ -1,8 +1,6 @@
 package io.hydrion.command.script;
 
 import static io.hydrion.commandspec.CommandFlags.*;
-import static io.hydrion.config.Directives.CLUSTER_ENABLED;
-import static io.hydrion.config.Directives.CLUSTER_PROXY;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
@@ -23,7 +21,6 @@ import io.hydrion.script.ScriptFlag;
 import io.hydrion.script.Scripts;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Glob;
-import java.util.Arrays;
 import java.util.List;
 
 /** FCALL, and FUNCTION, which manages function libraries. */
@@ -143,16 +140,9 @@ public final class FunctionCommands {
 
   // ---- changes
 
-  /** Cluster clients send a change to every primary, and each of these may forward it to all. */
-  private static boolean mayBeRepeated(Request request) {
-    return request.settings().get(CLUSTER_ENABLED) && request.settings().get(CLUSTER_PROXY);
-  }
-
   private void delete(Request request, RespWriter out) {
     if (functions().delete(request.text(2))) {
       request.countChanges(1);
-      out.ok();
-    } else if (mayBeRepeated(request)) {
       out.ok();
     } else {
       out.error("ERR Library not found");
@@ -190,11 +180,8 @@ public final class FunctionCommands {
     }
     try {
       byte[] code = request.copy(last);
-      boolean isRepeat =
-          mayBeRepeated(request)
-              && functions().codes().stream().anyMatch(old -> Arrays.equals(old, code));
-      String name = functions().load(code, replaces || isRepeat, !request.isReplaying());
-      request.countChanges(isRepeat ? 0 : 1);
+      String name = functions().load(code, replaces, !request.isReplaying());
+      request.countChanges(1);
       out.bulk(name);
     } catch (InvalidScriptException e) {
       out.error("ERR " + e.getMessage());

@@ -1,6 +1,8 @@
 package io.hydrion.server.resp;
 
 import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
+import static io.hydrion.config.Directives.CLUSTER_ENABLED;
+import static io.hydrion.config.Directives.CLUSTER_PROXY_PORT;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 
 import io.hydrion.acl.User;
@@ -158,6 +160,10 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         new OutputBufferLimiter(
             session, backend.context().sessions(), backend.settings(), backend.context().clock());
     session.decoder().setBulkLengthMax(backend.settings().get(PROTO_MAX_BULK_LEN));
+    if (backend.settings().get(CLUSTER_ENABLED)) {
+      int proxyPort = backend.settings().get(CLUSTER_PROXY_PORT);
+      session.cluster().setDirect(proxyPort == 0 || !addresses.local().endsWith(":" + proxyPort));
+    }
     backend.admission().begin(session);
     channel.config().setRecvByteBufAllocator(reads);
   }

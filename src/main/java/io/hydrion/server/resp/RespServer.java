@@ -155,7 +155,7 @@ public final class RespServer implements AutoCloseable {
     if (hasTls) {
       listenOnAll(settings.get(TLS_PORT), true);
     }
-    int proxyPort = settings.get(CLUSTER_ENABLED) ? settings.get(CLUSTER_PROXY_PORT) : 0;
+    int proxyPort = settings.get(CLUSTER_PROXY_PORT);
     if (proxyPort != 0 && !listeners.isEmpty()) {
       listenOnAll(proxyPort, hasTls);
     }

@@ -117,7 +117,7 @@ class ClusterFamiliesTest {
     LocalQuorum authority = new LocalQuorum();
     for (int i = 0; i < 2; i++) {
       Config.Builder config = Config.builder().port(0).bind("127.0.0.1").set("shards", "4");
-      config.set("cluster-enabled", "yes").set("cluster-proxy", "no");
+      config.set("cluster-enabled", "yes");
       OURS.add(TestServers.start(config.build(), authority));
     }
     ours = new Nodes(OURS.stream().map(Hydrion::port).toList());
