@@ -233,6 +233,10 @@ final class ConfigLoader {
   /** Makes the checks that concern several statements, and builds the configuration. */
   Config finish(@Nullable Path file, boolean ephemeralPort, boolean ephemeralHttpPort) {
     applyClusterFile();
+    String conflict = KeyFiles.conflict(values, values);
+    if (conflict != null) {
+      throw new ConfigException(conflict);
+    }
     checkLogFile();
     if (isSet(CLUSTER_ENABLED, true) && !isSet(REPLICAOF, "")) {
       throw new ConfigException("replicaof directive not allowed in cluster mode");

@@ -48,7 +48,7 @@ final class ConfigRewriter implements Kind.RewriteSink {
     ConfigRewriter rewriter = new ConfigRewriter(all);
     rewriter.read(file);
     for (Directive<?> directive : Directive.all()) {
-      if (directive.kind() instanceof LimitKinds.Words && rewriter.linesOf.containsKey("include")) {
+      if (directive.kind().overridesIncludes() && rewriter.linesOf.containsKey("include")) {
         rewriter.overrideIncludes(directive, values);
       }
       directive

@@ -58,6 +58,16 @@ abstract class Kind {
     return false;
   }
 
+  /** Whether the value is a list, which each line of a file extends. */
+  boolean addsUp() {
+    return false;
+  }
+
+  /** Whether CONFIG REWRITE must undo what included files have added to the value. */
+  boolean overridesIncludes() {
+    return false;
+  }
+
   void rewrite(String name, Object value, Object byDefault, RewriteSink sink) {
     sink.line(name, name + " " + format(value), !value.equals(byDefault));
   }

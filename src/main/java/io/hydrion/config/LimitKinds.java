@@ -36,6 +36,16 @@ final class LimitKinds {
     }
 
     @Override
+    final boolean addsUp() {
+      return true;
+    }
+
+    @Override
+    final boolean overridesIncludes() {
+      return true;
+    }
+
+    @Override
     final String format(Object value) {
       return ((List<?>) value).stream().map(Object::toString).collect(Collectors.joining(" "));
     }

@@ -41,6 +41,11 @@ final class ListKinds {
    */
   static final class Save extends MultiArgument {
     @Override
+    boolean addsUp() {
+      return true;
+    }
+
+    @Override
     Object parse(List<String> args, Object current) throws BadValue {
       if (isSingleEmpty(args)) {
         return List.of();

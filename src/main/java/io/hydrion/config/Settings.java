@@ -223,6 +223,7 @@ public final class Settings {
     Object[] before = values;
     Object[] after = before.clone();
     Map<ApplyHook, String> toRun = new LinkedHashMap<>();
+    String fileDirective = null;
     for (int i = 0; i < pairs.size(); i += 2) {
       String name = pairs.get(i).toLowerCase(Locale.ROOT);
       Directive<?> directive = Directive.of(name);
@@ -236,10 +237,19 @@ public final class Settings {
       if (refusal != null) {
         return failed(name, refusal);
       }
+      if (KeyFiles.dependOn(directive)) {
+        fileDirective = name;
+      }
       if (directive.reapplied() || !after[directive.index()].equals(old)) {
         for (ApplyHook hook : hooks.getOrDefault(directive, List.of())) {
           toRun.putIfAbsent(hook, name);
         }
+      }
+    }
+    if (fileDirective != null) {
+      String conflict = KeyFiles.conflict(after, config.values);
+      if (conflict != null) {
+        return failed(fileDirective, conflict);
       }
     }
     publish(after);
@@ -254,9 +264,7 @@ public final class Settings {
             ? List.of(text)
             : text.isEmpty() ? List.of() : Arrays.asList(text.split(" ", -1));
     Kind kind = directive.kind();
-    Object base =
-        kind instanceof ListKinds.Save || kind instanceof LimitKinds.Words ? List.of() : current;
-    return directive.kind().parse(args, base);
+    return kind.parse(args, kind.addsUp() ? List.of() : current);
   }
 
   /** Runs hooks in the order of their directives; if one refuses, reverts all of them. */

@@ -68,6 +68,7 @@ public final class Exposure {
    * @throws IOException when a certificate or a key cannot be used
    */
   public static Exposure of(Settings settings) throws IOException {
+    requireListener(settings);
     Exposure exposure = new Exposure(settings);
     Engine engine =
         Server.newEngine(settings, Clock.system(), Server.randomGenerator(), new FileDisk());
@@ -81,7 +82,6 @@ public final class Exposure {
       exposure.checkPeers();
       exposure.checkSwitches();
       exposure.checkFiles();
-
     } catch (IllegalArgumentException e) {
       throw new IOException(e.getMessage(), e); // how Netty reports a bad certificate
     } finally {
@@ -119,7 +119,16 @@ public final class Exposure {
       risk(
           (settings.get(UNIXSOCKETPERM) & 2) != 0,
           "unixsocketperm lets every user of this machine connect");
-    } else if (bind.isEmpty()) {
+    }
+  }
+
+  /** Fails if no client could reach a process with these settings. */
+  static void requireListener(Settings settings) {
+    boolean hasPort =
+        settings.get(PORT) != 0 || settings.isEphemeral(PORT) || settings.get(TLS_PORT) != 0;
+    if ((!hasPort || settings.get(BIND).isEmpty())
+        && settings.getOrNull(UNIXSOCKET) == null
+        && settings.httpAddresses().isEmpty()) {
       throw BIND.error("Configured to not listen anywhere, exiting.");
     }
   }

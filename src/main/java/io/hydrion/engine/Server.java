@@ -82,6 +82,7 @@ public final class Server implements AutoCloseable {
    * connections; {@link #load} must follow.
    */
   public static Server listen(Settings settings) {
+    Exposure.requireListener(settings);
     return listen(settings, Clock.system(), randomGenerator(), new FileDisk(), true, null);
   }
 

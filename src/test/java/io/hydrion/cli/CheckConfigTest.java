@@ -108,15 +108,15 @@ class CheckConfigTest {
           rename-command nothing x              | No such command
           user app on +nothing                  | Error in user declaration
           aclfile missing.acl                   | ACL errors
-                    logfile missing/log                   | open the log file
+          logfile missing/log                   | open the log file
           audit-logfile missing/log             | open the audit log
           encryption-key-file missing           | Cannot use the key file
           encryption-key-file a.conf            | is not a key
           encryption-migrate yes                | needs an encryption-key-file
-
           cluster-enabled yes;user default off  | cluster-secret is needed
           cluster-enabled yes;tls-cluster yes   | tls-cert-file
           bind ""                               | not listen anywhere
+          port 0                                | not listen anywhere
           """)
   void whatStopsTheStart_isStatus1(String lines, String error) throws IOException {
     assertThat(check(1, lines)).contains(error);

@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.hydrion.Hydrion;
 import io.hydrion.engine.Server;
 import io.hydrion.testing.LogLines;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -59,5 +62,48 @@ class FailClosedTest {
       Hydrion.start(config).close();
       assertThat(log.lines()).anyMatch(line -> line.contains("'daemonize'"));
     }
+  }
+
+  @Test
+  void process_needsAListener_butAnEmbeddedServerDoesNot() {
+    Config.Builder config = Config.builder().set("port", "0");
+    assertThatThrownBy(() -> Server.listen(settings(config)).close())
+        .hasMessage("Configured to not listen anywhere, exiting.");
+    try (Hydrion server = Hydrion.start(config.build())) {
+      assertThat(server.client().call("DBSIZE")).isEqualTo(0L);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "logfile, ./secret.1, encryption-key-file",
+    "logfile, secret, encryption-key-file",
+    "audit-logfile, link, encryption-key-file",
+    "pidfile, secret.1, tls-key-file",
+    "dbfilename, secret.1, tls-client-key-file",
+    "aclfile, secret.1, tls-cert-file",
+    "unixsocket, secret.1, tls-ca-cert-file"
+  })
+  void fileThatIsWritten_cannotBeAKey(
+      String writer, String name, String reader, @TempDir Path directory) throws IOException {
+    Path key = Files.writeString(directory.resolve("secret.1"), "key");
+    Files.createSymbolicLink(directory.resolve("link"), key);
+    Config.Builder config = Config.builder().dir(directory).set(reader, key.toString());
+    assertThatThrownBy(config.set(writer, name)::build)
+        .isInstanceOf(ConfigException.class)
+        .hasMessageContainingAll(writer, reader);
+    assertThat(key).hasContent("key");
+  }
+
+  @Test
+  void key_cannotBeAmongTheData_norBeMadeTheSnapshot(@TempDir Path directory) throws IOException {
+    Config.Builder config = Config.builder().dir(directory).set("enable-protected-configs", "yes");
+    assertThatThrownBy(config.set("encryption-key-file", "events/key")::build)
+        .hasMessageContaining("events-dirname");
+    Path keys = Files.createDirectory(directory.resolve("keys"));
+    Settings settings = settings(config.set("encryption-key-file", "keys/key"));
+    assertThat(settings.set("dbfilename", "key")).isNull();
+    assertThat(settings.set("dir", keys.toString())).contains("encryption-key-file");
+    assertThat(settings.set("tls-key-file", "key")).contains("dbfilename");
   }
 }

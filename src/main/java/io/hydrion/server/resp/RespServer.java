@@ -129,8 +129,6 @@ public final class RespServer implements AutoCloseable {
     String path = settings.getOrNull(UNIXSOCKET);
     if (path != null && !path.isEmpty()) {
       listenUnix(settings.resolve(path));
-    } else if (settings.get(BIND).isEmpty()) {
-      throw new IOException("Configured to not listen anywhere, exiting.");
     }
     if (port != 0) { // without addresses, the configured port waits for CONFIG SET bind
       settings.update(PORT, Integer.toString(port));

@@ -1,0 +1,104 @@
+package io.hydrion.config;
+
+import static io.hydrion.config.Directives.ACLFILE;
+import static io.hydrion.config.Directives.APPENDDIRNAME;
+import static io.hydrion.config.Directives.APPENDFILENAME;
+import static io.hydrion.config.Directives.AUDIT_LOGFILE;
+import static io.hydrion.config.Directives.DBFILENAME;
+import static io.hydrion.config.Directives.DIR;
+import static io.hydrion.config.Directives.ENCRYPTION_KEY_FILE;
+import static io.hydrion.config.Directives.EVENTS_DIRNAME;
+import static io.hydrion.config.Directives.LOGFILE;
+import static io.hydrion.config.Directives.PIDFILE;
+import static io.hydrion.config.Directives.TLS_CA_CERT_FILE;
+import static io.hydrion.config.Directives.TLS_CERT_FILE;
+import static io.hydrion.config.Directives.TLS_CLIENT_CERT_FILE;
+import static io.hydrion.config.Directives.TLS_CLIENT_KEY_FILE;
+import static io.hydrion.config.Directives.TLS_KEY_FILE;
+import static io.hydrion.config.Directives.UNIXSOCKET;
+import static io.hydrion.config.Directives.WAL_DIRNAME;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the server from writing to its keys and certificates. */
+final class KeyFiles {
+  private static final List<Directive<String>> KEYS =
+      List.of(
+          ENCRYPTION_KEY_FILE,
+          TLS_KEY_FILE,
+          TLS_CERT_FILE,
+          TLS_CLIENT_KEY_FILE,
+          TLS_CLIENT_CERT_FILE,
+          TLS_CA_CERT_FILE);
+
+  /** The files and folders that the server writes, replaces or deletes. */
+  private static final List<Directive<String>> WRITTEN =
+      List.of(
+          LOGFILE,
+          AUDIT_LOGFILE,
+          PIDFILE,
+          UNIXSOCKET,
+          ACLFILE,
+          DBFILENAME,
+          APPENDFILENAME,
+          APPENDDIRNAME,
+          WAL_DIRNAME,
+          EVENTS_DIRNAME);
+
+  private KeyFiles() {}
+
+  /** Whether a change of this directive can cause a {@link #conflict}. */
+  static boolean dependOn(Directive<?> directive) {
+    return directive == DIR || KEYS.contains(directive) || WRITTEN.contains(directive);
+  }
+
+  /**
+   * Says which key the values would destroy; null: none.
+   *
+   * @param startValues those of the start, when {@code dir} may have been another
+   */
+  static @Nullable String conflict(Object[] values, Object[] startValues) {
+    for (Directive<String> key : KEYS) {
+      for (Directive<String> written : WRITTEN) {
+        if (destroys(written, key, values, values) || destroys(written, key, values, startValues)) {
+          return "'" + written.name() + "' would overwrite the file of '" + key.name() + "'";
+        }
+      }
+    }
+    return null;
+  }
+
+  private static boolean destroys(
+      Directive<String> written, Directive<String> key, Object[] values, Object[] keyBase) {
+    String writtenName = (String) values[written.index()];
+    String keyName = (String) values[key.index()];
+    if (writtenName.isEmpty() || keyName.isEmpty()) {
+      return false;
+    }
+    try {
+      Path target = real(Path.of((String) values[DIR.index()]).resolve(writtenName));
+      Path file = real(Path.of((String) keyBase[DIR.index()]).resolve(keyName));
+      boolean isRotated = written == LOGFILE || written == AUDIT_LOGFILE;
+      return file.startsWith(target)
+          || (isRotated && file.toString().replaceFirst("\\.\\d+$", "").equals(target.toString()))
+          || Files.isSameFile(file, target); // a hard link
+    } catch (IOException | InvalidPathException missing) {
+      return false;
+    }
+  }
+
+  /** A path without symbolic links, as far as it exists. */
+  private static Path real(Path path) {
+    try {
+      return path.toRealPath();
+    } catch (IOException missing) {
+      Path parent = path.getParent();
+      return parent == null ? path : real(parent).resolve(path.getFileName()).normalize();
+    }
+  }
+}
