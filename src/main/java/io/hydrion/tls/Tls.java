@@ -51,7 +51,8 @@ public final class Tls {
   private final boolean encryptsBus;
   private final Network network = new SocketNetwork((to, host) -> contexts().secure(to, host));
   private final Semaphore explanations = new Semaphore(EXPLANATIONS_MAX);
-  private final AtomicLong nextWarningMillis = new AtomicLong(Long.MIN_VALUE);
+  private final AtomicLong nextFailureMillis = new AtomicLong(Long.MIN_VALUE);
+  private final AtomicLong nextRefusalMillis = new AtomicLong(Long.MIN_VALUE);
   private volatile @Nullable TlsContexts contexts;
   private volatile boolean hasHadPort;
 
@@ -97,6 +98,9 @@ public final class Tls {
   private @Nullable String reload() {
     try {
       load();
+      if (settings.get(TLS_PORT) == 0 && encryptsHttp()) {
+        settings.update(HTTP_TLS, "yes"); // for CONFIG REWRITE: a start would take auto for no
+      }
       return null;
     } catch (ConfigException e) {
       LOG.warn("TLS stays as it was: {}", e.getMessage());
@@ -165,6 +169,7 @@ public final class Tls {
    */
   public boolean accept(Channel channel, Role role, @Nullable String refusal) {
     if (refusal != null && !mayExplain(channel, refusal)) {
+      warn(nextRefusalMillis, channel, "refused", refusal);
       return false;
     }
     try {
@@ -192,13 +197,18 @@ public final class Tls {
   }
 
   void handshakeFailed(Channel channel, SSLException cause) {
+    warn(nextFailureMillis, channel, "failed", TlsTransport.reason(cause));
+  }
+
+  private void warn(AtomicLong nextMillis, Channel channel, String outcome, String reason) {
     long now = clock.monotonicMillis();
-    long next = nextWarningMillis.get();
-    if (now >= next && nextWarningMillis.compareAndSet(next, now + WARNING_MILLIS)) {
+    long next = nextMillis.get();
+    if (now >= next && nextMillis.compareAndSet(next, now + WARNING_MILLIS)) {
       LOG.warn(
-          "TLS handshake with {} failed: {}. This is logged at most once a minute.",
+          "TLS handshake with {} {}: {}. This is logged at most once a minute.",
           Addresses.text(channel.remoteAddress()),
-          TlsTransport.reason(cause));
+          outcome,
+          reason);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.hydrion.tls;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
@@ -15,6 +16,8 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,6 +27,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 /** The example in conf/hardened.conf does what it says. */
 class HardenedConfTest {
   private static final String SECRET = "a-value-that-no-file-shows";
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
 
   @TempDir Path directory;
   private TestAuthority authority;
@@ -64,17 +68,45 @@ class HardenedConfTest {
     }
   }
 
+  @Test
+  void replica_logsInWithItsCertificate_andFollows() throws Exception {
+    authority = new TestAuthority(directory);
+    authority.issue("operator");
+    TestKeys.write(directory.resolve("data.key"), 1);
+    Path second = Files.createDirectory(directory.resolve("replica"));
+    for (String name : List.of("ca.crt", "server.crt", "server.key", "data.key")) {
+      Files.copy(directory.resolve(name), second.resolve(name));
+    }
+    try (Hydrion unusedPrimary = start();
+        Jedis primary = connect("operator")) {
+      primary.configSet("repl-diskless-sync-delay", "0");
+      primary.set("before", "1");
+      String address = "127.0.0.1 " + port;
+      try (Hydrion unusedReplica = Hydrion.start(config(second).set("replicaof", address).build());
+          Jedis replica = connect("operator")) {
+        await().atMost(PATIENCE).until(() -> replica.info().contains("master_link_status:up"));
+        primary.set("after", "2");
+        await().atMost(PATIENCE).until(() -> primary.waitReplicas(1, 1000) == 1);
+        assertThat(replica.mget("before", "after")).containsExactly("1", "2");
+        assertThat(primary.clientList()).contains("user=server");
+        assertThat(primary.aclLog()).isEmpty();
+      }
+    }
+  }
+
   private Hydrion start() throws Exception {
+    return Hydrion.start(config(directory).build());
+  }
+
+  private Config.Builder config(Path files) throws Exception {
     port = RealRedis.freePort();
-    return Hydrion.start(
-        Config.builder()
-            .file(Path.of("conf/hardened.conf").toAbsolutePath())
-            .dir(directory)
-            .set("tls-port", "" + port)
-            .httpPort(0)
-            .bind("127.0.0.1")
-            .set("http-bind", "127.0.0.1")
-            .build());
+    return Config.builder()
+        .file(Path.of("conf/hardened.conf").toAbsolutePath())
+        .dir(files)
+        .set("tls-port", "" + port)
+        .httpPort(0)
+        .bind("127.0.0.1")
+        .set("http-bind", "127.0.0.1");
   }
 
   private Jedis connect(String user) throws Exception {

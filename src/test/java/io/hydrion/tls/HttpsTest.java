@@ -7,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.cli.Stress;
+import io.hydrion.config.Config;
+import io.hydrion.testing.LogLines;
 import io.hydrion.testing.RealRedis;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -16,6 +18,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -93,6 +96,34 @@ class HttpsTest {
         .contains("CN=bob");
     admin.configSet("http-tls", "no");
     assertThat(get("http", null, "/health").statusCode()).isEqualTo(200);
+  }
+
+  @Test
+  void closedTlsPort_leavesHttpEncrypted_alsoAfterARewriteAndARestart() throws Exception {
+    Path file = Files.createFile(directory.resolve("a.conf"));
+    port = RealRedis.freePort();
+    server = Hydrion.start(ours.config(port).file(file).dir(directory).httpPort(0).build());
+    server.client().call("CONFIG", "SET", "tls-port", "0");
+    server.client().call("CONFIG", "REWRITE");
+    server.close();
+    server = Hydrion.start(Config.builder().file(file).httpPort(0).build());
+    assertThatThrownBy(() -> get("http", null, "/health")).isInstanceOf(IOException.class);
+    assertThat(get("https", "alice", "/health").statusCode()).isEqualTo(200);
+  }
+
+  @Test
+  void refusalWithoutAHandshake_isCounted_andLoggedOnce() throws Exception {
+    start("maxclients-per-ip", "1");
+    admin.ping();
+    try (LogLines log = new LogLines(Tls.class.getName())) {
+      for (int refusing : new int[] {port, server.httpPort()}) {
+        try (Socket refused = new Socket("127.0.0.1", refusing)) {
+          assertThat(refused.getInputStream().read()).isEqualTo(-1);
+        }
+      }
+      assertThat(log.lines()).singleElement().asString().contains("clients per IP address");
+    }
+    assertThat(admin.info()).contains("rejected_connections_per_ip:2");
   }
 
   @Test
