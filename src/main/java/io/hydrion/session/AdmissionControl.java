@@ -60,28 +60,32 @@ public final class AdmissionControl {
    * @return null, or the error for a refused client
    */
   public synchronized @Nullable String admit(String address, boolean isLoopback, Runnable begin) {
-    InetAddress ip = Addresses.ip(address);
-    Actor client = new Actor(0, address, ip, null, null);
+    boolean isLimited = settings.get(MAXCLIENTS_PER_IP) > 0;
+    if (!isLimited) {
+      sessions.forgetNetworks();
+    }
+    boolean isFiltered = !settings.get(IP_ALLOW).isEmpty() || !settings.get(IP_DENY).isEmpty();
+    InetAddress ip = isLimited || isFiltered ? Addresses.ip(address) : null;
     boolean isForbidden = !isLoopback && isProtected();
     if (isDenied(ip)) {
       sessions.countDenied();
-      return refuse(client, "ip-filter", DENIED_ADDRESS);
+      return refuse(address, "ip-filter", DENIED_ADDRESS);
     } else if (!isForbidden && ip != null && hasTooMany(ip)) {
       sessions.countOverLimitPerIp();
-      return refuse(client, "maxclients-per-ip", TOO_MANY_PER_IP);
+      return refuse(address, "maxclients-per-ip", TOO_MANY_PER_IP);
     } else if (sessions.size() >= settings.get(MAXCLIENTS)
         && (isForbidden || !logins.closeOldest())) {
-      return refuse(client, "maxclients", "ERR max number of clients reached");
+      return refuse(address, "maxclients", "ERR max number of clients reached");
     } else if (isForbidden) {
-      return refuse(client, "protected-mode", PROTECTED);
+      return refuse(address, "protected-mode", PROTECTED);
     }
     begin.run();
     return null;
   }
 
-  private String refuse(Actor client, String reason, String error) {
+  private String refuse(String address, String reason, String error) {
     sessions.countRejected();
-    audit.denied(client, reason, null);
+    audit.denied(new Actor(0, address, Addresses.ip(address), null, null), reason, null);
     return error;
   }
 

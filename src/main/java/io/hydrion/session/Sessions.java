@@ -18,8 +18,11 @@ public final class Sessions {
 
   private final Map<Long, Session> byId = new ConcurrentHashMap<>();
 
-  /** By {@link Addresses#network}; a set is changed only under the map's lock for its key. */
-  private final Map<InetAddress, Set<Session>> byNetwork = new ConcurrentHashMap<>();
+  /**
+   * By {@link Addresses#network}; null while no limit needs it. A set is changed only under the
+   * map's lock for its key.
+   */
+  private volatile @Nullable Map<InetAddress, Set<Session>> byNetwork;
 
   private final AtomicLong nextId = new AtomicLong(1);
   private final AtomicLong received = new AtomicLong();
@@ -36,33 +39,52 @@ public final class Sessions {
   }
 
   public void add(Session session) {
-    InetAddress ip = session.ip();
-    if (ip != null) {
-      byNetwork.compute(
-          Addresses.network(ip),
-          (network, known) -> {
-            Set<Session> all = known == null ? ConcurrentHashMap.newKeySet(1) : known;
-            all.add(session);
-            return all;
-          });
-    }
     byId.put(session.id(), session);
     received.incrementAndGet();
+    index(session);
   }
 
   public void remove(Session session) {
     byId.remove(session.id());
+    index(session);
+  }
+
+  /** Makes {@link #byNetwork} agree with {@link #byId} about a session. */
+  private void index(Session session) {
+    Map<InetAddress, Set<Session>> networks = byNetwork;
     InetAddress ip = session.ip();
-    if (ip != null) {
-      byNetwork.computeIfPresent(
+    if (networks != null && ip != null) {
+      networks.compute(
           Addresses.network(ip),
-          (network, all) -> all.remove(session) && all.isEmpty() ? null : all);
+          (network, known) -> {
+            Set<Session> all = known == null ? ConcurrentHashMap.newKeySet(1) : known;
+            if (byId.containsKey(session.id())) {
+              all.add(session);
+            } else {
+              all.remove(session);
+            }
+            return all.isEmpty() ? null : all;
+          });
     }
   }
 
-  /** Whether an address has at least so many clients, not counting replicas and other nodes. */
+  /** Stops the bookkeeping that {@link #hasClients} has begun. */
+  void forgetNetworks() {
+    byNetwork = null;
+  }
+
+  /**
+   * Whether an address has at least so many clients, not counting replicas and other nodes. For one
+   * thread at a time.
+   */
   boolean hasClients(InetAddress ip, int count) {
-    Set<Session> all = byNetwork.getOrDefault(Addresses.network(ip), Set.of());
+    Map<InetAddress, Set<Session>> networks = byNetwork;
+    if (networks == null) {
+      networks = new ConcurrentHashMap<>();
+      byNetwork = networks;
+      byId.values().forEach(this::index);
+    }
+    Set<Session> all = networks.getOrDefault(Addresses.network(ip), Set.of());
     return all.size() >= count
         && all.stream().filter(each -> each.peer() == Session.Peer.CLIENT).limit(count).count()
             == count;

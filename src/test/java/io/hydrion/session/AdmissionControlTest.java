@@ -150,6 +150,19 @@ class AdmissionControlTest {
   }
 
   @Test
+  void maxclientsPerIp_seesWhatHappenedWhileItWasOff() {
+    set("maxclients", "100");
+    set("maxclients-per-ip", "1");
+    assertThat(connect("192.0.2.1:1")).isNull();
+    set("maxclients-per-ip", "0");
+    assertThat(connect("192.0.2.2:1")).isNull();
+    sessions.remove(sessions.sorted().getFirst());
+    set("maxclients-per-ip", "1");
+    assertThat(connect("192.0.2.1:2")).isNull();
+    assertThat(connect("192.0.2.2:2")).isEqualTo(AdmissionControl.TOO_MANY_PER_IP);
+  }
+
+  @Test
   void clientsBeyondTheLimit_areRefusedAndCounted() {
     NoOutput output = new NoOutput();
     Session first = new Session(1, output, "127.0.0.1:1", "127.0.0.1:2", true, false, 0);

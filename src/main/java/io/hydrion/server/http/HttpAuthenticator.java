@@ -26,6 +26,7 @@ public final class HttpAuthenticator {
 
   private static final String DEFAULT = "default";
   private static final String USER = HttpAuthenticator.class.getName();
+  private static final String CREDENTIALS = Credentials.class.getName();
 
   private final Users users;
   private final BrowserPolicy browsers;
@@ -48,7 +49,9 @@ public final class HttpAuthenticator {
       return;
     }
     if (!isPublic(context.request())) {
-      context.put(USER, authenticate(context.request()));
+      Credentials given = credentials(context.request());
+      context.put(USER, authenticate(context.request(), given));
+      context.put(CREDENTIALS, given);
       if (!hasPassword(context)) {
         browsers.checkHost(context.request());
         BrowserPolicy.checkSource(context.request());
@@ -88,11 +91,15 @@ public final class HttpAuthenticator {
    * which a web page can make up.
    */
   public static boolean hasPassword(RoutingContext context) {
-    return !userOf(context).rules().needsNoPassword() && credentials(context.request()) != null;
+    return !userOf(context).rules().needsNoPassword() && credentialsOf(context) != null;
   }
 
-  private User authenticate(HttpServerRequest request) {
-    Credentials given = credentials(request);
+  /** What a request has logged in with; null if it has needed nothing, or a certificate. */
+  static @Nullable Credentials credentialsOf(RoutingContext context) {
+    return context.get(CREDENTIALS);
+  }
+
+  private User authenticate(HttpServerRequest request, @Nullable Credentials given) {
     List<String> names = HttpClientConnection.of(request).certifiedNames();
     if (given == null && !names.isEmpty()) {
       User certified = users.loginByCertificate(names, "" + request.remoteAddress());

@@ -215,7 +215,7 @@ public final class RequestGuard {
 
   /** Every request has the credentials; a connection logs in when they are new to it. */
   private void noteLogin(RoutingContext context, HttpClientConnection connection) {
-    Credentials given = credentials(context.request());
+    Credentials given = HttpAuthenticator.credentialsOf(context);
     if (given != null) {
       long fingerprint = fingerprint(given);
       if (fingerprint != connection.loginFingerprint) {
