@@ -41,6 +41,9 @@ class OpenApiTest {
         for (var operation : path.getValue().properties()) {
           if (METHODS.contains(operation.getKey())) {
             call(path.getKey(), path.getValue(), operation.getKey(), operation.getValue());
+            assertThat(operation.getValue().get("responses").has("429"))
+                .as("limits hold for %s", path.getKey())
+                .isTrue();
             called.add(operation.getValue().get("operationId").asText());
           }
         }
