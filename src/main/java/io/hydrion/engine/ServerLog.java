@@ -12,6 +12,7 @@ import io.hydrion.audit.LogTags;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.LogFormat;
 import io.hydrion.config.value.LogLevel;
+import io.hydrion.time.Clock;
 import io.hydrion.util.text.Printable;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -151,8 +152,9 @@ public final class ServerLog {
   /** Adds the thread's client to each event, before that goes to the thread of the log. */
   private static void tagWithClients(Configuration config) {
     AppenderRef[] next = {AppenderRef.createAppenderRef("async", null, null)};
+    RepeatedFaultFilter repeats = new RepeatedFaultFilter(Clock.system());
     Appender tagging =
-        RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, null);
+        RewriteAppender.createAppender("tagging", "true", next, config, ServerLog::tag, repeats);
     tagging.start();
     config.addAppender(tagging);
     config.getRootLogger().removeAppender("async");

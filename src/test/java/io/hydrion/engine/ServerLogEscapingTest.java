@@ -35,4 +35,24 @@ class ServerLogEscapingTest {
         .allMatch(line -> line.startsWith("\t"));
     assertThat(lines.getLast()).matches("\\d+:[MS] .* # <next>");
   }
+
+  @Test
+  void sameFault_isLoggedOnce() throws IOException {
+    Path file = directory.resolve("log");
+    ServerLog.start(new Settings(Config.builder().set("logfile", file.toString()).build()));
+    try {
+      for (int i = 0; i < 3; i++) {
+        LogManager.getLogger("io.netty").warn("<same>", new IOException("number " + i));
+        LogManager.getLogger("io.scalecube").error("<talkative>", new IOException());
+        LogManager.getLogger("io.netty").warn("<plain>");
+      }
+      LogManager.getLogger("io.netty").warn("<other>", new IOException());
+    } finally {
+      Configurator.reconfigure(new DefaultConfiguration());
+    }
+    assertThat(Files.readAllLines(file))
+        .filteredOn(line -> line.endsWith(">"))
+        .map(line -> line.substring(line.indexOf('<')))
+        .containsExactly("<same>", "<talkative>", "<plain>", "<plain>", "<plain>", "<other>");
+  }
 }
