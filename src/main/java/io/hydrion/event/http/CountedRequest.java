@@ -40,6 +40,21 @@ final class CountedRequest extends HttpServerRequestWrapper {
     return this;
   }
 
+  /** Reflection ends its call with the first response, and so never if nothing is asked. */
+  @Override
+  public HttpServerRequest endHandler(@Nullable Handler<Void> handler) {
+    delegate.endHandler(
+        handler == null
+            ? null
+            : end -> {
+              decode(handler, end);
+              if (isReflection && !isOver()) {
+                refuse(Http2Error.CANCEL);
+              }
+            });
+    return this;
+  }
+
   private void pass(Buffer chunk, Handler<Buffer> handler) {
     if (isOver()) {
       return;
@@ -54,17 +69,32 @@ final class CountedRequest extends HttpServerRequestWrapper {
       isRefused = memory(untaken) > memory(before) && !exchange.makeRoom(memory(untaken));
     }
     if (isRefused) {
-      var unused = response().reset(Http2Error.ENHANCE_YOUR_CALM.code());
+      refuse(Http2Error.ENHANCE_YOUR_CALM);
       return;
     }
     // Reflection would log an error for each message after the one that has ended its call.
     int step = isReflection ? PREFIX_BYTES : chunk.length();
     for (int at = 0; at < chunk.length() && !isOver(); at += step) {
-      handler.handle(
+      decode(
+          handler,
           step == chunk.length()
               ? chunk
               : chunk.getBuffer(at, Math.min(at + step, chunk.length())));
     }
+  }
+
+  /** Vert.x throws at malformed framing, and leaves the call open. */
+  private <T> void decode(Handler<T> decoder, T input) {
+    try {
+      decoder.handle(input);
+    } catch (UnsupportedOperationException | IllegalArgumentException malformed) {
+      refuse(Http2Error.PROTOCOL_ERROR);
+    }
+  }
+
+  private void refuse(Http2Error why) {
+    isRefused = true;
+    var unused = response().reset(why.code());
   }
 
   private boolean isOver() {

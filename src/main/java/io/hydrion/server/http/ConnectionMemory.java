@@ -170,6 +170,7 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     backlog = new Http2Backlog(handler.decoder());
     handler.decoder().frameListener(backlog);
     inputBytes += HTTP2_BYTES;
+    StreamEvents.install(handler);
     handler
         .connection()
         .addListener(

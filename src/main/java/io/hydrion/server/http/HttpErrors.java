@@ -107,7 +107,7 @@ public final class HttpErrors {
           case 404 -> GrpcStatus.UNIMPLEMENTED;
           case 429 -> GrpcStatus.RESOURCE_EXHAUSTED;
           case 503 -> GrpcStatus.UNAVAILABLE;
-          default -> GrpcStatus.INTERNAL;
+          default -> status < 500 ? GrpcStatus.INVALID_ARGUMENT : GrpcStatus.INTERNAL;
         };
     if (!response.headWritten() && !response.closed()) {
       response

@@ -3,6 +3,8 @@ package io.hydrion.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.testing.LoggedFaults;
+import io.hydrion.testing.RawHttp2;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;
@@ -269,6 +271,23 @@ class HostileClientTest {
         assertThat(socket.getInputStream().readAllBytes().length).isGreaterThan(40 << 20);
         assertThat(http.server.client().get("b")).isEqualTo("ok");
       }
+    }
+  }
+
+  @Test
+  void grpcCallsThatAreClosedWithTheirEndUnsent_logNothing() throws IOException {
+    try (LoggedFaults faults = new LoggedFaults()) {
+      try (HttpServerFixture own = new HttpServerFixture();
+          Socket socket = own.connect()) {
+        RawHttp2 client = new RawHttp2(socket, 0);
+        int stream =
+            client.request(
+                "POST", "/eventstore.EventStore/Health", true, "content-type", "application/grpc");
+        client.data(stream, new byte[5], 5);
+        client.end(stream);
+        client.sync();
+      }
+      faults.requireNone();
     }
   }
 }
