@@ -152,7 +152,7 @@ final class BusHandshake extends ByteToMessageDecoder {
     return MessageDigest.isEqual(given, expected);
   }
 
-  private static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
+  static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
     try {
       Mac mac = Mac.getInstance("HmacSHA256");
       byte[] key = ("hydrion cluster " + secret).getBytes(UTF_8); // a key must not be empty

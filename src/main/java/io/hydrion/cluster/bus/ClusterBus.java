@@ -21,6 +21,8 @@ import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.CorruptedFrameException;
+import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
@@ -90,7 +92,7 @@ public final class ClusterBus implements AutoCloseable {
     /** The id of the sender: the first message in each direction. */
     NAME(12);
 
-    private final int id;
+    final int id;
 
     Kind(int id) {
       this.id = id;
@@ -244,6 +246,15 @@ public final class ClusterBus implements AutoCloseable {
     }
 
     @Override
+    protected ByteBuf extractFrame(ChannelHandlerContext context, ByteBuf in, int at, int length) {
+      if (length < HEADER) {
+        in.skipBytes(in.readableBytes());
+        throw new CorruptedFrameException("a message without a header");
+      }
+      return super.extractFrame(context, in, at, length);
+    }
+
+    @Override
     public void userEventTriggered(ChannelHandlerContext context, Object event) throws Exception {
       if (accepts && event == BusHandshake.DONE) {
         accepted.authenticated(context.channel());
@@ -374,6 +385,8 @@ public final class ClusterBus implements AutoCloseable {
   private void fail(ChannelHandlerContext context, Throwable failure) {
     if (failure instanceof SSLException) {
       warnOfRefusal(context.channel().remoteAddress());
+    } else if (failure instanceof DecoderException) {
+      LOG.warn("Node {} has sent {}", context.channel().remoteAddress(), failure.toString());
     } else if (!(failure instanceof IOException)) {
       LOG.warn("Closing the connection to node {}", context.channel().remoteAddress(), failure);
     }
@@ -401,7 +414,9 @@ public final class ClusterBus implements AutoCloseable {
 
     void open() {
       int colon = address.lastIndexOf(':');
-      if (isClosed || !reachable.test(address)) {
+      String digits = address.substring(colon + 1);
+      int port = colon > 0 && digits.matches("[0-9]{1,5}") ? Integer.parseInt(digits) : 0;
+      if (isClosed || port == 0 || port > 0xffff || !reachable.test(address)) {
         end(new IOException("no way to " + address));
         return;
       }
@@ -411,7 +426,7 @@ public final class ClusterBus implements AutoCloseable {
           .option(ChannelOption.TCP_NODELAY, true)
           .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_MILLIS)
           .handler(initializer(false, () -> this))
-          .connect(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1)))
+          .connect(address.substring(0, colon), port)
           .addListener(
               done -> {
                 if (!done.isSuccess()) {

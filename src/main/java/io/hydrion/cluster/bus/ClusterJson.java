@@ -2,8 +2,10 @@ package io.hydrion.cluster.bus;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect.Visibility;
 import com.fasterxml.jackson.annotation.JsonInclude.Include;
+import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
@@ -12,6 +14,9 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.deser.std.StdDeserializer;
+import com.fasterxml.jackson.databind.introspect.Annotated;
+import com.fasterxml.jackson.databind.introspect.AnnotatedParameter;
+import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.std.StdSerializer;
@@ -21,6 +26,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.util.Slots;
 import java.io.IOException;
+import java.lang.reflect.RecordComponent;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -40,6 +46,7 @@ public final class ClusterJson {
           .visibility(PropertyAccessor.ALL, Visibility.NONE)
           .visibility(PropertyAccessor.FIELD, Visibility.ANY)
           .visibility(PropertyAccessor.CREATOR, Visibility.ANY)
+          .annotationIntrospector(new RequiredComponents())
           .addMixIn(TopologyChange.class, ChangeNames.class)
           .addModule(
               new SimpleModule()
@@ -103,6 +110,24 @@ public final class ClusterJson {
     @JsonSubTypes.Type(value = TopologyChange.InSync.class, name = "in-sync"),
   })
   private interface ChangeNames {}
+
+  /** A component of a record must be there unless it is primitive or {@link Nullable}. */
+  private static final class RequiredComponents extends JacksonAnnotationIntrospector {
+    private static final long serialVersionUID = 1L;
+
+    @Override
+    public JsonSetter.Value findSetterInfo(Annotated annotated) {
+      if (!(annotated instanceof AnnotatedParameter parameter)
+          || !parameter.getDeclaringClass().isRecord()
+          || parameter.getRawType().isPrimitive()) {
+        return super.findSetterInfo(annotated);
+      }
+      RecordComponent component =
+          parameter.getDeclaringClass().getRecordComponents()[parameter.getIndex()];
+      boolean isOptional = component.getAnnotatedType().isAnnotationPresent(Nullable.class);
+      return JsonSetter.Value.construct(isOptional ? Nulls.SET : Nulls.FAIL, Nulls.FAIL);
+    }
+  }
 
   /** The parts of a {@link Topology}. */
   private record Parts(

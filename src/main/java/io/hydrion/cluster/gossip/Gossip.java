@@ -215,11 +215,30 @@ public final class Gossip implements AutoCloseable {
   }
 
   private static Message read(byte[] bytes) throws IOException, ClassNotFoundException {
-    try (ObjectInputStream in = new ObjectInputStream(new ByteArrayInputStream(bytes))) {
-      in.setObjectInputFilter(FILTER);
+    try (ObjectInputStream in = new MessageInput(bytes)) {
       Message message = new Message();
       message.readExternal(in);
       return message;
+    }
+  }
+
+  /** The library allocates by the sizes that it reads, which no filter sees. */
+  private static final class MessageInput extends ObjectInputStream {
+    /** Its only other numbers count how often a member has changed. */
+    private static final int SIZE_MAX = 1_000_000;
+
+    MessageInput(byte[] bytes) throws IOException {
+      super(new ByteArrayInputStream(bytes));
+      setObjectInputFilter(FILTER);
+    }
+
+    @Override
+    public int readInt() throws IOException {
+      int size = super.readInt();
+      if (size < 0 || size > SIZE_MAX) {
+        throw new IOException("a size of " + size);
+      }
+      return size;
     }
   }
 

@@ -149,8 +149,14 @@ public final class Membership {
         .array();
   }
 
-  /** The message without its label; null if it comes from a former cluster, which would merge. */
+  /**
+   * The message without its label; null if it has none, or comes from a former cluster, which would
+   * merge.
+   */
   public byte @Nullable [] admit(byte[] labeled) {
+    if (labeled.length == 0 || labeled[0] < 0 || labeled[0] >= labeled.length) {
+      return null;
+    }
     String sender = new String(labeled, 1, labeled[0], UTF_8);
     return former.contains(sender) && !sender.equals(invitation)
         ? null

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.topology;
 
+import io.hydrion.util.Slots;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.Set;
@@ -77,7 +78,13 @@ public sealed interface TopologyChange {
    *
    * @param to null: the slot stays where it is
    */
-  record Move(int slot, @Nullable String to) implements TopologyChange {}
+  record Move(int slot, @Nullable String to) implements TopologyChange {
+    public Move {
+      if (slot < 0 || slot >= Slots.COUNT) {
+        throw new IllegalArgumentException("not a slot: " + slot);
+      }
+    }
+  }
 
   /**
    * Transfers slots to a primary that has already received their keys. Idempotent.

@@ -14,6 +14,7 @@ import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -218,8 +219,8 @@ final class StreamRouter {
   /** Handles a request from another store; blocks. */
   byte[] answer(byte[] question) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(question);
-    byte operation = in.get();
     try {
+      byte operation = in.get();
       return switch (operation) {
         case APPEND -> answerAppend(question);
         case READ, READ_ALL -> answerRead(in, operation == READ_ALL);
@@ -239,6 +240,8 @@ final class StreamRouter {
         }
         default -> throw new IOException("unknown operation " + operation);
       };
+    } catch (BufferUnderflowException e) {
+      throw new IOException("the question ends too early", e);
     } catch (ElsewhereException e) {
       return new byte[] {ELSEWHERE};
     } catch (AppendException e) {

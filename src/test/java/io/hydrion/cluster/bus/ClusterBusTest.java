@@ -144,6 +144,14 @@ class ClusterBusTest {
   }
 
   @Test
+  void portThatDoesNotExist_failsTheQuestion() throws Exception {
+    assertThatThrownBy(
+            bus("secret", null).ask("127.0.0.1:65536", Kind.HELLO, new byte[0], TIMEOUT_MILLIS)
+                ::get)
+        .hasCauseInstanceOf(IOException.class);
+  }
+
+  @Test
   void tls_needsACertificateOfTheSameAuthority() throws Exception {
     Tls ours = tls("ours");
     Tls others = tls("others");

@@ -81,6 +81,12 @@ class ClusterJsonTest {
         "{\"change\":\"assign\",\"slots\":\"9-1\"}",
         "{\"change\":\"assign\",\"slots\":\"0-16384\"}",
         "{\"change\":\"assign\",\"slots\":\"-\"}",
+        "{\"change\":\"place\"}",
+        "{\"change\":\"forget\",\"id\":null}",
+        "{\"change\":\"place\",\"slots\":{\"a\":null}}",
+        "{\"change\":\"in-sync\",\"primary\":\"a\",\"replicas\":[null]}",
+        "{\"change\":\"join\",\"id\":\"a\",\"info\":{\"host\":\"h\",\"hostname\":\"\"}}",
+        "{\"change\":\"move\",\"slot\":16384}",
         ""
       })
   void otherText_isRefused(String json) {
