@@ -81,6 +81,8 @@
       --add-opens=java.base/jdk.internal.misc=ALL-UNNAMED
       --add-exports=java.base/jdk.internal.util=ALL-UNNAMED
     </test.jvm.instrumented>
+    <!-- Replaying inputs needs no instrumentation; see the profile `fuzz`. -->
+    <test.jazzer>-Djazzer.hooks=false</test.jazzer>
     <format.command>
       --add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED
       --add-exports=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED
@@ -681,7 +683,7 @@
               <excludedGroups>${test.excluded}</excludedGroups>
               <forkCount>1</forkCount>
               <reportNameSuffix>fuzz</reportNameSuffix>
-              <argLine>${test.jvm} ${test.jvm.instrumented}</argLine>
+              <argLine>${test.jvm} ${test.jvm.instrumented} ${test.jazzer}</argLine>
             </configuration>
           </execution>
         </executions>
@@ -939,6 +941,20 @@
       <id>long-tests</id>
       <properties>
         <test.excluded>none-excluded</test.excluded>
+      </properties>
+    </profile>
+
+    <!-- JAZZER_FUZZ=1 mvn test -Dtest=HttpFuzzTest: looks for new inputs. -->
+    <profile>
+      <id>fuzz</id>
+      <activation>
+        <property>
+          <name>env.JAZZER_FUZZ</name>
+        </property>
+      </activation>
+      <properties>
+        <fuzzed>io.hydrion.**${path.separator}io.vertx.**</fuzzed>
+        <test.jazzer>-Djazzer.instrument=${fuzzed} -Djazzer.custom_hook_includes=${fuzzed}</test.jazzer>
       </properties>
     </profile>
 

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
 
 /** Streams as Arrow's own library reads and writes them. */
 class ArrowTest {
-  private static byte[] write(Table table) throws IOException {
+  static byte[] write(Table table) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ArrowWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
     return out.toByteArray();
@@ -54,7 +54,7 @@ class ArrowTest {
         schema, to -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), to));
   }
 
-  private static Table random(long seed, int rows) {
+  static Table random(long seed, int rows) {
     Schema.Builder schema = Schema.builder();
     for (Type type : RandomTables.TYPES) {
       schema.nullable("c" + type.kind(), type);
@@ -120,8 +120,8 @@ class ArrowTest {
     }
   }
 
-  @Test
-  void streamOfArrow_isRead() throws IOException {
+  /** Two rows in layouts that our writer does not use. */
+  static byte[] streamOfArrow() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (BufferAllocator allocator = new RootAllocator();
         SmallIntVector small = new SmallIntVector("small", allocator);
@@ -156,8 +156,13 @@ class ArrowTest {
         }
       }
     }
-    Schema schema = ArrowReader.readSchema(out.toByteArray());
-    List<List<Object>> rows = read(out.toByteArray(), schema);
+    return out.toByteArray();
+  }
+
+  @Test
+  void streamOfArrow_isRead() throws IOException {
+    byte[] stream = streamOfArrow();
+    List<List<Object>> rows = read(stream, ArrowReader.readSchema(stream));
     assertThat(rows.get(0))
         .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
     assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");

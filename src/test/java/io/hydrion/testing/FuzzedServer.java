@@ -1,0 +1,95 @@
+package io.hydrion.testing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.code_intelligence.jazzer.api.BugDetectors;
+import com.sun.management.ThreadMXBean;
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.time.Clock;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+
+/**
+ * A server for the inputs of a fuzzer. An input fails when the server logs a fault, allocates far
+ * more than it has got, or does not answer. The server is replaced after that, and now and then.
+ */
+public final class FuzzedServer implements AutoCloseable {
+  /** Sends an input, and checks the answer. */
+  public interface Peer {
+    void send(Hydrion server) throws IOException;
+  }
+
+  private static final int INPUTS_MAX = 5000;
+  private static final long ALLOCATED_MAX = 256 << 20;
+  private static final int SILENCE_MILLIS_MAX = 10_000;
+  private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+
+  private final Path directory;
+  private final Config.Builder config;
+  private final LoggedFaults faults = new LoggedFaults();
+  private Hydrion server;
+  private int inputs;
+
+  public FuzzedServer(Path directory, Config.Builder config) {
+    this.directory = directory;
+    this.config = config.port(0).bind("127.0.0.1").set("io-threads", "1").set("save", "");
+  }
+
+  /** The current server. Each has the same ids. */
+  public Hydrion server() throws IOException {
+    if (server == null) {
+      config.set("dir", Files.createTempDirectory(directory, "server").toString());
+      server = Hydrion.start(config.build(), Clock.system(), new Random(1));
+    }
+    return server;
+  }
+
+  public void check(Peer peer) throws IOException {
+    var unused = BugDetectors.allowNetworkConnections();
+    boolean isKept = false;
+    try {
+      Hydrion current = server();
+      long before = THREADS.getTotalThreadAllocatedBytes();
+      peer.send(current);
+      faults.requireNone();
+      // The first input loads classes, which Jazzer instruments.
+      if (inputs++ > 0) {
+        assertThat(THREADS.getTotalThreadAllocatedBytes() - before).isLessThan(ALLOCATED_MAX);
+      }
+      isKept = inputs % INPUTS_MAX != 0;
+    } finally {
+      if (!isKept) {
+        stop();
+        faults.clear();
+      }
+    }
+  }
+
+  /** A connection that leaves no port occupied when it is closed. */
+  public static Socket connect(int port) throws IOException {
+    Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
+    socket.setTcpNoDelay(true);
+    socket.setSoLinger(true, 0);
+    socket.setSoTimeout(SILENCE_MILLIS_MAX);
+    return socket;
+  }
+
+  private void stop() {
+    if (server != null) {
+      server.close();
+      server = null;
+    }
+  }
+
+  @Override
+  public void close() {
+    stop();
+    faults.close();
+  }
+}
