@@ -67,12 +67,12 @@ final class ArrowBatch {
 
   /** Opens the next column. */
   Values values(ArrowColumn column) {
+    // The length of the stream does not limit the number of rows that take no bytes.
+    if (column.takesNoBytes() && size > Math.max(body.capacity(), 1 << 20)) {
+      throw TableException.format("an Arrow batch of %d rows without values", size);
+    }
     if (column.layout() == ArrowColumn.Layout.NOTHING) {
       node++;
-      // These rows take no bytes, so the length of the stream does not limit their number.
-      if (size > Math.max(body.capacity(), 1 << 20)) {
-        throw TableException.format("an Arrow batch of %d rows without values", size);
-      }
       return NULLS;
     }
     ByteBuffer valid = validity();

@@ -138,6 +138,10 @@ final class ArrowColumn {
     return bytes;
   }
 
+  boolean takesNoBytes() {
+    return layout == Layout.NOTHING || (layout == Layout.FIXED_STRINGS && bytes == 0);
+  }
+
   int codeBytes() {
     return codeBytes;
   }

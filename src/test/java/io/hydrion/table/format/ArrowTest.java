@@ -19,6 +19,7 @@ import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.channels.Channels;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -38,7 +39,13 @@ import org.apache.arrow.vector.dictionary.DictionaryEncoder;
 import org.apache.arrow.vector.dictionary.DictionaryProvider.MapDictionaryProvider;
 import org.apache.arrow.vector.ipc.ArrowStreamReader;
 import org.apache.arrow.vector.ipc.ArrowStreamWriter;
+import org.apache.arrow.vector.ipc.WriteChannel;
+import org.apache.arrow.vector.ipc.message.ArrowFieldNode;
+import org.apache.arrow.vector.ipc.message.ArrowRecordBatch;
+import org.apache.arrow.vector.ipc.message.MessageSerializer;
+import org.apache.arrow.vector.types.pojo.ArrowType;
 import org.apache.arrow.vector.types.pojo.DictionaryEncoding;
+import org.apache.arrow.vector.types.pojo.Field;
 import org.junit.jupiter.api.Test;
 
 /** Streams as Arrow's own library reads and writes them. */
@@ -185,6 +192,28 @@ class ArrowTest {
     Schema small = Schema.builder().column("n", Type.I32).build();
     assertThatThrownBy(() -> read(out.toByteArray(), small))
         .hasMessageContaining("out of range for I32");
+  }
+
+  @Test
+  void millionsOfRowsThatTakeNoBytes_areRefused() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        ArrowRecordBatch batch =
+            new ArrowRecordBatch(
+                1 << 24,
+                List.of(new ArrowFieldNode(1 << 24, 0)),
+                List.of(allocator.getEmpty(), allocator.getEmpty()))) {
+      Field empty = Field.nullable("empty", new ArrowType.FixedSizeBinary(0));
+      WriteChannel to = new WriteChannel(Channels.newChannel(out));
+      MessageSerializer.serialize(
+          to, new org.apache.arrow.vector.types.pojo.Schema(List.of(empty)));
+      MessageSerializer.serialize(to, batch);
+    }
+    byte[] stream = out.toByteArray();
+    Schema schema = ArrowReader.readSchema(stream);
+    assertThatThrownBy(
+            () -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), rows -> {}))
+        .hasMessageContaining("rows without values");
   }
 
   @Test
