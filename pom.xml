@@ -953,8 +953,7 @@
         </property>
       </activation>
       <properties>
-        <fuzzed>io.hydrion.**${path.separator}io.vertx.**</fuzzed>
-        <test.jazzer>-Djazzer.instrument=${fuzzed} -Djazzer.custom_hook_includes=${fuzzed}</test.jazzer>
+        <test.jazzer>-Djazzer.instrument=io.hydrion.**,io.vertx.**</test.jazzer>
       </properties>
     </profile>
 

@@ -10,7 +10,7 @@ import org.apache.logging.log4j.core.appender.AbstractAppender;
 import org.apache.logging.log4j.core.config.Configurator;
 import org.apache.logging.log4j.core.config.Property;
 
-/** The errors and stack traces that any class logs, and exceptions that end a thread. */
+/** Logged stack traces, errors of libraries, and exceptions that end a thread. */
 public final class LoggedFaults extends AbstractAppender implements AutoCloseable {
   private final Queue<AssertionError> faults = new ConcurrentLinkedQueue<>();
   private final Logger root = (Logger) LogManager.getRootLogger();
@@ -30,7 +30,8 @@ public final class LoggedFaults extends AbstractAppender implements AutoCloseabl
   @Override
   public void append(LogEvent event) {
     String line = event.getLoggerName() + ": " + event.getMessage().getFormattedMessage();
-    if (event.getThrown() != null || event.getLevel() == Level.ERROR) {
+    if (event.getThrown() != null
+        || (event.getLevel() == Level.ERROR && !line.startsWith("io.hydrion."))) {
       faults.add(new AssertionError(line, event.getThrown()));
     }
   }

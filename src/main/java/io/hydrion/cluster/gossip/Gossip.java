@@ -10,11 +10,8 @@ import io.scalecube.cluster.membership.MembershipEvent;
 import io.scalecube.cluster.metadata.MetadataCodec;
 import io.scalecube.cluster.transport.api.Message;
 import io.scalecube.cluster.transport.api.Transport;
-import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.ObjectInputFilter;
-import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -49,11 +46,6 @@ public final class Gossip implements AutoCloseable {
 
   private static final String GREETING = "sc/membership/sync";
   private static final String WELCOME = "sc/membership/syncAck";
-
-  /** The messages are serialized objects of the library, and of few other classes. */
-  private static final ObjectInputFilter FILTER =
-      ObjectInputFilter.Config.createFilter(
-          "maxdepth=20;maxarray=1000000;io.scalecube.cluster.**;java.util.*;java.lang.*;!*");
 
   /**
    * What a node says about itself. It must change rarely: all nodes fetch each new version.
@@ -124,8 +116,8 @@ public final class Gossip implements AutoCloseable {
   /** Takes a message from another node, on one thread at a time; the answer is empty. */
   public CompletableFuture<byte[]> receive(byte[] bytes) {
     try {
-      transport.receive(read(bytes));
-    } catch (IOException | ClassNotFoundException | RuntimeException e) {
+      transport.receive(GossipInput.message(bytes));
+    } catch (IOException | ReflectiveOperationException | RuntimeException e) {
       LOG.warn("Ignoring a message between nodes: {}", e.toString());
     }
     return CompletableFuture.completedFuture(new byte[0]);
@@ -212,34 +204,6 @@ public final class Gossip implements AutoCloseable {
       message.writeExternal(out);
     }
     return bytes.toByteArray();
-  }
-
-  private static Message read(byte[] bytes) throws IOException, ClassNotFoundException {
-    try (ObjectInputStream in = new MessageInput(bytes)) {
-      Message message = new Message();
-      message.readExternal(in);
-      return message;
-    }
-  }
-
-  /** The library allocates by the sizes that it reads, which no filter sees. */
-  private static final class MessageInput extends ObjectInputStream {
-    /** Its only other numbers count how often a member has changed. */
-    private static final int SIZE_MAX = 1_000_000;
-
-    MessageInput(byte[] bytes) throws IOException {
-      super(new ByteArrayInputStream(bytes));
-      setObjectInputFilter(FILTER);
-    }
-
-    @Override
-    public int readInt() throws IOException {
-      int size = super.readInt();
-      if (size < 0 || size > SIZE_MAX) {
-        throw new IOException("a size of " + size);
-      }
-      return size;
-    }
   }
 
   /** The library's messages over the bus. An answer is a message, too, with the same number. */

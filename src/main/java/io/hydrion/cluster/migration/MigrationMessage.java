@@ -81,7 +81,8 @@ record MigrationMessage(Kind kind, long move, byte[] body) {
 
   /** The slots, of {@link Kind#BEGIN}. */
   BitSet slots() throws IOException {
-    BitSet slots = BitSet.valueOf(ByteBuffer.wrap(body, ID, body.length - ID));
+    int start = Math.min(ID, body.length);
+    BitSet slots = BitSet.valueOf(ByteBuffer.wrap(body, start, body.length - start));
     if (slots.isEmpty() || slots.length() > Slots.COUNT) {
       throw new IOException("a move of slots that do not exist");
     }

@@ -13,8 +13,11 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.config.Config;
 import io.hydrion.testing.FuzzedServer;
 import io.hydrion.util.Bytes;
+import io.scalecube.cluster.transport.api.Message;
+import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
+import java.io.ObjectOutputStream;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
@@ -100,6 +103,11 @@ class BusFuzzTest {
     seeds.add(
         message(Kind.GOSSIP, "\0\254\355\0\5\167\6\77\0\0\0\0\0\160")); // a map of 2^30 entries
     seeds.add(message(Kind.NODE, "\11" + move + "\2"));
+    for (String qualifier :
+        List.of("membership/sync", "fdetector/ping", "gossip/req", "metadata/req")) {
+      seeds.add(message(Kind.GOSSIP, "\0" + withoutData("sc/" + qualifier)));
+    }
+    seeds.add(message(Kind.NODE, "\1" + move));
     seeds.add(message(Kind.REPORT, "{}"));
     seeds.add(message(Kind.PROPOSE, "{\"change\":\"place\"}"));
     seeds.add(json(Kind.PROPOSE, Map.of("change", "move", "slot", -1, "to", own.id())));
@@ -113,6 +121,14 @@ class BusFuzzTest {
       await().until(() -> gossip.greet("c", "127.0.0.1:3"));
       return Bytes.string(sent.get());
     }
+  }
+
+  private static String withoutData(String qualifier) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
+      Message.withQualifier(qualifier).build().writeExternal(out);
+    }
+    return Bytes.string(bytes.toByteArray());
   }
 
   private static String voteRequest(MemberMetadata to) {
