@@ -8,6 +8,7 @@ import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
 import io.hydrion.time.Clock;
 import java.io.IOException;
+import java.lang.management.ClassLoadingMXBean;
 import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -26,8 +27,9 @@ public final class FuzzedServer implements AutoCloseable {
   }
 
   private static final int INPUTS_MAX = 5000;
-  private static final long ALLOCATED_MAX = 256 << 20;
+  private static final long ALLOCATED_MAX = 128 << 20;
   private static final int SILENCE_MILLIS_MAX = 10_000;
+  private static final ClassLoadingMXBean CLASSES = ManagementFactory.getClassLoadingMXBean();
   private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
   private final Path directory;
@@ -55,14 +57,14 @@ public final class FuzzedServer implements AutoCloseable {
     boolean isKept = false;
     try {
       Hydrion current = server();
+      long classes = CLASSES.getTotalLoadedClassCount();
       long before = THREADS.getTotalThreadAllocatedBytes();
       peer.send(current);
       faults.requireNone();
-      // The first input loads classes, which Jazzer instruments.
-      if (inputs++ > 0) {
+      if (CLASSES.getTotalLoadedClassCount() == classes) { // instrumenting one allocates much
         assertThat(THREADS.getTotalThreadAllocatedBytes() - before).isLessThan(ALLOCATED_MAX);
       }
-      isKept = inputs % INPUTS_MAX != 0;
+      isKept = ++inputs % INPUTS_MAX != 0;
     } finally {
       if (!isKept) {
         stop();

@@ -55,6 +55,18 @@ final class CountedRequest extends HttpServerRequestWrapper {
     return this;
   }
 
+  // Vert.x controls the flow of messages also after the end, where its own request would throw.
+
+  @Override
+  public HttpServerRequest pause() {
+    return isEnded() ? this : super.pause();
+  }
+
+  @Override
+  public HttpServerRequest resume() {
+    return isEnded() ? this : super.resume();
+  }
+
   private void pass(Buffer chunk, Handler<Buffer> handler) {
     if (isOver()) {
       return;

@@ -274,6 +274,31 @@ class HostileClientTest {
     }
   }
 
+  /** With one of these numbers, the end of the request is what fills the queue of Vert.x. */
+  @Test
+  void grpcCallThatEndsWhileItsBatchesWait_isAnswered() throws IOException {
+    try (LoggedFaults faults = new LoggedFaults();
+        HttpServerFixture own = new HttpServerFixture()) {
+      for (int batches = 1; batches < 64; batches++) {
+        try (Socket socket = own.connect()) {
+          socket.setSoTimeout(20_000);
+          RawHttp2 client = new RawHttp2(socket, 1 << 20);
+          int stream =
+              client.request(
+                  "POST",
+                  "/eventstore.EventStore/AppendMany",
+                  true,
+                  "content-type",
+                  "application/grpc");
+          client.data(stream, new byte[5 * batches], 7);
+          client.end(stream);
+          assertThat(client.response(stream, false)).containsEntry("grpc-status", "0");
+        }
+      }
+      faults.requireNone();
+    }
+  }
+
   @Test
   void grpcCallsThatAreClosedWithTheirEndUnsent_logNothing() throws IOException {
     try (LoggedFaults faults = new LoggedFaults()) {
