@@ -26,6 +26,7 @@ final class CountedRequest extends HttpServerRequestWrapper {
   /** The bytes that have arrived, and are in no message that has been taken. */
   private long untaken;
 
+  private int firstLength;
   private boolean isRefused;
 
   CountedRequest(Exchange exchange, boolean isReflection) {
@@ -82,17 +83,18 @@ final class CountedRequest extends HttpServerRequestWrapper {
     }
     if (isRefused) {
       refuse(Http2Error.ENHANCE_YOUR_CALM);
-      return;
+    } else {
+      decode(handler, isReflection ? ofFirstMessage(chunk, before) : chunk);
     }
-    // Reflection would log an error for each message after the one that has ended its call.
-    int step = isReflection ? PREFIX_BYTES : chunk.length();
-    for (int at = 0; at < chunk.length() && !isOver(); at += step) {
-      decode(
-          handler,
-          step == chunk.length()
-              ? chunk
-              : chunk.getBuffer(at, Math.min(at + step, chunk.length())));
+  }
+
+  /** Reflection would log an error for each message after the first, which ends its call. */
+  private Buffer ofFirstMessage(Buffer chunk, long offset) {
+    for (int i = 0; i < chunk.length() && offset + i < PREFIX_BYTES; i++) {
+      firstLength = firstLength << 8 | chunk.getUnsignedByte(i); // the flag drops out
     }
+    long left = PREFIX_BYTES + Integer.toUnsignedLong(firstLength) - offset;
+    return chunk.getBuffer(0, Math.clamp(left, 0, chunk.length()));
   }
 
   /** Vert.x throws at malformed framing, and leaves the call open. */

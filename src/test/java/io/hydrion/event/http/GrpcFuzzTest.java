@@ -113,6 +113,8 @@ class GrpcFuzzTest {
         call(4, FRAME, "+json", Bytes.EMPTY),
         call(4, 0, "-web-text", Bytes.of("!!!!!!!!")),
         call(14, 0, "", Bytes.EMPTY),
+        call(14, 0, "", Bytes.of("\0\0\0\0\1\1" + "\377".repeat(10))), // malformed, then too long
+        call(14, 0, "", Bytes.of("\0\0\0\0\1\1" + "\0".repeat(10))),
         call(11, FRAME, "", Bytes.of("\n\25eventstore.EventStore")),
         call(12, FRAME, "", Bytes.EMPTY),
         call(14, FRAME, "", Bytes.of("\72\1*")), // list the services
