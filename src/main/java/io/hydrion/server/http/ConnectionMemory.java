@@ -136,6 +136,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     while (!findDecoder(ctx.pipeline()) && prefaceBytes < PREFACE_BYTES && in.isReadable()) {
       prefaceBytes++;
       ctx.fireChannelRead(in.readRetainedSlice(1));
+      Http2ConnectionHandler added = ctx.pipeline().get(Http2ConnectionHandler.class);
+      if (added != null) {
+        Http2Faults.afterPreface(added);
+      }
     }
     if (in.isReadable()) {
       ctx.fireChannelRead(in);
@@ -167,10 +171,10 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
     if (decoder != null) {
       decoder.served(); // the request that upgrades the connection
     }
+    Http2Faults.connected(handler);
     backlog = new Http2Backlog(handler.decoder());
     handler.decoder().frameListener(backlog);
     inputBytes += HTTP2_BYTES;
-    StreamEvents.install(handler);
     handler
         .connection()
         .addListener(

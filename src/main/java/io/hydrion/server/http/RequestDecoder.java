@@ -2,13 +2,18 @@ package io.hydrion.server.http;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.codec.DecoderResult;
 import io.netty.handler.codec.http.HttpContent;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.LastHttpContent;
 import io.netty.handler.codec.http.TooLongHttpHeaderException;
 import io.netty.util.AsciiString;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.impl.VertxHttpRequestDecoder;
+import io.vertx.core.net.HostAndPort;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -81,6 +86,22 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     headBytes += before - undecodedBytes;
     for (int i = first; i < out.size(); i++) {
       count(out.get(i));
+      if (out.get(i) instanceof HttpRequest request) {
+        checkHost(request);
+      }
+    }
+  }
+
+  /** Vert.x throws at an escape in a host's name, and when it upgrades without a valid host. */
+  private static void checkHost(HttpRequest request) {
+    HttpHeaders all = request.headers();
+    String host = all.get(HttpHeaderNames.HOST);
+    if (host != null && host.contains("%") && !host.startsWith("[")) {
+      request.setDecoderResult(DecoderResult.failure(new DecoderException("malformed host")));
+      all.remove(HttpHeaderNames.UPGRADE);
+    } else if (all.contains(HttpHeaderNames.UPGRADE)
+        && (host == null || HostAndPort.parseAuthority(host, -1) == null)) {
+      all.remove(HttpHeaderNames.UPGRADE);
     }
   }
 

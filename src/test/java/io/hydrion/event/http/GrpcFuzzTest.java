@@ -14,6 +14,7 @@ import io.vertx.grpc.common.GrpcStatus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.Socket;
+import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -160,6 +161,8 @@ class GrpcFuzzTest {
                   .doesNotContainEntry("grpc-status", "" + GrpcStatus.UNKNOWN.code)
                   .doesNotContainEntry("grpc-status", "" + GrpcStatus.INTERNAL.code);
             }
+          } catch (SocketException reset) {
+            // The server has closed the connection with input unread.
           }
         });
   }

@@ -30,6 +30,10 @@ class HttpFuzzTest {
   private static final String LENGTH = "Content-Length: ?\r\n\r\n";
 
   private static final String LAST = "GET /ready HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+  private static final String UPGRADE =
+      "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n\r\n";
+  private static final String PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+  private static final String SETTINGS = "\0\0\0\4\0\0\0\0\0";
   private static FuzzedServer server;
 
   @BeforeAll
@@ -52,6 +56,12 @@ class HttpFuzzTest {
       head += header + "\r\n";
     }
     return head + (body.isEmpty() ? "\r\n" : LENGTH + body);
+  }
+
+  /** A frame of HTTP/2 with GET /get/a. */
+  private static String headers(String host) {
+    String block = "\202\206\1" + (char) host.length() + host + "\4\6/get/a";
+    return "\0\0" + (char) block.length() + "\1\5\0\0\0\1" + block;
   }
 
   static Stream<byte[]> seeds() {
@@ -86,15 +96,16 @@ class HttpFuzzTest {
                 "Origin: https://example.com",
                 "Access-Control-Request-Method: POST"),
             request("POST /", "", "Transfer-Encoding: chunked") + "8\r\n[\"PING\"]\r\n0\r\n\r\n",
-            request(
-                "GET /health",
-                "",
-                "Connection: Upgrade, HTTP2-Settings",
-                "Upgrade: h2c",
-                "HTTP2-Settings: AAMAAABk"),
-            // SETTINGS, and HEADERS with GET /get/a
-            "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
-                + "\0\0\25\1\5\0\0\0\1\202\206\1\11localhost\4\6/get/a")
+            "GET /health HTTP/1.1\r\nHost: localhost\r\n" + UPGRADE,
+            PREFACE + SETTINGS + headers("localhost"),
+            // What has once been a fault.
+            "GET / HTTP/1.1\r\nHost: a%80b\r\n\r\n",
+            "GET / HTTP/1.1\r\nHost: \200\r\n" + UPGRADE,
+            "GET / HTTP/1.1\r\n" + UPGRADE,
+            PREFACE + "not a frame",
+            PREFACE + SETTINGS + "not a frame",
+            PREFACE + SETTINGS + headers("a%80b"),
+            PREFACE + SETTINGS + headers("\200"))
         .map(Bytes::of);
   }
 

@@ -1,0 +1,116 @@
+package io.hydrion.server.http;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http2.Http2Connection;
+import io.netty.handler.codec.http2.Http2ConnectionAdapter;
+import io.netty.handler.codec.http2.Http2ConnectionHandler;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2FrameListenerDecorator;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Stream;
+import io.vertx.core.http.HttpConnection;
+import java.io.IOException;
+import java.lang.reflect.Field;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/** Works around the places where an HTTP/2 client can make Vert.x 5.0 throw or log an error. */
+final class Http2Faults {
+  private static final Logger LOG = LogManager.getLogger(Http2Faults.class);
+
+  private Http2Faults() {}
+
+  /**
+   * Keeps a client's protocol errors out of the log; it is told of them. Vert.x shows us the
+   * connection only after a valid first frame.
+   */
+  static void afterPreface(Http2ConnectionHandler handler) {
+    try {
+      Field connection = handler.getClass().getDeclaredField("connection");
+      connection.setAccessible(true);
+      ((HttpConnection) connection.get(handler)).exceptionHandler(Http2Faults::failed);
+    } catch (ReflectiveOperationException e) {
+      throw new LinkageError("another version of Vert.x", e);
+    }
+  }
+
+  private static void failed(Throwable cause) {
+    if (!(cause instanceof Http2Exception || cause instanceof IOException)) {
+      LOG.error("An HTTP/2 connection has failed", cause);
+    }
+  }
+
+  static void connected(Http2ConnectionHandler handler) {
+    afterPreface(handler); // an upgrade comes before it
+    Http2Connection.Listener vertx = (Http2Connection.Listener) handler;
+    handler.connection().removeListener(vertx);
+    handler.connection().addListener(new Closings(vertx));
+    handler.decoder().frameListener(new Heads(handler));
+  }
+
+  /** Vert.x throws when a stream closes with its trailers unsent. */
+  private static final class Closings extends Http2ConnectionAdapter {
+    private final Http2Connection.Listener vertx;
+
+    Closings(Http2Connection.Listener vertx) {
+      this.vertx = vertx;
+    }
+
+    @Override
+    public void onStreamClosed(Http2Stream stream) {
+      try {
+        vertx.onStreamClosed(stream);
+      } catch (NullPointerException e) {
+        // The trailers have no promise that could fail. Dropping them is its last step.
+      }
+    }
+
+    // It ignores all other events of streams.
+
+    @Override
+    public void onGoAwaySent(int lastStream, long error, ByteBuf details) {
+      vertx.onGoAwaySent(lastStream, error, details);
+    }
+
+    @Override
+    public void onGoAwayReceived(int lastStream, long error, ByteBuf details) {
+      vertx.onGoAwayReceived(lastStream, error, details);
+    }
+  }
+
+  /** Vert.x throws if a connection fails while the stream of a malformed request is still open. */
+  private static final class Heads extends Http2FrameListenerDecorator {
+    private final Http2Connection connection;
+
+    Heads(Http2ConnectionHandler handler) {
+      super(handler.decoder().frameListener());
+      connection = handler.connection();
+    }
+
+    /** Netty's decoder calls only this one of the two variants. */
+    @Override
+    public void onHeadersRead(
+        ChannelHandlerContext ctx,
+        int id,
+        Http2Headers headers,
+        int dependency,
+        short weight,
+        boolean isExclusive,
+        int padding,
+        boolean isLast)
+        throws Http2Exception {
+      Http2Stream stream = connection.stream(id);
+      try {
+        super.onHeadersRead(ctx, id, headers, dependency, weight, isExclusive, padding, isLast);
+      } catch (IllegalArgumentException | IndexOutOfBoundsException e) { // its method or host
+        stream.close();
+        throw Http2Exception.streamError(id, Http2Error.PROTOCOL_ERROR, e, "malformed request");
+      }
+      if (stream.isResetSent()) {
+        stream.close();
+      }
+    }
+  }
+}
