@@ -26,6 +26,7 @@ final class CountedRequest extends HttpServerRequestWrapper {
   /** The bytes that have arrived, and are in no message that has been taken. */
   private long untaken;
 
+  private int firstLength;
   private boolean isRefused;
 
   CountedRequest(Exchange exchange, boolean isReflection) {
@@ -38,6 +39,33 @@ final class CountedRequest extends HttpServerRequestWrapper {
   public HttpServerRequest handler(@Nullable Handler<Buffer> handler) {
     delegate.handler(handler == null ? null : chunk -> pass(chunk, handler));
     return this;
+  }
+
+  /** Reflection ends its call with the first response, and so never if nothing is asked. */
+  @Override
+  public HttpServerRequest endHandler(@Nullable Handler<Void> handler) {
+    delegate.endHandler(
+        handler == null
+            ? null
+            : end -> {
+              decode(handler, end);
+              if (isReflection && !isOver()) {
+                refuse(Http2Error.CANCEL);
+              }
+            });
+    return this;
+  }
+
+  // Vert.x controls the flow of messages also after the end, where its own request would throw.
+
+  @Override
+  public HttpServerRequest pause() {
+    return isEnded() ? this : super.pause();
+  }
+
+  @Override
+  public HttpServerRequest resume() {
+    return isEnded() ? this : super.resume();
   }
 
   private void pass(Buffer chunk, Handler<Buffer> handler) {
@@ -54,17 +82,33 @@ final class CountedRequest extends HttpServerRequestWrapper {
       isRefused = memory(untaken) > memory(before) && !exchange.makeRoom(memory(untaken));
     }
     if (isRefused) {
-      var unused = response().reset(Http2Error.ENHANCE_YOUR_CALM.code());
-      return;
+      refuse(Http2Error.ENHANCE_YOUR_CALM);
+    } else {
+      decode(handler, isReflection ? ofFirstMessage(chunk, before) : chunk);
     }
-    // Reflection would log an error for each message after the one that has ended its call.
-    int step = isReflection ? PREFIX_BYTES : chunk.length();
-    for (int at = 0; at < chunk.length() && !isOver(); at += step) {
-      handler.handle(
-          step == chunk.length()
-              ? chunk
-              : chunk.getBuffer(at, Math.min(at + step, chunk.length())));
+  }
+
+  /** Reflection would log an error for each message after the first, which ends its call. */
+  private Buffer ofFirstMessage(Buffer chunk, long offset) {
+    for (int i = 0; i < chunk.length() && offset + i < PREFIX_BYTES; i++) {
+      firstLength = firstLength << 8 | chunk.getUnsignedByte(i); // the flag drops out
     }
+    long left = PREFIX_BYTES + Integer.toUnsignedLong(firstLength) - offset;
+    return chunk.getBuffer(0, Math.clamp(left, 0, chunk.length()));
+  }
+
+  /** Vert.x throws at malformed framing, and leaves the call open. */
+  private <T> void decode(Handler<T> decoder, T input) {
+    try {
+      decoder.handle(input);
+    } catch (UnsupportedOperationException | IllegalArgumentException malformed) {
+      refuse(Http2Error.PROTOCOL_ERROR);
+    }
+  }
+
+  private void refuse(Http2Error why) {
+    isRefused = true;
+    var unused = response().reset(why.code());
   }
 
   private boolean isOver() {

@@ -3,6 +3,8 @@ package io.hydrion.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.testing.LoggedFaults;
+import io.hydrion.testing.RawHttp2;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;
@@ -269,6 +271,48 @@ class HostileClientTest {
         assertThat(socket.getInputStream().readAllBytes().length).isGreaterThan(40 << 20);
         assertThat(http.server.client().get("b")).isEqualTo("ok");
       }
+    }
+  }
+
+  /** With one of these numbers, the end of the request is what fills the queue of Vert.x. */
+  @Test
+  void grpcCallThatEndsWhileItsBatchesWait_isAnswered() throws IOException {
+    try (LoggedFaults faults = new LoggedFaults();
+        HttpServerFixture own = new HttpServerFixture()) {
+      for (int batches = 1; batches < 64; batches++) {
+        try (Socket socket = own.connect()) {
+          socket.setSoTimeout(20_000);
+          RawHttp2 client = new RawHttp2(socket, 1 << 20);
+          int stream =
+              client.request(
+                  "POST",
+                  "/eventstore.EventStore/AppendMany",
+                  true,
+                  "content-type",
+                  "application/grpc");
+          client.data(stream, new byte[5 * batches], 7);
+          client.end(stream);
+          assertThat(client.response(stream, false)).containsEntry("grpc-status", "0");
+        }
+      }
+      faults.requireNone();
+    }
+  }
+
+  @Test
+  void grpcCallsThatAreClosedWithTheirEndUnsent_logNothing() throws IOException {
+    try (LoggedFaults faults = new LoggedFaults()) {
+      try (HttpServerFixture own = new HttpServerFixture();
+          Socket socket = own.connect()) {
+        RawHttp2 client = new RawHttp2(socket, 0);
+        int stream =
+            client.request(
+                "POST", "/eventstore.EventStore/Health", true, "content-type", "application/grpc");
+        client.data(stream, new byte[5], 5);
+        client.end(stream);
+        client.sync();
+      }
+      faults.requireNone();
     }
   }
 }

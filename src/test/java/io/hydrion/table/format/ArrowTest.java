@@ -19,6 +19,7 @@ import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.channels.Channels;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -38,12 +39,18 @@ import org.apache.arrow.vector.dictionary.DictionaryEncoder;
 import org.apache.arrow.vector.dictionary.DictionaryProvider.MapDictionaryProvider;
 import org.apache.arrow.vector.ipc.ArrowStreamReader;
 import org.apache.arrow.vector.ipc.ArrowStreamWriter;
+import org.apache.arrow.vector.ipc.WriteChannel;
+import org.apache.arrow.vector.ipc.message.ArrowFieldNode;
+import org.apache.arrow.vector.ipc.message.ArrowRecordBatch;
+import org.apache.arrow.vector.ipc.message.MessageSerializer;
+import org.apache.arrow.vector.types.pojo.ArrowType;
 import org.apache.arrow.vector.types.pojo.DictionaryEncoding;
+import org.apache.arrow.vector.types.pojo.Field;
 import org.junit.jupiter.api.Test;
 
 /** Streams as Arrow's own library reads and writes them. */
 class ArrowTest {
-  private static byte[] write(Table table) throws IOException {
+  static byte[] write(Table table) throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     ArrowWriter.write(CpuEngine.execute(new Scan("t", table), Query.unlimited()), out);
     return out.toByteArray();
@@ -54,7 +61,7 @@ class ArrowTest {
         schema, to -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), to));
   }
 
-  private static Table random(long seed, int rows) {
+  static Table random(long seed, int rows) {
     Schema.Builder schema = Schema.builder();
     for (Type type : RandomTables.TYPES) {
       schema.nullable("c" + type.kind(), type);
@@ -120,8 +127,8 @@ class ArrowTest {
     }
   }
 
-  @Test
-  void streamOfArrow_isRead() throws IOException {
+  /** Two rows in layouts that our writer does not use. */
+  static byte[] streamOfArrow() throws IOException {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     try (BufferAllocator allocator = new RootAllocator();
         SmallIntVector small = new SmallIntVector("small", allocator);
@@ -156,8 +163,13 @@ class ArrowTest {
         }
       }
     }
-    Schema schema = ArrowReader.readSchema(out.toByteArray());
-    List<List<Object>> rows = read(out.toByteArray(), schema);
+    return out.toByteArray();
+  }
+
+  @Test
+  void streamOfArrow_isRead() throws IOException {
+    byte[] stream = streamOfArrow();
+    List<List<Object>> rows = read(stream, ArrowReader.readSchema(stream));
     assertThat(rows.get(0))
         .containsExactly(-3L, 4294967295L, 1L, "large", "longer than twelve bytes", "two");
     assertThat(rows.get(1)).containsExactly(null, null, null, null, "short", "one");
@@ -180,6 +192,28 @@ class ArrowTest {
     Schema small = Schema.builder().column("n", Type.I32).build();
     assertThatThrownBy(() -> read(out.toByteArray(), small))
         .hasMessageContaining("out of range for I32");
+  }
+
+  @Test
+  void millionsOfRowsThatTakeNoBytes_areRefused() throws IOException {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (BufferAllocator allocator = new RootAllocator();
+        ArrowRecordBatch batch =
+            new ArrowRecordBatch(
+                1 << 24,
+                List.of(new ArrowFieldNode(1 << 24, 0)),
+                List.of(allocator.getEmpty(), allocator.getEmpty()))) {
+      Field empty = Field.nullable("empty", new ArrowType.FixedSizeBinary(0));
+      WriteChannel to = new WriteChannel(Channels.newChannel(out));
+      MessageSerializer.serialize(
+          to, new org.apache.arrow.vector.types.pojo.Schema(List.of(empty)));
+      MessageSerializer.serialize(to, batch);
+    }
+    byte[] stream = out.toByteArray();
+    Schema schema = ArrowReader.readSchema(stream);
+    assertThatThrownBy(
+            () -> ArrowReader.read(stream, schema, MemoryTracker.unlimited(), rows -> {}))
+        .hasMessageContaining("rows without values");
   }
 
   @Test
