@@ -1,40 +1,47 @@
 package io.hydrion.engine;
 
-import static io.hydrion.config.Directives.CLUSTER_SEEDS;
-import io.hydrion.store.Keyspace;
-import io.hydrion.store.Partition;
-import io.hydrion.util.Slots;
-import io.hydrion.config.ConfigException;
-import java.util.IntSummaryStatistics;
-import java.util.stream.IntStream;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
 import static io.hydrion.config.Directives.CLUSTER_PORT;
 import static io.hydrion.config.Directives.CLUSTER_REPLICA_VALIDITY_FACTOR;
 import static io.hydrion.config.Directives.CLUSTER_SECRET;
+import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static io.hydrion.config.Directives.CLUSTER_UNCLEAN_FAILOVER;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPL_PING_REPLICA_PERIOD;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 
+import io.hydrion.acl.Users;
+import io.hydrion.audit.Actor;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.agent.ClusterAgent;
 import io.hydrion.cluster.agent.ClusterAgent.Progress;
 import io.hydrion.cluster.agent.RaftQuorum;
+import io.hydrion.cluster.bus.PeerAuthenticator;
 import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
+import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
+import io.hydrion.limits.Logins;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.ReplicationHistory;
+import io.hydrion.session.AdmissionControl;
+import io.hydrion.store.Keyspace;
+import io.hydrion.store.Partition;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -77,7 +84,7 @@ final class ClusterMember implements AutoCloseable {
                           : Announcement.of(settings),
                       port,
                       settings,
-                      engine.admission::nodeSecret,
+                      new Authenticator(engine.admission, engine.context.logins()),
                       settings.get(TLS_CLUSTER) ? engine.tls : null,
                       engine.context.clock(),
                       engine.context.random(),
@@ -91,6 +98,27 @@ final class ClusterMember implements AutoCloseable {
           "cluster-enabled needs the libraries scalecube-cluster, ratis-server and"
               + " ratis-metrics-default: "
               + e.getMessage());
+    }
+  }
+
+  /** Wrong proofs count as failed logins of nodes. */
+  private record Authenticator(AdmissionControl admission, Logins logins)
+      implements PeerAuthenticator {
+    @Override
+    public @Nullable String secret(boolean isLocal) {
+      return admission.nodeSecret(isLocal);
+    }
+
+    @Override
+    public long delayMillis(String address) {
+      return logins.hasFailures() ? logins.delayMillis(Addresses.ip(address), true) : 0;
+    }
+
+    @Override
+    public void failed(String address) {
+      Actor peer = new Actor(0, address, Addresses.ip(address), null, null);
+      // Proofs do not tell whether the same password is repeated.
+      logins.failed(peer, "bus", Users.NODE, ThreadLocalRandom.current().nextLong());
     }
   }
 

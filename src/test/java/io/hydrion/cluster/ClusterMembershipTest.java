@@ -1,15 +1,19 @@
 package io.hydrion.cluster;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.limits.Logins;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -190,5 +194,23 @@ class ClusterMembershipTest {
     meet(restored, other);
     awaitReply(restored, "CLUSTER INFO", "cluster_state:ok");
     assertThat(call(restored, "GET b")).isEqualTo("2");
+  }
+
+  @Test
+  void wrongProofsOnTheBus_areAuditedAndDelayed() throws IOException {
+    Path audit = directory.resolve("audit");
+    Config.Builder config =
+        Config.builder().port(0).bind("127.0.0.1").set("cluster-enabled", "yes");
+    Hydrion node = Hydrion.start(config.set("audit-logfile", audit.toString()).build());
+    servers.add(node);
+    for (int i = 0; i < 11; i++) {
+      try (Socket socket = new Socket("127.0.0.1", node.clusterPort())) {
+        socket.getOutputStream().write(new byte[64]);
+        socket.getInputStream().readAllBytes();
+      }
+    }
+    Logins logins = TestServers.backend(node).context().logins();
+    assertThat(logins.delayMillis(InetAddress.getLoopbackAddress(), true)).isPositive();
+    await().untilAsserted(() -> assertThat(audit).content().contains("\"bus\""));
   }
 }

@@ -7,7 +7,9 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPipeline;
 import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandler;
 import java.net.SocketAddress;
 import java.security.GeneralSecurityException;
@@ -28,7 +30,8 @@ import javax.crypto.spec.SecretKeySpec;
  * accepting → connecting   HMAC-SHA256(secret, "accept" a c)
  * </pre>
  *
- * <p>Then it leaves the pipeline and fires {@link #DONE}.
+ * <p>Then it leaves the pipeline and fires {@link #DONE}. Without TLS, a {@link FrameAuthenticator}
+ * follows, whose keys are made like the proofs, from "connect frames" and "accept frames".
  */
 final class BusHandshake extends ByteToMessageDecoder {
   static final Object DONE = new Object();
@@ -36,6 +39,7 @@ final class BusHandshake extends ByteToMessageDecoder {
   private static final int NONCE = 32;
   private static final int PROOF = 32;
   private static final int TIMEOUT_SECONDS = 5;
+  private static final long DELAY_MILLIS_MAX = TIMEOUT_SECONDS * 1000 / 2;
   private static final SecureRandom RANDOM = new SecureRandom();
 
   private final PeerAuthenticator authenticator;
@@ -97,9 +101,20 @@ final class BusHandshake extends ByteToMessageDecoder {
   }
 
   private void challenge(ChannelHandlerContext context) {
-    if (!hasProved) {
-      hasProved = true;
-      context.writeAndFlush(Unpooled.wrappedBuffer(own));
+    if (hasProved) {
+      return;
+    }
+    hasProved = true;
+    // Without the nonce, nobody can try a password.
+    Runnable send = () -> context.writeAndFlush(Unpooled.wrappedBuffer(own));
+    long millis = authenticator.delayMillis(Addresses.text(context.channel().remoteAddress()));
+    if (millis == 0) {
+      send.run();
+    } else {
+      var unused =
+          context
+              .executor()
+              .schedule(send, Math.min(millis, DELAY_MILLIS_MAX), TimeUnit.MILLISECONDS);
     }
   }
 
@@ -115,8 +130,9 @@ final class BusHandshake extends ByteToMessageDecoder {
         in.readBytes(other);
         if (isProof(in, proof(secret, "connect", own, other))) {
           context.writeAndFlush(Unpooled.wrappedBuffer(proof(secret, "accept", own, other)));
-          finish(context);
+          finish(context, secret);
         } else {
+          authenticator.failed(Addresses.text(channel.remoteAddress()));
           refuse(context, in);
         }
       }
@@ -128,16 +144,34 @@ final class BusHandshake extends ByteToMessageDecoder {
       }
     } else if (in.readableBytes() >= PROOF) {
       if (isProof(in, proof(secret, "accept", other, own))) {
-        finish(context);
+        finish(context, secret);
       } else {
         refuse(context, in);
       }
     }
   }
 
-  private static void finish(ChannelHandlerContext context) {
+  private void finish(ChannelHandlerContext context, String secret) {
+    ChannelPipeline pipeline = context.pipeline();
+    if (pipeline.get(SslHandler.class) == null) {
+      pipeline.addAfter(
+          pipeline.context(LengthFieldBasedFrameDecoder.class).name(),
+          null,
+          accepts
+              ? authenticator(secret, true, own, other)
+              : authenticator(secret, false, other, own));
+    }
     context.fireUserEventTriggered(DONE);
     context.pipeline().remove(context.handler());
+  }
+
+  static FrameAuthenticator authenticator(
+      String secret, boolean accepts, byte[] accepting, byte[] connecting) {
+    Mac ofConnecting = mac(proof(secret, "connect frames", accepting, connecting));
+    Mac ofAccepting = mac(proof(secret, "accept frames", accepting, connecting));
+    return accepts
+        ? new FrameAuthenticator(ofAccepting, ofConnecting)
+        : new FrameAuthenticator(ofConnecting, ofAccepting);
   }
 
   private void refuse(ChannelHandlerContext context, ByteBuf in) {
@@ -153,13 +187,17 @@ final class BusHandshake extends ByteToMessageDecoder {
   }
 
   static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
+    Mac mac = mac(("hydrion cluster " + secret).getBytes(UTF_8)); // a key must not be empty
+    mac.update(role.getBytes(UTF_8));
+    mac.update(accepting);
+    return mac.doFinal(connecting);
+  }
+
+  private static Mac mac(byte[] key) {
     try {
       Mac mac = Mac.getInstance("HmacSHA256");
-      byte[] key = ("hydrion cluster " + secret).getBytes(UTF_8); // a key must not be empty
       mac.init(new SecretKeySpec(key, "HmacSHA256"));
-      mac.update(role.getBytes(UTF_8));
-      mac.update(accepting);
-      return mac.doFinal(connecting);
+      return mac;
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("every Java platform has HmacSHA256", e);
     }

@@ -241,13 +241,14 @@ public final class ClusterBus implements AutoCloseable {
     private final boolean accepts;
 
     Frames(boolean accepts) {
-      super(HEADER + BODY_MAX, 0, Integer.BYTES, 0, Integer.BYTES);
+      super(HEADER + BODY_MAX + FrameAuthenticator.TAG_BYTES, 0, Integer.BYTES, 0, Integer.BYTES);
       this.accepts = accepts;
     }
 
     @Override
     protected ByteBuf extractFrame(ChannelHandlerContext context, ByteBuf in, int at, int length) {
-      if (length < HEADER) {
+      boolean hasTag = context.pipeline().get(FrameAuthenticator.class) != null;
+      if (length < HEADER + (hasTag ? FrameAuthenticator.TAG_BYTES : 0)) {
         in.skipBytes(in.readableBytes());
         throw new CorruptedFrameException("a message without a header");
       }
@@ -322,7 +323,8 @@ public final class ClusterBus implements AutoCloseable {
   }
 
   private static ByteBuf frame(Channel channel, Kind kind, long number, byte[] body) {
-    ByteBuf frame = channel.alloc().buffer(Integer.BYTES + HEADER + body.length);
+    ByteBuf frame =
+        channel.alloc().buffer(Integer.BYTES + HEADER + body.length + FrameAuthenticator.TAG_BYTES);
     return frame
         .writeInt(HEADER + body.length)
         .writeByte(kind.id)

@@ -12,4 +12,12 @@ public interface PeerAuthenticator {
    * @return null: it is refused
    */
   @Nullable String secret(boolean isLocal);
+
+  /** How long a connection from {@code host:port} has to wait, after failures from there. */
+  default long delayMillis(String address) {
+    return 0;
+  }
+
+  /** Records that a connection from {@code host:port} has sent a wrong proof. */
+  default void failed(String address) {}
 }

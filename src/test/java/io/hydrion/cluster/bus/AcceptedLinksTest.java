@@ -1,6 +1,5 @@
 package io.hydrion.cluster.bus;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -17,8 +16,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import org.junit.jupiter.api.Test;
 
 class AcceptedLinksTest {
@@ -72,14 +69,10 @@ class AcceptedLinksTest {
   private static Socket join(ClusterBus bus, List<Socket> sockets) throws Exception {
     Socket socket = new Socket(InetAddress.getLoopbackAddress(), bus.port());
     sockets.add(socket);
-    Mac mac = Mac.getInstance("HmacSHA256");
-    mac.init(new SecretKeySpec("hydrion cluster ".getBytes(UTF_8), "HmacSHA256"));
-    mac.update("connect".getBytes(UTF_8));
-    mac.update(socket.getInputStream().readNBytes(32));
-    byte[] nonce = new byte[32];
-    send(socket, ByteBuffer.allocate(64).put(nonce).put(mac.doFinal(nonce)));
-    send(socket, ByteBuffer.allocate(13).putInt(9).put((byte) 12));
-    assertThat(socket.getInputStream().readNBytes(32 + 17)).hasSize(32 + 17);
+    byte[] name = ByteBuffer.allocate(13).putInt(9).put((byte) 12).array();
+    send(socket, ByteBuffer.wrap(new RawBusLink(socket, "").tagged(name)));
+    int answer = 17 + FrameAuthenticator.TAG_BYTES;
+    assertThat(socket.getInputStream().readNBytes(answer)).hasSize(answer);
     return socket;
   }
 }

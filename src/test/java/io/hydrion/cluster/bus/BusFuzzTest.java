@@ -64,7 +64,9 @@ class BusFuzzTest {
   @BeforeAll
   static void start(@TempDir Path directory) {
     Config.Builder config = Config.builder().set("cluster-enabled", "yes");
-    server = new FuzzedServer(directory, config.set("cluster-secret", SECRET));
+    server =
+        new FuzzedServer(
+            directory, config.set("cluster-secret", SECRET).set("login-backoff-max", "0"));
   }
 
   @AfterAll
@@ -77,7 +79,8 @@ class BusFuzzTest {
         ClusterJson.read(ask(server.server(), message(Kind.HELLO, "")), MemberMetadata.class);
     String cluster = own.cluster();
     MemberMetadata other = new MemberMetadata(OTHER, INFO, cluster, false, false);
-    Heartbeat report = new Heartbeat(OTHER, INFO, 1, true, 0, Set.of("c"), false, false, true, false, false);
+    Heartbeat report =
+        new Heartbeat(OTHER, INFO, 1, true, 0, Set.of("c"), false, false, true, false, false);
     List<byte[]> seeds = new ArrayList<>();
     seeds.add(Bytes.concat(new byte[] {STRANGER}, new byte[64]));
     seeds.add(Bytes.concat(new byte[] {FRAMES}, frame(message(Kind.NAME, OTHER))));
@@ -155,22 +158,13 @@ class BusFuzzTest {
     return frame.put(message[0]).putLong(1).put(message, 1, message.length - 1).array();
   }
 
-  private static void shakeHands(Socket socket) throws IOException {
-    byte[] theirs = socket.getInputStream().readNBytes(32);
-    byte[] ours = new byte[32];
-    socket
-        .getOutputStream()
-        .write(Bytes.concat(ours, BusHandshake.proof(SECRET, "connect", theirs, ours)));
-    socket.getInputStream().skipNBytes(32);
-  }
-
   private static byte[] ask(Hydrion node, byte[] message) throws IOException {
     try (Socket socket = FuzzedServer.connect(node.clusterPort())) {
-      shakeHands(socket);
-      socket.getOutputStream().write(frame(message));
+      byte[] question = new RawBusLink(socket, SECRET).tagged(frame(message));
+      socket.getOutputStream().write(question);
       DataInputStream in = new DataInputStream(socket.getInputStream());
       byte[] answer = in.readNBytes(in.readInt());
-      byte[] body = Arrays.copyOfRange(answer, 9, answer.length);
+      byte[] body = Arrays.copyOfRange(answer, 9, answer.length - FrameAuthenticator.TAG_BYTES);
       if (Kind.of(answer[0]) == Kind.FAILURE) {
         assertThat(Bytes.string(body)).doesNotContainPattern(BUG);
       }
@@ -181,7 +175,7 @@ class BusFuzzTest {
   private static void send(Hydrion node, byte[] input) throws IOException {
     try (Socket socket = FuzzedServer.connect(node.clusterPort())) {
       if (input[0] == FRAMES) {
-        shakeHands(socket);
+        new RawBusLink(socket, SECRET);
       }
       socket.getOutputStream().write(input, 1, input.length - 1);
       socket.shutdownOutput();

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +28,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ClusterBusTest {
   private static final long TIMEOUT_MILLIS = 20_000;
@@ -75,6 +78,29 @@ class ClusterBusTest {
       assertThat(text(answers.get(i).get())).isEqualTo("to you " + i);
     }
     assertThat(text(ask(b, a, Kind.HELLO, "me").get())).isEqualTo("to me");
+  }
+
+  /** As from a host that has relayed the handshake of a node. */
+  @ParameterizedTest
+  @ValueSource(strings = {"untagged", "changed", "repeated"})
+  void frameWithoutItsTag_endsTheConnection(String how) throws Exception {
+    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), bus("secret", null).port())) {
+      byte[] frame = ByteBuffer.allocate(44).putInt(40).put((byte) Kind.HELLO.id).array();
+      RawBusLink link = new RawBusLink(socket, "secret");
+      byte[] first = link.tagged(frame);
+      socket.getOutputStream().write(first);
+      await().until(() -> answered.get() == 1);
+
+      byte[] changed = link.tagged(frame);
+      changed[20] ^= 1;
+      socket
+          .getOutputStream()
+          .write(how.equals("untagged") ? frame : how.equals("changed") ? changed : first);
+
+      socket.setSoTimeout((int) TIMEOUT_MILLIS);
+      socket.getInputStream().readAllBytes();
+      assertThat(answered).hasValue(1);
+    }
   }
 
   @Test

@@ -1,0 +1,63 @@
+package io.hydrion.cluster.bus;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelPromise;
+import io.netty.handler.codec.CorruptedFrameException;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import javax.crypto.Mac;
+
+/**
+ * Ends each frame of a connection without TLS with a tag: 16 bytes of HMAC-SHA256 over its number
+ * and its content. Whoever has only relayed the handshake between two nodes cannot make one.
+ * Belongs to the channel's event loop.
+ */
+final class FrameAuthenticator extends ChannelDuplexHandler {
+  static final int TAG_BYTES = 16;
+
+  private final Mac sending;
+  private final Mac receiving;
+  private long sent;
+  private long received;
+
+  /** Each direction of each connection has a key of its own. */
+  FrameAuthenticator(Mac sending, Mac receiving) {
+    this.sending = sending;
+    this.receiving = receiving;
+  }
+
+  /** Takes a whole frame, with its length. */
+  @Override
+  public void write(ChannelHandlerContext context, Object message, ChannelPromise promise) {
+    ByteBuf frame = (ByteBuf) message;
+    int length = frame.getInt(0);
+    byte[] tag = tag(sending, sent++, frame.slice(Integer.BYTES, length));
+    frame.setInt(0, length + TAG_BYTES);
+    context.write(frame.writeBytes(tag), promise);
+  }
+
+  /** Takes a whole frame, without its length. */
+  @Override
+  public void channelRead(ChannelHandlerContext context, Object message) {
+    ByteBuf frame = (ByteBuf) message;
+    int end = frame.writerIndex() - TAG_BYTES;
+    if (end < frame.readerIndex()
+        || !MessageDigest.isEqual(
+            ByteBufUtil.getBytes(frame, end, TAG_BYTES),
+            tag(receiving, received++, frame.writerIndex(end)))) {
+      frame.release();
+      throw new CorruptedFrameException("a message with a wrong tag");
+    }
+    context.fireChannelRead(frame);
+  }
+
+  private static byte[] tag(Mac mac, long number, ByteBuf content) {
+    mac.update(ByteBuffer.allocate(Long.BYTES).putLong(0, number));
+    mac.update(content.nioBuffer());
+    return Arrays.copyOf(mac.doFinal(), TAG_BYTES);
+  }
+}
