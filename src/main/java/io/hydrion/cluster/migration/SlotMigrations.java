@@ -14,8 +14,8 @@ import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
-import io.hydrion.util.Bytes;
 import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -161,10 +161,16 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (topology.copies(primary).stale().stream().anyMatch(this::hasKeys)) {
       throw new IOException("the keys of moved slots are still being removed; try again");
     }
+    if (export != null) { // it reads the backlog
+      throw new IOException("slots are leaving; try again");
+    }
     BitSet slots = new BitSet();
-    server.streams().slots().stream()
-        .filter(slot -> isElsewhere(topology, primary, slot))
-        .forEach(slots::set);
+    for (int slot : server.streams().slots().stream().toArray()) {
+      slots.set(slot, isElsewhere(topology, primary, slot));
+      if (!slots.get(slot) && topology.owner(slot) == null) { // hidden copies, or the only ones
+        throw new IOException("slot " + slot + " has event streams here, and no owner");
+      }
+    }
     if (slots.isEmpty()) {
       return;
     } else if (!primary.equals(cluster.id())) {
@@ -173,7 +179,10 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
       throw new IOException("slots are arriving; try again");
     }
     // No earlier move can hand them over after this, and the view is up to date.
-    String error = cluster.change(new TopologyChange.Abandon(slots, primary));
+    String error =
+        cluster.view().hasLeft()
+            ? null
+            : cluster.change(new TopologyChange.Abandon(slots, primary));
     if (error != null) {
       throw new IOException("the cluster has not confirmed that slots have moved: " + error);
     }

@@ -92,6 +92,7 @@ public final class DiskPurge implements AutoCloseable {
   private void serve() {
     for (CompletableFuture<@Nullable String> result; (result = take()) != null; ) {
       try {
+        LOG.info("Purging deleted data from the disk, after any snapshots and full syncs");
         purge();
         LOG.info("Deleted data has been purged from the disk");
         result.complete(null);

@@ -201,7 +201,8 @@ final class AofFiles {
     List<Path> used = manifest.parts().stream().map(this::path).toList();
     List<Path> history = manifest.history().stream().map(this::path).toList();
     Pattern ofLog =
-        Pattern.compile("(temp-)?" + Pattern.quote(name) + "(\\.([0-9]+\\.)?(base|incr).*)?");
+        Pattern.compile(
+            "(temp-)?" + Pattern.quote(name) + "(\\.([0-9]+\\.)?(base|incr)(\\.rdb|\\.aof)?)?");
     List<String> names = disk.list(directory);
     for (String file : names) {
       Path path = directory.resolve(file);

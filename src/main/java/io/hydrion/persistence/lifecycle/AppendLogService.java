@@ -87,6 +87,9 @@ public final class AppendLogService implements AutoCloseable {
 
   private volatile boolean wanted;
 
+  /** Whether a log that is off holds an earlier state of this server's keys. */
+  private volatile boolean hasWritten;
+
   /** No more logs are started: the server is shutting down. */
   private volatile boolean closed;
 
@@ -332,6 +335,7 @@ public final class AppendLogService implements AutoCloseable {
   private void stop(Supplier<byte[]> last) {
     lock.lock();
     try {
+      hasWritten = hasWritten || (wanted && !isPending());
       wanted = false;
       aofRewriter.drop();
       closeLog(last);
@@ -580,7 +584,9 @@ public final class AppendLogService implements AutoCloseable {
       throw new IOException("there is an append log in another format than log-format; remove it");
     }
     LogDirectory own = directory(isWal());
-    if (wanted || own.exists()) {
+    if (!wanted && !hasWritten && own.exists()) { // it may be the only copy of other data
+      throw new IOException("there is an append log that this server has not loaded; remove it");
+    } else if (wanted || own.exists()) {
       lockDirectory();
       aofRewriter.purge();
     } else if (!disk.list(settings.resolve(settings.get(isWal() ? WAL_DIRNAME : APPENDDIRNAME)))
@@ -654,6 +660,7 @@ public final class AppendLogService implements AutoCloseable {
       acknowledges |= worked;
       restrict(rewritten.failure());
       if (!wanted) { // BGREWRITEAOF of a server without a log
+        hasWritten = hasWritten || worked;
         closeLog(() -> Bytes.EMPTY);
         if (worked && rewritten.directory() instanceof AofDirectory aof) {
           aof.endWithBase();

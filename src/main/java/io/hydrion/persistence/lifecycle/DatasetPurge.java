@@ -11,12 +11,15 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 
 /**
  * Replaces the RDB file and the append log, and deletes older files, so that none has deleted keys.
  * For one thread at a time, which nobody interrupts; any thread may {@link #abort}.
  */
 public final class DatasetPurge {
+  private static final Logger LOG = LogManager.getLogger(DatasetPurge.class);
   private static final long WAIT_NANOS = 1_000_000;
 
   /** What a crash of this server or of Redis leaves of a snapshot, a rewrite or a migration. */
@@ -88,6 +91,7 @@ public final class DatasetPurge {
           && !file.equals(persistence.rdbSaver().file())
           && !snapshots.isOfCopy(file)) {
         persistence.durability().lockDirectory(); // or the file might be another server's
+        LOG.info("Deleting the unused file {}", file);
         disk.delete(file);
       }
     }

@@ -201,7 +201,12 @@ class DiskPurgeTest {
                   "events/00000000000000000000.0.events",
                   "events.copy/00000000000000000000.0.events",
                   "events.old/00000000000000000000.0.events"));
-      List<String> foreign = List.of("appendonlydir/notes", "backup.rdb", "temp-backup.rdb");
+      List<String> foreign =
+          List.of(
+              "appendonlydir/appendonly.aof.1.base.rdb.bak",
+              "appendonlydir/notes",
+              "backup.rdb",
+              "temp-backup.rdb");
       names.addAll(foreign);
       for (String name : names) {
         Files.createDirectories(data.resolve(name).getParent());
@@ -218,6 +223,19 @@ class DiskPurgeTest {
       succeed(server, "SET a 1", "DISK.PURGE");
     }
     assertThat(data).isEmptyDirectory();
+  }
+
+  @Test
+  void logThatWasNeverLoaded_isAnError_andStays() {
+    try (Hydrion server = start("appendonly", "yes")) {
+      succeed(server, "SET a 1");
+    }
+    try (Hydrion server = start("appendonly", "no")) {
+      assertThat(run(server, "DISK.PURGE")).contains("has not loaded");
+    }
+    try (Hydrion server = start("appendonly", "yes")) {
+      assertThat(run(server, "GET a")).isEqualTo("1");
+    }
   }
 
   @Test
