@@ -11,7 +11,6 @@ import io.netty.handler.codec.http2.Http2FrameListenerDecorator;
 import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import io.vertx.core.http.HttpConnection;
-import java.io.IOException;
 import java.lang.reflect.Field;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -23,7 +22,7 @@ final class Http2Faults {
   private Http2Faults() {}
 
   /**
-   * Keeps a client's protocol errors out of the log; it is told of them. Vert.x shows us the
+   * Logs protocol errors only when verbose; the client is told of them. Vert.x shows us the
    * connection only after a valid first frame.
    */
   static void afterPreface(Http2ConnectionHandler handler) {
@@ -37,9 +36,7 @@ final class Http2Faults {
   }
 
   private static void failed(Throwable cause) {
-    if (!(cause instanceof Http2Exception || cause instanceof IOException)) {
-      LOG.error("An HTTP/2 connection has failed", cause);
-    }
+    LOG.debug("An HTTP/2 connection has failed: {}", cause.toString());
   }
 
   static void connected(Http2ConnectionHandler handler) {
