@@ -2,8 +2,6 @@ package io.hydrion.server.http;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.handler.codec.DecoderException;
-import io.netty.handler.codec.DecoderResult;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpHeaders;
@@ -97,7 +95,7 @@ final class RequestDecoder extends VertxHttpRequestDecoder {
     HttpHeaders all = request.headers();
     String host = all.get(HttpHeaderNames.HOST);
     if (host != null && host.contains("%") && !host.startsWith("[")) {
-      request.setDecoderResult(DecoderResult.failure(new DecoderException("malformed host")));
+      all.set(HttpHeaderNames.HOST, "%"); // which the router refuses
       all.remove(HttpHeaderNames.UPGRADE);
     } else if (all.contains(HttpHeaderNames.UPGRADE)
         && (host == null || HostAndPort.parseAuthority(host, -1) == null)) {

@@ -102,6 +102,8 @@ class HttpFuzzTest {
             "GET / HTTP/1.1\r\nHost: a%80b\r\n\r\n",
             "GET / HTTP/1.1\r\nHost: \200\r\n" + UPGRADE,
             "GET / HTTP/1.1\r\n" + UPGRADE,
+            request("GET /all", "") + "GET / HTTP/1.1\r\nHost: a%80b\r\n\r\n",
+            request("GET /all", "") + request("POST /", "", "Transfer-Encoding: chunked") + "x\r\n",
             PREFACE + "not a frame",
             PREFACE + SETTINGS + "not a frame",
             PREFACE + SETTINGS + headers("a%80b"),
