@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 public interface CommandInterceptor {
   /** What held when a script or a transaction began, for the checks of its commands. */
   interface Admission {}
+
   /** Called after a command of another node has written its reply, from an offset on. */
   default void replied(Request request, RespWriter out, int from) {}
 

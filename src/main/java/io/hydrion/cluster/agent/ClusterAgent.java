@@ -317,7 +317,8 @@ public final class ClusterAgent implements AutoCloseable {
     }
     boolean isRunning =
         bus.ask(address, Kind.HELLO, new byte[0], PROBE_MILLIS)
-            .thenApply(json -> ClusterJson.readUnchecked(json, MemberMetadata.class).id().equals(id))
+            .thenApply(
+                json -> ClusterJson.readUnchecked(json, MemberMetadata.class).id().equals(id))
             .exceptionally(failure -> false)
             .join();
     if (isRunning) {

@@ -20,7 +20,11 @@ import org.jspecify.annotations.Nullable;
  * @param address of its bus at its last start; null: it has not run yet
  */
 public record NodeIdentity(
-    String id, @Nullable String cluster, boolean returns, List<String> former, @Nullable String address) {
+    String id,
+    @Nullable String cluster,
+    boolean returns,
+    List<String> former,
+    @Nullable String address) {
   private static final String NAME = "node.json";
   private static final int BYTES_MAX = 4096;
 
