@@ -12,6 +12,7 @@ import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
@@ -359,6 +360,119 @@ class HostilePeersTest {
     client.set("a", "x".repeat(60_000));
     attack(httpPort, 50, socket -> request100(socket, "/get/a", "authorization", "Bearer secret"));
     assertClientsAreClosed();
+  }
+
+  // ---- large replies that are not read
+
+  private void startFullCache() throws IOException {
+    start(256, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
+    fill(110);
+  }
+
+  /** Connects first and asks then, so that the requests arrive together. */
+  private void attackAtOnce(int to, int connections, Attack attack) throws IOException {
+    List<Socket> open = new ArrayList<>();
+    attack(to, connections, open::add);
+    for (Socket socket : open) {
+      try {
+        attack.run(socket);
+      } catch (SocketException | EOFException closedByTheServer) {
+        socket.close();
+      }
+    }
+  }
+
+  /**
+   * Sends a request, as a protocol and its text, on so many connections or on 300 streams, and
+   * reads nothing.
+   */
+  private void askWithoutReading(String request, int times) throws IOException {
+    String text = request.substring(request.indexOf(' ') + 1);
+    switch (request.substring(0, request.indexOf(' '))) {
+      case "resp" -> attackAtOnce(port, times, send("AUTH secret\r\n" + text + "\r\n"));
+      case "http1" -> attackAtOnce(httpPort, times, send("GET " + text + HEAD + PASSWORD + "\r\n"));
+      case "http2" ->
+          attackAtOnce(
+              httpPort, 3, socket -> request100(socket, text, "authorization", "Bearer secret"));
+      default -> {
+        client.aclSetUser("nobody", "+@all", "~*");
+        byte[] stream = Bytes.of("\n\1e");
+        attackAtOnce(
+            httpPort,
+            3,
+            socket -> {
+              RawHttp2 http2 = new RawHttp2(socket, 0);
+              for (int i = 0; i < 100; i++) {
+                int call = call(http2, "/eventstore.EventStore/" + text, "identity");
+                http2.data(call, message(false, stream.length, stream), MB);
+                http2.end(call);
+              }
+              http2.sync();
+            });
+      }
+    }
+  }
+
+  private Object command(String words, byte[]... more) {
+    List<byte[]> all = new ArrayList<>(words(words).stream().map(Bytes::of).toList());
+    all.addAll(List.of(more));
+    byte[] name = all.removeFirst();
+    return client.sendCommand(() -> name, all.toArray(byte[][]::new));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "resp EVENT.READ e",
+        "resp EVENT.SUBSCRIBE e",
+        "resp EVENT.SNAPSHOT LOAD e",
+        "http1 /streams/e?count=1",
+        "http1 /event.readall",
+        "http2 /subscribe/all",
+        "http2 /streams/e/snapshot",
+        "grpc ReadStream",
+        "grpc LoadSnapshot"
+      })
+  void largeEventsOnAFullCache_areStillReadByOthers(String request) throws IOException {
+    startFullCache();
+    command("EVENT.APPEND e", new byte[15 * MB]);
+    command("EVENT.SNAPSHOT SAVE e 0", new byte[15 * MB]);
+    long keys = client.dbSize();
+    askWithoutReading(request, 40);
+    await().atMost(Duration.ofMillis(TIMEOUT_MS)).until(() -> info("evicted_clients") > 1);
+    for (Socket socket : sockets) {
+      socket.close();
+    }
+    List<?> event = (List<?>) ((List<?>) command("EVENT.READ e")).getFirst();
+    assertThat((byte[]) event.getLast()).hasSize(15 * MB);
+    assertThat(http("GET /streams/e", Bytes.EMPTY).length()).isGreaterThan(19 * MB);
+    assertThat(client.dbSize()).isGreaterThan(keys * 93 / 100);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http1 /cache/a", "http2 /get/a"})
+  void largeResponses_displaceFewKeys(String request) throws IOException {
+    startFullCache();
+    client.set("a", "x".repeat(5 * MB));
+    long before = info("keyspace_hits");
+    long keys = client.dbSize();
+    askWithoutReading(request, 200);
+    await()
+        .atMost(Duration.ofMillis(TIMEOUT_MS))
+        .until(() -> info("keyspace_hits") >= before + 100);
+    assertThat(client.dbSize()).isGreaterThan(keys * 93 / 100);
+  }
+
+  @Test
+  void largeResultsOfQueries() throws IOException {
+    startFullCache();
+    command("TABLE.CREATE t SCHEMA 1 a TEXT");
+    command("TABLE.INSERT t ROWS 2500" + " a".repeat(2499), new byte[20_000]);
+    String query = "'SELECT x.a FROM t x, t y' FORMAT ARROW";
+    attackAtOnce(port, 2, send("AUTH secret\r\nTABLE.SQL 1 t " + query + "\r\nQUIT\r\n"));
+    for (Socket socket : sockets) {
+      socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+    }
   }
 
   @Test

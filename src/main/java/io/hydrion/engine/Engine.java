@@ -28,6 +28,7 @@ import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.event.service.ClusterEvents;
 import io.hydrion.event.service.EventService;
+import io.hydrion.event.store.ReadMemory;
 import io.hydrion.execution.AccessTracker;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
@@ -46,6 +47,7 @@ import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.limits.Logins;
 import io.hydrion.limits.RateLimiter;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.metrics.HotKeys;
@@ -185,7 +187,16 @@ public final class Engine implements AutoCloseable {
             pause,
             replication.replicas(),
             scripts);
-    events = new EventService(settings, clock, context.journal(), replication, pause, disk);
+    events =
+        new EventService(
+            settings,
+            clock,
+            context.journal(),
+            replication,
+            pause,
+            disk,
+            new ReadMemory(Heap.capacity(), this::awaitRoomForEvents),
+            context.clientMemory());
     tables = new TableService(clock, context.budget());
     purge =
         new DiskPurge(
@@ -238,6 +249,15 @@ public final class Engine implements AutoCloseable {
     } catch (ConfigException e) {
       close();
       throw e;
+    }
+  }
+
+  private boolean awaitRoomForEvents(long bytes) {
+    Worker worker = executor.workers().take();
+    try {
+      return reclaimer.makeRoomForReply(worker, bytes, true);
+    } finally {
+      executor.workers().release(worker);
     }
   }
 

@@ -94,6 +94,7 @@ public final class BackgroundWork {
     try {
       return finish(worker, job, then);
     } finally {
+      work.last().run();
       workers.release(worker);
     }
   }
@@ -117,6 +118,7 @@ public final class BackgroundWork {
       job.session.setBackgroundThread(null);
       Blocking.release(
           job.session, reply, worker.effects().takePosition(), worker.takePendingReplies());
+      context.clientMemory().update(job.session);
     }
     executor.settle(worker);
     return reply == null ? more : null;

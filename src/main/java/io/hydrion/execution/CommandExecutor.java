@@ -4,6 +4,7 @@ import io.hydrion.audit.LogTags;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.CommandTable;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.metrics.Telemetry;
@@ -375,7 +376,7 @@ public final class CommandExecutor {
       RespWriter out = worker.out();
       worker.timer().calling(request.command());
       invoke(worker, request, decorator.apply(request.command(), then), out);
-      return request.waits() ? null : out.toBytes();
+      return request.waits() ? null : copyReply(request, out);
     } finally {
       worker.locks().release();
     }
@@ -388,17 +389,22 @@ public final class CommandExecutor {
       awaitAllowed(worker, request);
       worker.timer().calling(request.command());
       invoke(worker, request, handlers[request.command().id()], worker.out());
-      byte[] reply = Heap.tryBytes(worker.out().length());
-      if (reply == null) {
-        request.session().output().close(true);
-        return Bytes.EMPTY;
-      }
-      System.arraycopy(worker.out().bytes(), 0, reply, 0, reply.length);
-      return reply;
+      return copyReply(request, worker.out());
     } finally {
       LogTags.swap(outer);
       worker.locks().release();
     }
+  }
+
+  /** Closes the client if the heap has no room for the copy. */
+  private static byte[] copyReply(Request request, RespWriter out) {
+    byte[] reply = BufferPool.tryAllocate(out.length());
+    if (reply == null) {
+      request.session().output().close(true);
+      return Bytes.EMPTY;
+    }
+    System.arraycopy(out.bytes(), 0, reply, 0, reply.length);
+    return reply;
   }
 
   /** Locks the shards of a command at a moment when clients are not paused. */

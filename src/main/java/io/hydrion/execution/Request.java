@@ -75,7 +75,7 @@ public final class Request implements Arguments {
       Consumer<RespWriter> timeoutReply) {}
 
   /** Work to do without locks before a command can be finished. */
-  record Work(Runnable task, CommandHandler then) {}
+  record Work(Runnable task, CommandHandler then, Runnable last) {}
 
   Request(Worker worker) {
     this.worker = worker;
@@ -534,8 +534,13 @@ public final class Request implements Arguments {
    * @param then runs in place of the command's handler; it may make the client wait again
    */
   public void await(Runnable task, CommandHandler then) {
+    await(task, then, () -> {});
+  }
+
+  /** As above; {@code last} runs in any case, once the reply counts as the client's memory. */
+  public void await(Runnable task, CommandHandler then, Runnable last) {
     waits = true;
-    work = new Work(task, then);
+    work = new Work(task, then, last);
   }
 
   /** Marks the command as a retry or continuation: the client is already waiting. */

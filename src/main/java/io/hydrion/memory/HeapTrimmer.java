@@ -68,6 +68,13 @@ public final class HeapTrimmer {
     }
   }
 
+  /** Runs a concurrent cycle and waits for it, however recent the last one is. */
+  public static synchronized void awaitNewCycle() {
+    if (isRunning) {
+      cycle();
+    }
+  }
+
   private static void run() {
     HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
     isRunning =

@@ -158,6 +158,11 @@ public final class MemoryBudget implements AutoCloseable {
     return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident + inTransit;
   }
 
+  /** How many bytes of keys the transient parts may displace. */
+  public long transientMax() {
+    return transientMax(limit());
+  }
+
   private static long transientMax(long limit) {
     return Math.max(TRANSIENT_MIN, limit / TRANSIENT_SHARE);
   }

@@ -63,11 +63,12 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private long servedPosition;
   private @Nullable PendingReplies servedUnconfirmed;
   private boolean isHalted;
-  private int repliesMax;
+  private volatile int repliesMax;
 
   /** How many bytes of replies the current call has so far, if they are limited. */
   private volatile int repliesBytes;
 
+  private volatile int servedBytes;
   private volatile long heldBytes;
   private volatile boolean lacksMemory;
 
@@ -302,6 +303,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
       int before = served == null ? 0 : served.length;
       servedUnconfirmed = PendingReplies.join(servedUnconfirmed, pending, before);
       served = served == null ? bytes : Bytes.concat(served, bytes);
+      servedBytes = served.length;
       servedPosition = Math.max(servedPosition, position);
     }
   }
@@ -327,6 +329,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   private synchronized void takeServed(Call call) {
     if (served != null) {
+      servedBytes = 0;
       take(call, served, served.length, servedUnconfirmed);
       call.position = Math.max(call.position, servedPosition);
       served = null;
@@ -355,7 +358,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
 
   @Override
   public long pendingBytes() {
-    return repliesBytes + heldBytes + user.pendingBytes();
+    return heldBytes + repliesBytes + (repliesMax == 0 ? 0 : servedBytes) + user.pendingBytes();
   }
 
   @Override

@@ -11,6 +11,7 @@ import io.hydrion.time.Clock;
 import io.hydrion.util.text.Printable;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -47,8 +48,14 @@ public final class ClientMemory {
 
   private static final int LOGGED_NAME_MAX = 128;
 
+  /** A reader is slow when a large response has been unsent for so long. */
+  private static final long SLOW_MILLIS = 1000;
+
+  private static final int LARGE_RESPONSE_BYTES = 64 * 1024;
+
   private record Holder(Session session, long bytes, long unsent) {}
 
+  private final Clock clock;
   private final Settings settings;
   private final Sessions sessions;
   private final MemoryBudget budget;
@@ -65,6 +72,12 @@ public final class ClientMemory {
   /** Evicted clients whose keys are still awaited, until their event loops close them. */
   private final Set<Session> closing = ConcurrentHashMap.newKeySet();
 
+  /** Since when clients of the HTTP port have had a large response unsent. */
+  private final Map<Session, Long> unsentSince = new ConcurrentHashMap<>();
+
+  /** Until then, the heap may still have the responses of a client that has been closed. */
+  private volatile long freeingUntilMillis = Long.MIN_VALUE;
+
   private final AtomicLong evicted = new AtomicLong();
 
   /**
@@ -77,6 +90,7 @@ public final class ClientMemory {
 
   public ClientMemory(Settings settings, Sessions sessions, MemoryBudget budget, Clock clock) {
     logins = new PendingLogins(clock);
+    this.clock = clock;
     this.budget = budget;
     this.settings = settings;
     this.sessions = sessions;
@@ -157,6 +171,7 @@ public final class ClientMemory {
       logins.closeOverdue(seconds * 1000L);
     }
     holders().forEach(this::count);
+    unsentSince.keySet().removeIf(session -> session.heldBytes.get() == GONE);
     if (total.get() > limit()) {
       makeRoom();
     }
@@ -165,6 +180,9 @@ public final class ClientMemory {
   /** Stops counting a client whose connection has ended. */
   public void forget(Session session) {
     tracked.remove(session);
+    if (unsentSince.remove(session) != null) {
+      freeingUntilMillis = clock.monotonicMillis() + SLOW_MILLIS;
+    }
     session.endPendingLogin();
     add(session, -Math.max(0, session.heldBytes.getAndSet(GONE)));
   }
@@ -181,6 +199,11 @@ public final class ClientMemory {
     if (login != null) {
       login.hold(bytes);
       return;
+    }
+    if (session.isHttp && session.output().pendingBytes() > LARGE_RESPONSE_BYTES) {
+      unsentSince.putIfAbsent(session, clock.monotonicMillis());
+    } else if (session.isHttp) {
+      unsentSince.remove(session);
     }
     long old = session.heldBytes.get();
     while (old != bytes && old != GONE) {
@@ -222,6 +245,29 @@ public final class ClientMemory {
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }
 
+  /**
+   * Closes the slow readers of the HTTP port, whose responses are on the heap, until the rest is no
+   * more than may displace keys.
+   *
+   * @return whether responses hold more than that, or have just been dropped
+   */
+  public synchronized boolean closeSlowReaders() {
+    long now = clock.monotonicMillis();
+    List<Holder> readers =
+        unsentSince.keySet().stream()
+            .map(each -> new Holder(each, each.heldBytes.get(), each.output().pendingBytes()))
+            .sorted(Comparator.comparingLong(Holder::unsent).reversed())
+            .toList();
+    long excess = readers.stream().mapToLong(Holder::unsent).sum() - budget.transientMax();
+    for (Holder reader : readers) {
+      if (excess > 0 && now - unsentSince.getOrDefault(reader.session, now) >= SLOW_MILLIS) {
+        excess -= reader.unsent;
+        evict(reader);
+      }
+    }
+    return excess > 0 || now < freeingUntilMillis;
+  }
+
   private void evict(long limit, boolean sparing) {
     if (total.get() <= limit) {
       return;
@@ -251,24 +297,28 @@ public final class ClientMemory {
       if (total.get() <= limit) {
         return;
       }
-      Session session = holder.session;
-      LOG.warn(
-          "Evicting client: id={} addr={} name={} tot-mem={}",
-          session.id(),
-          session.address(),
-          Printable.line(
-              session
-                  .labels()
-                  .name()
-                  .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX))),
-          holder.bytes);
-      session.cutOff();
-      if (session.waiter() != null) {
-        closing.add(session);
-      }
-      forget(session);
-      evicted.incrementAndGet();
-      session.output().close(false);
+      evict(holder);
     }
+  }
+
+  private void evict(Holder holder) {
+    Session session = holder.session;
+    LOG.warn(
+        "Evicting client: id={} addr={} name={} tot-mem={}",
+        session.id(),
+        session.address(),
+        Printable.line(
+            session
+                .labels()
+                .name()
+                .substring(0, Math.min(session.labels().name().length(), LOGGED_NAME_MAX))),
+        holder.bytes);
+    session.cutOff();
+    if (session.waiter() != null) {
+      closing.add(session);
+    }
+    forget(session);
+    evicted.incrementAndGet();
+    session.output().close(false);
   }
 }

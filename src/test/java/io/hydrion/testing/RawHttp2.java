@@ -1,23 +1,34 @@
 package io.hydrion.testing;
 
 import io.hydrion.util.Bytes;
+import io.netty.buffer.Unpooled;
+import io.netty.handler.codec.http2.DefaultHttp2HeadersDecoder;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2HeadersDecoder;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
 
 /** An HTTP/2 client that sends whatever frames a test wants, and reads only when it has to. */
 public final class RawHttp2 {
   private static final int DATA = 0;
   private static final int HEADERS = 1;
+  private static final int RST_STREAM = 3;
   private static final int SETTINGS = 4;
   private static final int PING = 6;
+  private static final int GOAWAY = 7;
   private static final int WINDOW_UPDATE = 8;
   private static final int END_STREAM = 1;
   private static final int ACK = 1;
   private static final int END_HEADERS = 4;
+  private static final int PRIORITY = 32;
   private static final int FRAME_MAX = 16_384;
+
+  private record Frame(int type, int flags, int stream, byte[] payload) {}
 
   private final Socket socket;
   private final DataInputStream in;
@@ -70,6 +81,41 @@ public final class RawHttp2 {
     }
   }
 
+  /** Ends a request, and sends all that is unsent. */
+  public void end(int stream) throws IOException {
+    frame(DATA, END_STREAM, stream, Bytes.EMPTY);
+    flush();
+  }
+
+  /**
+   * The headers and trailers of the connection's first response; fewer if it is reset.
+   *
+   * @param isEndless whether to wait for the headers only
+   */
+  public Map<String, String> response(int stream, boolean isEndless) throws IOException {
+    frame(WINDOW_UPDATE, 0, 0, ByteBuffer.allocate(4).putInt(1 << 30).array());
+    flush();
+    Http2HeadersDecoder decoder = new DefaultHttp2HeadersDecoder();
+    Map<String, String> headers = new HashMap<>();
+    for (Frame frame = readFrame(); frame.type != GOAWAY; frame = readFrame()) {
+      if (frame.type == HEADERS) {
+        int start = (frame.flags & PRIORITY) == 0 ? 0 : 5;
+        try {
+          decoder
+              .decodeHeaders(stream, Unpooled.wrappedBuffer(frame.payload).skipBytes(start))
+              .forEach(each -> headers.put("" + each.getKey(), "" + each.getValue()));
+        } catch (Http2Exception e) {
+          throw new IOException(e);
+        }
+      }
+      boolean isLast = frame.type == RST_STREAM || (frame.flags & END_STREAM) != 0;
+      if (frame.stream == stream && (isLast || (isEndless && frame.type == HEADERS))) {
+        break;
+      }
+    }
+    return headers;
+  }
+
   private void frame(int type, int flags, int stream, byte[] payload) {
     ByteBuffer header = ByteBuffer.allocate(9).putInt(payload.length << 8 | type);
     unsent.writeBytes(header.put((byte) flags).putInt(stream).array());
@@ -85,10 +131,10 @@ public final class RawHttp2 {
   public void sync() throws IOException {
     frame(PING, 0, 0, new byte[8]);
     flush();
-    while (readFrame() != PING) {}
+    while (readFrame().type != PING) {}
   }
 
-  private int readFrame() throws IOException {
+  private Frame readFrame() throws IOException {
     int first = in.readInt();
     int type = first & 0xff;
     int flags = in.readUnsignedByte();
@@ -99,6 +145,6 @@ public final class RawHttp2 {
     } else if (type == SETTINGS && flags != ACK) {
       frame(SETTINGS, ACK, 0, Bytes.EMPTY);
     }
-    return type;
+    return new Frame(type, flags, stream, payload);
   }
 }

@@ -215,8 +215,13 @@ public final class EventGrpc implements Routes {
     String stream = allowed(call, EventPermission.LOAD_SNAPSHOT, message.getStreamId());
     await(
         call,
-        events.call(store -> RequiredReads.snapshot(store, stream)),
-        snapshot -> call.end(EventMessages.of(snapshot).toByteArray()));
+        RequiredReads.snapshot(
+            events,
+            call.exchange,
+            stream,
+            snapshot -> GrpcCall.wrap(EventMessages.of(snapshot).toByteArray()),
+            call::end),
+        sent -> {});
   }
 
   private void deleteSnapshot(GrpcCall call, Proto.SnapshotRequest message) {
@@ -234,14 +239,18 @@ public final class EventGrpc implements Routes {
       throw new IllegalArgumentException("count: " + count);
     }
     EventStream stream =
-        new EventStream(call.exchange, which.stream(), isLive) {
+        new EventStream(events, call.exchange, which.stream(), isLive) {
           @Override
-          Future<Void> write(List<Event> page) {
-            Future<Void> last = Future.succeededFuture();
-            for (Event event : page) {
-              last = call.write(EventMessages.of(event).toByteArray()); // sent in order
-            }
-            return last;
+          List<Buffer> encode(List<Event> page) {
+            return page.stream()
+                .map(event -> GrpcCall.wrap(EventMessages.of(event).toByteArray()))
+                .toList();
+          }
+
+          @Override
+          Future<Void> write(Buffer message) {
+            call.exchange.requireRoomForResponse(message.length()); // Vert.x copies it
+            return call.write(message);
           }
 
           @Override
@@ -258,10 +267,10 @@ public final class EventGrpc implements Routes {
         events.call(store -> isLive ? store : RequiredReads.stream(store, which)),
         store -> {
           if (count > 0) {
-            stream.send(events.call(open -> open.read(which, count)));
+            stream.sendPage(which, count);
           } else {
             call.sendHeaders(); // the first event may take a long time
-            store.pages(which, isLive).subscribe(stream);
+            stream.sendAll(store, which, isLive);
           }
         });
   }

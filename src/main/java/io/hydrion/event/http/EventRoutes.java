@@ -19,6 +19,7 @@ import io.hydrion.server.http.Routes;
 import io.hydrion.server.http.ServerSentEvents;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
@@ -28,6 +29,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -211,14 +213,17 @@ public final class EventRoutes implements Routes {
     Exchange exchange = begin(context, EventPermission.LOAD_SNAPSHOT, stream);
     await(
         context,
-        events.call(store -> RequiredReads.snapshot(store, stream)),
-        snapshot -> {
-          if (exchange.makeRoom(2L * snapshot.data().length)) {
-            exchange.respondJson(200, json(snapshot));
-          } else {
-            context.fail(503, OutputBuffer.outOfMemory());
-          }
-        });
+        RequiredReads.snapshot(
+            events,
+            exchange,
+            stream,
+            snapshot -> json(snapshot).toBuffer(),
+            body -> {
+              if (!context.response().closed()) {
+                exchange.respond(200, "application/json", body);
+              }
+            }),
+        sent -> {});
   }
 
   private static OutputBuffer json(StoredSnapshot snapshot) {
@@ -267,9 +272,9 @@ public final class EventRoutes implements Routes {
         store -> {
           context.response().setChunked(true).putHeader("content-type", "application/x-ndjson");
           if (count == 0) {
-            store.pages(which, false).subscribe(response);
+            response.sendAll(store, which, false);
           } else {
-            response.send(events.call(open -> open.read(which, count)));
+            response.sendPage(which, count);
           }
         });
   }
@@ -282,10 +287,10 @@ public final class EventRoutes implements Routes {
     EventStream response = response(context, stream, true);
     await(
         context,
-        events.call(store -> store.pages(isNewOnly ? newOnly(store, which) : which, true)),
-        pages -> {
+        events.call(store -> Map.entry(store, isNewOnly ? newOnly(store, which) : which)),
+        start -> {
           ServerSentEvents.begin(context, gateway, () -> !context.response().closed());
-          pages.subscribe(response);
+          response.sendAll(start.getKey(), start.getValue(), true);
         });
   }
 
@@ -308,12 +313,17 @@ public final class EventRoutes implements Routes {
    */
   private EventStream response(RoutingContext context, @Nullable String stream, boolean isLive) {
     HttpServerResponse response = context.response();
-    return new EventStream(Exchange.begin(context, gateway), stream, isLive) {
+    return new EventStream(events, Exchange.begin(context, gateway), stream, isLive) {
       @Override
-      Future<Void> write(List<Event> page) {
+      List<Buffer> encode(List<Event> page) {
         OutputBuffer out = new OutputBuffer(size(page));
         page.forEach(event -> EventRoutes.write(out, event, stream == null, isLive));
-        return response.write(out.toBuffer());
+        return List.of(out.toBuffer());
+      }
+
+      @Override
+      Future<Void> write(Buffer part) {
+        return response.write(part);
       }
 
       @Override

@@ -1,11 +1,16 @@
 package io.hydrion.event.http;
 
 import io.hydrion.event.Event;
+import io.hydrion.event.Selection;
+import io.hydrion.event.service.EventService;
+import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import org.jspecify.annotations.Nullable;
 
@@ -18,17 +23,19 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   /** About how many bytes an encoded event has besides its data and names. */
   private static final int EVENT_OVERHEAD = 160;
 
+  private final EventService events;
   private final Exchange exchange;
   private final @Nullable String stream;
   private final EventPermission right;
   private Flow.@Nullable Subscription subscription;
-  private boolean isOver;
+  private volatile boolean isOver;
 
   /**
    * @param stream null for all streams
    * @throws HttpException when the client may not read it
    */
-  EventStream(Exchange exchange, @Nullable String stream, boolean isLive) {
+  EventStream(EventService events, Exchange exchange, @Nullable String stream, boolean isLive) {
+    this.events = events;
     this.exchange = exchange;
     this.stream = stream;
     right = EventPermission.toRead(stream, isLive);
@@ -37,30 +44,44 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   }
 
   /** About how many bytes a page has when it is encoded. */
-  static int size(List<Event> events) {
+  static int size(List<Event> page) {
     int size = 0;
-    for (Event event : events) {
+    for (Event event : page) {
       size += EVENT_OVERHEAD + event.data().length / 3 * 4;
       size += event.stream().length() + event.id().length() + event.type().length();
     }
     return size;
   }
 
-  /** Sends events; succeeds when they have been sent. */
-  abstract Future<Void> write(List<Event> events);
+  /** Encodes a page, on the thread that has read it. */
+  abstract List<Buffer> encode(List<Event> page);
+
+  /** Sends a part of a page; succeeds when it has been sent. */
+  abstract Future<Void> write(Buffer part);
 
   /** Ends the response: there are no more events, or reading them has failed. */
   abstract void end(@Nullable Throwable failure);
 
-  /** Sends these events only. */
-  void send(CompletableFuture<List<Event>> page) {
-    page.whenComplete(
-        (events, failure) -> {
-          if (failure == null) {
-            onNext(events);
-          }
-          exchange.execute(() -> finish(failure));
-        });
+  private StoreReads reads(EventStore store) {
+    return new StoreReads(store, events.readMemory(), () -> !isOver && !exchange.isClosing());
+  }
+
+  /** Sends all pages. */
+  void sendAll(EventStore store, Selection which, boolean isLive) {
+    reads(store).pages(which, isLive).subscribe(this);
+  }
+
+  /** Sends one page only. */
+  void sendPage(Selection which, int count) {
+    events
+        .call(
+            store -> {
+              try (Held<List<Event>> page = reads(store).read(which, count)) {
+                onNext(page.value());
+              }
+              return store;
+            })
+        .whenComplete((store, failure) -> exchange.execute(() -> finish(failure)));
   }
 
   /** The client has gone. */
@@ -85,13 +106,14 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   }
 
   @Override
-  public void onNext(List<Event> events) {
-    int size = size(events);
+  public void onNext(List<Event> page) {
+    List<Buffer> parts = encode(page);
+    int size = parts.stream().mapToInt(Buffer::length).sum();
     exchange.hold(size);
     if (!exchange.isClosing()) {
       exchange.execute(
           () ->
-              writeIfAllowed(events)
+              writeIfAllowed(parts)
                   .onComplete(
                       sent -> {
                         exchange.free(size);
@@ -100,13 +122,17 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
     }
   }
 
-  private Future<Void> writeIfAllowed(List<Event> events) {
+  private Future<Void> writeIfAllowed(List<Buffer> parts) {
     if (isOver || exchange.isClosing()) {
       return Future.failedFuture("the response has ended");
     }
     try {
       right.checkUser(exchange, stream);
-      return write(events);
+      Future<Void> last = Future.succeededFuture();
+      for (Buffer part : parts) {
+        last = write(part); // sent in order
+      }
+      return last;
     } catch (HttpException e) {
       finish(e);
       return Future.failedFuture(e);

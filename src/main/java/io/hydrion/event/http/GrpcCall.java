@@ -143,18 +143,26 @@ final class GrpcCall {
 
   /** Sends a message; succeeds when it has been sent. */
   Future<Void> write(byte[] message) {
-    hasSentHeaders = true;
-    return isOver ? Future.failedFuture("the call has ended") : response.write(wrap(message));
+    return write(wrap(message));
   }
 
-  private static Buffer wrap(byte[] message) {
+  Future<Void> write(Buffer message) {
+    hasSentHeaders = true;
+    return isOver ? Future.failedFuture("the call has ended") : response.write(message);
+  }
+
+  static Buffer wrap(byte[] message) {
     return BufferInternal.buffer(Unpooled.wrappedBuffer(message));
   }
 
   void end(byte[] lastMessage) {
+    end(wrap(lastMessage));
+  }
+
+  void end(Buffer lastMessage) {
     if (!isOver) {
       isOver = true;
-      exchange.send(wrap(lastMessage), response::end);
+      exchange.send(lastMessage, response::end);
     }
   }
 

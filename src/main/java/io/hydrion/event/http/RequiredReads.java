@@ -2,9 +2,18 @@ package io.hydrion.event.http;
 
 import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.StoreReads;
+import io.hydrion.server.http.Exchange;
+import io.vertx.core.buffer.Buffer;
 import java.io.IOException;
 import java.util.NoSuchElementException;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Looks up data that a client wants to read, and throws {@link NoSuchElementException} if it is
@@ -22,11 +31,35 @@ final class RequiredReads {
     return store;
   }
 
-  static StoredSnapshot snapshot(EventStore store, String stream) throws IOException {
-    StoredSnapshot snapshot = store.loadSnapshot(stream);
-    if (snapshot == null) {
-      throw new NoSuchElementException("no snapshot");
-    }
-    return snapshot;
+  /**
+   * Reads and encodes a snapshot, and passes it to {@code send} on the client's event loop. It
+   * counts as the client's memory on its way there.
+   */
+  static CompletableFuture<?> snapshot(
+      EventService events,
+      Exchange exchange,
+      String stream,
+      Function<StoredSnapshot, Buffer> encode,
+      Consumer<Buffer> send) {
+    return events.call(
+        store -> {
+          StoreReads reads =
+              new StoreReads(store, events.readMemory(), () -> !exchange.isClosing());
+          try (Held<Optional<StoredSnapshot>> held = reads.snapshot(stream)) {
+            Buffer bytes =
+                encode.apply(
+                    held.value().orElseThrow(() -> new NoSuchElementException("no snapshot")));
+            int length = bytes.length();
+            exchange.hold(length);
+            exchange.execute(
+                () -> {
+                  exchange.free(length);
+                  if (!exchange.isClosing()) {
+                    send.accept(bytes);
+                  }
+                });
+          }
+          return store;
+        });
   }
 }

@@ -6,6 +6,7 @@ import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.Message;
 import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
@@ -92,7 +93,7 @@ public final class EventMessages {
         .setPosition(event.position())
         .setStreamId(event.stream())
         .setVersion(event.version())
-        .setData(ByteString.copyFrom(event.data()))
+        .setData(UnsafeByteOperations.unsafeWrap(event.data()))
         .setEventId(event.id())
         .setEventType(event.type())
         .setTime(event.timeMillis())

@@ -19,6 +19,7 @@ public final class RecordCursor {
 
   private final EventSegments segments;
   private final long end;
+  private final long bytesMax;
   private final EventRecord record = new EventRecord();
   private @Nullable EventSegment segment;
   private long next;
@@ -35,6 +36,12 @@ public final class RecordCursor {
    * @param end the position to stop at; everything before it has been written
    */
   public RecordCursor(EventSegments segments, long end) {
+    this(segments, end, Long.MAX_VALUE);
+  }
+
+  /** As above; a record of more than {@code bytesMax} causes a {@link ReadLimitException}. */
+  public RecordCursor(EventSegments segments, long end, long bytesMax) {
+    this.bytesMax = bytesMax;
     this.segments = segments;
     this.end = end;
   }
@@ -110,7 +117,13 @@ public final class RecordCursor {
       return 0;
     }
     int length = Bytes.getInt(buffer, at);
-    if (length < 0 || length > EventRecord.PAYLOAD_MAX || !has(HEAD + length)) {
+    if (length < 0 || length > EventRecord.PAYLOAD_MAX) {
+      throw damage();
+    }
+    if (HEAD + length > bytesMax) {
+      throw new ReadLimitException(HEAD + length);
+    }
+    if (!has(HEAD + length)) {
       throw damage();
     }
     return length;

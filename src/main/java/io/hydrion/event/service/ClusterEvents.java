@@ -112,7 +112,7 @@ public final class ClusterEvents implements StorePeers, MigratingStreams {
 
   @Override
   public CompletableFuture<byte[]> answer(byte[] question) {
-    return events.call(store -> new StoreReplication(store).answer(question));
+    return events.call(store -> new StoreReplication(store).answer(question, events.readMemory()));
   }
 
   @Override

@@ -14,6 +14,8 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
 import io.hydrion.event.service.EventService.Operation;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.StoreReads;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -26,7 +28,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -165,8 +169,19 @@ public final class EventCommands {
     void run(Request request, RespWriter out, T result);
   }
 
+  @FunctionalInterface
+  private interface Read<T> {
+    Held<T> run(StoreReads reads) throws IOException;
+  }
+
   /** Lets the client wait until the store has done something. */
   private <T> void await(Request request, Operation<T> operation, Finish<T> finish) {
+    await(request, operation, finish, result -> {});
+  }
+
+  /** As above; {@code release} gets the result when the reply has been made of it, or has not. */
+  private <T> void await(
+      Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
     CompletableFuture<T> done = new CompletableFuture<>();
     request.await(
         () -> {
@@ -182,7 +197,22 @@ public final class EventCommands {
           } else {
             finish.run(again, out, done.join());
           }
+        },
+        () -> {
+          if (done.state() == Future.State.SUCCESS) {
+            release.accept(done.join());
+          }
         });
+  }
+
+  /** The same for a command that replies events or a snapshot. */
+  private <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
+    Session session = request.session();
+    await(
+        request,
+        store -> read.run(new StoreReads(store, events.readMemory(), () -> !session.isClosing())),
+        (again, out, held) -> reply.accept(out, held.value()),
+        Held::close);
   }
 
   /** The same for a command that only replies. */
@@ -286,7 +316,7 @@ public final class EventCommands {
   private void read(Request request, @Nullable String stream, int firstOption) {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.READ);
     Selection which = new Selection(stream, options.from, options.includesDeleted);
-    reply(request, store -> store.read(which, options.count), EventCommands::events);
+    replyRead(request, reads -> reads.read(which, options.count), EventCommands::events);
   }
 
   private static void events(RespWriter out, List<Event> events) {
@@ -329,8 +359,7 @@ public final class EventCommands {
 
   private void loadSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
-    reply(
-        request, store -> Optional.ofNullable(store.loadSnapshot(stream)), EventCommands::snapshot);
+    replyRead(request, reads -> reads.snapshot(stream), EventCommands::snapshot);
   }
 
   private static void snapshot(RespWriter out, Optional<StoredSnapshot> found) {

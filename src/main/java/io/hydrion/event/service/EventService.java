@@ -10,11 +10,13 @@ import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.EventStores;
+import io.hydrion.event.store.ReadMemory;
 import io.hydrion.event.store.StorePeers;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
@@ -41,7 +43,8 @@ public final class EventService implements AutoCloseable {
 
   private final Settings settings;
   private final Clock clock;
-  private final EventSubscriptions subscriptions = new EventSubscriptions();
+  private final EventSubscriptions subscriptions;
+  private final ReadMemory readMemory;
   private final Disk disk;
   private final EventReplication replication;
 
@@ -61,7 +64,9 @@ public final class EventService implements AutoCloseable {
       Journal journal,
       Replication of,
       Pause pause,
-      Disk serverDisk) {
+      Disk serverDisk,
+      ReadMemory readMemory,
+      ClientMemory clients) {
     // The store renames whole directories, so it needs the real file system.
     disk =
         serverDisk instanceof EncryptedDisk encrypted
@@ -69,8 +74,15 @@ public final class EventService implements AutoCloseable {
             : new FileDisk();
     this.settings = settings;
     this.clock = clock;
+    this.readMemory = readMemory;
+    subscriptions = new EventSubscriptions(readMemory, clients);
     replication = new EventReplication(this, journal, of, pause);
     of.setReplicatedState(replication);
+  }
+
+  /** What bounds the reads of clients and of other nodes. */
+  public ReadMemory readMemory() {
+    return readMemory;
   }
 
   /** How it is replicated. */

@@ -1,9 +1,13 @@
 package io.hydrion.event.service;
 
+import io.hydrion.event.AppendException;
 import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.ReadMemory;
+import io.hydrion.event.store.StoreReads;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.session.Session;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
@@ -13,6 +17,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
 import java.util.function.BooleanSupplier;
+import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +34,14 @@ public final class EventSubscriptions {
 
   /** By client and by stream; a client's own map is guarded by itself. */
   private final Map<Session, Map<String, Push>> clients = new ConcurrentHashMap<>();
+
+  private final ReadMemory readMemory;
+  private final ClientMemory clientMemory;
+
+  EventSubscriptions(ReadMemory readMemory, ClientMemory clientMemory) {
+    this.readMemory = readMemory;
+    this.clientMemory = clientMemory;
+  }
 
   /**
    * Subscribes a client, in place of an earlier subscription to the same stream.
@@ -50,7 +63,8 @@ public final class EventSubscriptions {
       push.end();
       forget(s);
     }
-    return () -> store.pages(from, true).subscribe(push);
+    StoreReads reads = new StoreReads(store, readMemory, () -> !s.isClosing());
+    return () -> reads.pages(from, true).subscribe(push);
   }
 
   /**
@@ -146,11 +160,16 @@ public final class EventSubscriptions {
         EventReplies.message(out, stream, event);
       }
       session.output().send(out.toBytes(), this, this::more);
+      clientMemory.update(session);
     }
 
     @Override
     public void onError(Throwable thrown) {
-      LOG.error("A subscription to events of client {} has failed", session.address(), thrown);
+      LOG.log(
+          thrown instanceof AppendException ? Level.DEBUG : Level.ERROR,
+          "A subscription to events of client {} has failed",
+          session.address(),
+          thrown);
       onComplete();
     }
 

@@ -3,6 +3,7 @@ package io.hydrion.event.store;
 import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
 import io.hydrion.event.segment.Digest;
+import io.hydrion.event.store.ReadMemory.Held;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -34,7 +35,7 @@ final class EventFeed implements Flow.Subscription {
 
   /** Where events are read. */
   interface Source {
-    EventReader.Page page(Selection which, int most) throws IOException;
+    Held<EventReader.Page> page(Selection which, int most) throws IOException;
   }
 
   private final Source reader;
@@ -191,16 +192,23 @@ final class EventFeed implements Flow.Subscription {
       if (most == 0) {
         return;
       }
-      EventReader.Page page = reader.page(next, taker.most(most));
-      next = next.from(page.next());
-      wanted.addAndGet(-taker.take(page.events(), () -> !isOver));
-      if (page.isLast()) {
+      if (deliverPage(most)) {
         if (!isLive) {
           end();
           subscriber.onComplete();
         }
         return;
       }
+    }
+  }
+
+  /** Returns whether the page was the last. */
+  private boolean deliverPage(long most) throws IOException {
+    try (Held<EventReader.Page> held = reader.page(next, taker.most(most))) {
+      EventReader.Page page = held.value();
+      next = next.from(page.next());
+      wanted.addAndGet(-taker.take(page.events(), () -> !isOver));
+      return page.isLast();
     }
   }
 

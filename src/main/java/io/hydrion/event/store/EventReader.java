@@ -11,6 +11,7 @@ import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventSegment;
 import io.hydrion.event.segment.EventSegments;
 import io.hydrion.event.segment.OpenFiles;
+import io.hydrion.event.segment.ReadLimitException;
 import io.hydrion.event.segment.RecordCursor;
 import io.hydrion.persistence.log.LogDamageException;
 import io.hydrion.util.Bytes;
@@ -58,24 +59,35 @@ final class EventReader {
     return index.current(digest(Bytes.utf8(stream)));
   }
 
-  /** Reads up to {@code most} events. */
-  Page page(Selection which, int most) throws IOException {
-    return page(which, most, record -> true);
-  }
-
-  /** As above; among all events, only those that pass a filter. */
-  Page page(Selection which, int most, Predicate<EventRecord> filter) throws IOException {
+  /**
+   * Reads up to {@code most} events; among all events, only those that pass a filter.
+   *
+   * @throws ReadLimitException when the page has more than {@code bytesMax}
+   */
+  Page page(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
+      throws IOException {
     String stream = which.stream();
     return OpenFiles.read(
-        () -> stream == null ? pageOfAll(which, most, filter) : pageOfStream(which, stream, most));
+        () ->
+            stream == null
+                ? pageOfAll(which, most, bytesMax, filter)
+                : pageOfStream(which, stream, most, bytesMax));
   }
 
-  private Page pageOfAll(Selection which, int most, Predicate<EventRecord> filter)
+  /** The size of a page with one more record. */
+  private static int add(int bytes, EventRecord record, long bytesMax) {
+    if (bytes + record.size() > bytesMax) {
+      throw new ReadLimitException(PAGE_BYTES + Math.max(record.size(), ReadMemory.SMALL_BYTES));
+    }
+    return bytes + record.size();
+  }
+
+  private Page pageOfAll(Selection which, int most, long bytesMax, Predicate<EventRecord> filter)
       throws IOException {
     long to = end.getAsLong();
     List<Event> events = new ArrayList<>();
     long next = which.from();
-    RecordCursor cursor = new RecordCursor(segments, to);
+    RecordCursor cursor = new RecordCursor(segments, to, bytesMax);
     cursor.seek(next);
     int bytes = 0;
     while (events.size() < most && bytes < PAGE_BYTES) {
@@ -84,8 +96,8 @@ final class EventReader {
       }
       EventRecord record = cursor.record();
       if (isSeen(record, which.includesDeleted()) && filter.test(record)) {
+        bytes = add(bytes, record, bytesMax);
         events.add(record.event());
-        bytes += record.size();
       }
       next = record.position() + 1;
     }
@@ -123,7 +135,8 @@ final class EventReader {
     return OpenFiles.read(() -> lastSnapshot(stream)) == record.position();
   }
 
-  private Page pageOfStream(Selection which, String stream, int most) throws IOException {
+  private Page pageOfStream(Selection which, String stream, int most, long bytesMax)
+      throws IOException {
     long to = end.getAsLong();
     Digest digest = key(stream);
     long next = which.from();
@@ -131,7 +144,7 @@ final class EventReader {
       next = Math.max(next, index.deletedBefore(digest));
     }
     List<Event> events = new ArrayList<>();
-    RecordCursor cursor = new RecordCursor(segments, to);
+    RecordCursor cursor = new RecordCursor(segments, to, bytesMax);
     int bytes = 0;
     while (events.size() < most && bytes < PAGE_BYTES) {
       long[] positions = index.positions(digest, next, most - events.size(), to);
@@ -141,8 +154,8 @@ final class EventReader {
       for (int i = 0; i < positions.length && bytes < PAGE_BYTES; i++) {
         EventRecord record = read(cursor, positions[i]);
         if (record.kind() == EventRecord.Kind.EVENT) {
+          bytes = add(bytes, record, bytesMax);
           events.add(record.event(stream));
-          bytes += record.size();
         }
         next = record.version() + 1;
       }
@@ -209,17 +222,18 @@ final class EventReader {
     return last(stream.ofSnapshots()).position();
   }
 
-  @Nullable StoredSnapshot snapshot(String name) throws IOException {
+  @Nullable StoredSnapshot snapshot(String name, long bytesMax) throws IOException {
     Digest stream = key(name);
-    return OpenFiles.read(() -> Optional.ofNullable(snapshot(name, stream))).orElse(null);
+    return OpenFiles.read(() -> Optional.ofNullable(snapshot(name, stream, bytesMax))).orElse(null);
   }
 
-  private @Nullable StoredSnapshot snapshot(String name, Digest stream) throws IOException {
+  private @Nullable StoredSnapshot snapshot(String name, Digest stream, long bytesMax)
+      throws IOException {
     long position = lastSnapshot(stream);
     if (position < 0) {
       return null;
     }
-    EventRecord record = read(new RecordCursor(segments, position + 1), position);
+    EventRecord record = read(new RecordCursor(segments, position + 1, bytesMax), position);
     boolean isThere =
         record.kind() == EventRecord.Kind.SNAPSHOT
             && record.version() >= index.deletedBefore(stream);

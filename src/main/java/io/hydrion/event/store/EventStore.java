@@ -265,15 +265,11 @@ public final class EventStore implements Closeable {
    * @return at least one event, if there is any
    */
   public List<Event> read(Selection which, int most) throws IOException {
-    return source(which, false).page(which, most).events();
+    return reads().read(which, most).value();
   }
 
-  /** Positions belong to one store, so a subscription to all events stays with this one. */
-  private EventFeed.Source source(Selection which, boolean isLive) {
-    StreamRouter current = router;
-    return current == null || (isLive && which.stream() == null)
-        ? reader::page
-        : current.source(which.stream());
+  private StoreReads reads() {
+    return new StoreReads(this, ReadMemory.UNLIMITED, () -> true);
   }
 
   /**
@@ -281,7 +277,7 @@ public final class EventStore implements Closeable {
    * advance.
    */
   public Flow.Publisher<Event> publish(Selection which) {
-    return subscriber -> feed(which, subscriber, EventFeed.events(subscriber), false);
+    return events(which, false);
   }
 
   /**
@@ -289,7 +285,13 @@ public final class EventStore implements Closeable {
    * The subscriber may block. Completes when the store is closed.
    */
   public Flow.Publisher<Event> subscribe(Selection which) {
-    return subscriber -> feed(which, subscriber, EventFeed.events(subscriber), true);
+    return events(which, true);
+  }
+
+  private Flow.Publisher<Event> events(Selection which, boolean isLive) {
+    return subscriber ->
+        feed(
+            reads().source(which, isLive), which, subscriber, EventFeed.events(subscriber), isLive);
   }
 
   /**
@@ -300,22 +302,19 @@ public final class EventStore implements Closeable {
    * @param isLive whether to continue with new events
    */
   public Flow.Publisher<List<Event>> pages(Selection which, boolean isLive) {
-    return subscriber -> feed(which, subscriber, EventFeed.pages(subscriber), isLive);
+    return reads().pages(which, isLive);
   }
 
-  private void feed(
-      Selection which, Flow.Subscriber<?> subscriber, EventFeed.Taker taker, boolean isLive) {
+  void feed(
+      EventFeed.Source source,
+      Selection which,
+      Flow.Subscriber<?> subscriber,
+      EventFeed.Taker taker,
+      boolean isLive) {
     String name = which.stream();
     Digest stream = name == null ? null : reader.digest(Bytes.utf8(name));
     new EventFeed(
-            source(which, isLive),
-            subscriptions,
-            stream,
-            which,
-            subscriber,
-            taker,
-            isLive,
-            threads.deliveries())
+            source, subscriptions, stream, which, subscriber, taker, isLive, threads.deliveries())
         .start();
   }
 
@@ -352,8 +351,7 @@ public final class EventStore implements Closeable {
 
   /** Loads a stream's latest snapshot; null if there is none or it was deleted. */
   public @Nullable StoredSnapshot loadSnapshot(String stream) throws IOException {
-    StreamRouter current = router;
-    return current == null ? reader.snapshot(stream) : current.snapshot(stream);
+    return reads().snapshot(stream).value().orElse(null);
   }
 
   /** Deletes a stream's snapshot, if there is one. */

@@ -111,8 +111,8 @@ public final class StoreReplication {
   }
 
   /** Handles a request from one of the {@link StorePeers}; blocks. */
-  public byte[] answer(byte[] question) throws IOException {
-    return Objects.requireNonNull(store.router, "the store has no peers").answer(question);
+  public byte[] answer(byte[] question, ReadMemory memory) throws IOException {
+    return Objects.requireNonNull(store.router, "the store has no peers").answer(question, memory);
   }
 
   /** Lets subscribers look for events that other stores have appended to their streams. */

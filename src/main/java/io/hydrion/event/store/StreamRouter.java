@@ -10,21 +10,25 @@ import io.hydrion.event.StreamVersions;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.segment.EventRecord.Kind;
+import io.hydrion.event.segment.ReadLimitException;
 import io.hydrion.event.store.EventReader.Page;
+import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.util.Bytes;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 final class StreamRouter {
   /*
    * A question is an operation (one byte) and its arguments. An answer is a status (one byte) and the
-   * result. Events and requests travel as their records.
+   * result. Events and requests travel as their records. A question for events or a snapshot
+   * begins with the most bytes that the answer may have.
    */
   private static final byte APPEND = 1;
   private static final byte READ = 2;
@@ -44,6 +49,7 @@ final class StreamRouter {
   private static final byte DONE = 0;
   private static final byte REFUSED = 1;
   private static final byte ELSEWHERE = 2;
+  private static final byte TOO_LARGE = 3;
 
   private static final int ATTEMPTS_MAX = 250;
   private static final long RETRY_NANOS = 20_000_000;
@@ -56,6 +62,9 @@ final class StreamRouter {
 
   /** The last in-flight request of each stream. The appender bounds their number. */
   private final Map<Digest, CompletableFuture<AppendResult>> forwarding = new ConcurrentHashMap<>();
+
+  /** How many stores the last read of all events has asked. */
+  private volatile int stores = 1;
 
   StreamRouter(StorePeers peers, Appender appender, EventReader reader) {
     this.peers = peers;
@@ -121,51 +130,81 @@ final class StreamRouter {
     return new StreamVersions(answer.getLong(), answer.getLong());
   }
 
-  @Nullable StoredSnapshot snapshot(String stream) throws IOException {
+  boolean serves(byte[] stream) {
+    return peers.serves(stream);
+  }
+
+  long layout() {
+    return peers.layout();
+  }
+
+  /** Asks the owner of a stream for its snapshot. */
+  @Nullable StoredSnapshot snapshot(String stream, long bytesMax) throws IOException {
     byte[] name = Bytes.utf8(stream);
-    if (peers.serves(name)) {
-      return reader.snapshot(stream);
-    }
-    ByteBuffer answer = ask(name, message(SNAPSHOT, name.length).put(name).array());
+    ByteBuffer answer =
+        ask(name, message(SNAPSHOT, 8 + name.length).putLong(bytesMax).put(name).array());
     return answer.hasRemaining()
         ? new StoredSnapshot(stream, answer.getLong(), answer.getLong(), rest(answer))
         : null;
   }
 
-  /** The source for one read of a stream, or of all events; the latter fails when streams move. */
-  EventFeed.Source source(@Nullable String stream) {
-    if (stream == null) {
-      long layout = peers.layout();
-      return (which, most) -> merge(which, most, layout);
+  /** Asks the owner of a stream for its events. */
+  Page page(byte[] stream, Selection which, int most, long bytesMax) throws IOException {
+    return page(
+        ask(stream, question(READ, bytesMax, which, most, stream.length).put(stream).array()));
+  }
+
+  /** A read of the events of all stores. It fails when streams have moved since the layout. */
+  ReadMemory.Read<Page> merge(Selection which, int most, long layout) {
+    LongSummaryStatistics sizes = new LongSummaryStatistics();
+    return bytesMax -> {
+      // The stores get equal parts, unless an earlier attempt has shown that one needs more.
+      long each = Math.max(bytesMax / stores, sizes.getMax());
+      byte[] question = question(READ_ALL, each, which, most, 8).putLong(layout).array();
+      return merge(askAll(question, sizes), which, most);
+    };
+  }
+
+  /** Adds the sizes of the answers to {@code sizes}, also of those that were too large. */
+  private List<Page> askAll(byte[] question, LongSummaryStatistics sizes) throws IOException {
+    List<Page> pages = new ArrayList<>();
+    long before = sizes.getSum();
+    questions.acquireUninterruptibly();
+    try {
+      List<CompletableFuture<byte[]>> all = peers.askAll(question);
+      stores = Math.max(1, all.size());
+      for (var asked : all) {
+        try {
+          ByteBuffer answer = result(asked);
+          if (answer == null) {
+            throw new AppendException(Reason.BUSY, "streams have moved; read again", -1);
+          }
+          sizes.accept(answer.limit());
+          pages.add(page(answer));
+        } catch (ReadLimitException e) {
+          sizes.accept(e.bytes());
+        }
+      }
+      if (pages.size() < all.size()) {
+        throw new ReadLimitException(sizes.getSum() - before);
+      }
+      return pages;
+    } finally {
+      questions.release();
     }
-    byte[] name = Bytes.utf8(stream);
-    return (which, most) ->
-        peers.serves(name)
-            ? reader.page(which, most)
-            : page(ask(name, question(READ, which, most, name.length).put(name).array()));
   }
 
   /** Merges the events of all stores by position. A page has all events of a position, or none. */
-  private Page merge(Selection which, int most, long layout) throws IOException {
+  private static Page merge(List<Page> pages, Selection which, int most) {
     List<Event> events = new ArrayList<>();
     long limit = Long.MAX_VALUE;
     long end = which.from();
-    questions.acquireUninterruptibly();
-    try {
-      for (var asked : peers.askAll(question(READ_ALL, which, most, 8).putLong(layout).array())) {
-        ByteBuffer answer = result(asked);
-        if (answer == null) {
-          throw new AppendException(Reason.BUSY, "streams have moved; read again", -1);
-        }
-        Page page = page(answer);
-        events.addAll(page.events());
-        end = Math.max(end, page.next());
-        if (!page.isLast()) {
-          limit = Math.min(limit, page.next());
-        }
+    for (Page page : pages) {
+      events.addAll(page.events());
+      end = Math.max(end, page.next());
+      if (!page.isLast()) {
+        limit = Math.min(limit, page.next());
       }
-    } finally {
-      questions.release();
     }
     events.sort(Comparator.comparingLong(Event::position));
     if (events.size() > most) {
@@ -205,6 +244,9 @@ final class StreamRouter {
       throw new IOException("another node has not answered: " + e.getCause(), e);
     }
     byte status = answer.get();
+    if (status == TOO_LARGE) {
+      throw new ReadLimitException(answer.getLong());
+    }
     if (status == REFUSED) {
       long version = answer.getLong();
       String[] parts = text(answer).split(" ", 2);
@@ -216,27 +258,18 @@ final class StreamRouter {
   // ---- answering
 
   /** Handles a request from another store; blocks. */
-  byte[] answer(byte[] question) throws IOException {
+  byte[] answer(byte[] question, ReadMemory memory) throws IOException {
     ByteBuffer in = ByteBuffer.wrap(question);
     byte operation = in.get();
     try {
       return switch (operation) {
         case APPEND -> answerAppend(question);
-        case READ, READ_ALL -> answerRead(in, operation == READ_ALL);
+        case READ, READ_ALL -> limited(in.getLong(), answerRead(in, operation == READ_ALL, memory));
         case VERSIONS -> {
           StreamVersions versions = reader.versions(served(in));
           yield message(DONE, 16).putLong(versions.first()).putLong(versions.next()).array();
         }
-        case SNAPSHOT -> {
-          StoredSnapshot found = reader.snapshot(served(in));
-          yield found == null
-              ? new byte[] {DONE}
-              : message(DONE, 16 + found.data().length)
-                  .putLong(found.version())
-                  .putLong(found.timeMillis())
-                  .put(found.data())
-                  .array();
-        }
+        case SNAPSHOT -> limited(in.getLong(), answerSnapshot(served(in), memory));
         default -> throw new IOException("unknown operation " + operation);
       };
     } catch (ElsewhereException e) {
@@ -273,19 +306,46 @@ final class StreamRouter {
     }
   }
 
-  private byte[] answerRead(ByteBuffer in, boolean isOfAll) throws IOException {
+  /** The answer, or its size if the other store has no memory for it yet. */
+  private static byte[] limited(long bytesMax, byte[] answer) {
+    return answer.length <= bytesMax
+        ? answer
+        : message(TOO_LARGE, 8).putLong(answer.length).array();
+  }
+
+  private byte[] answerSnapshot(String stream, ReadMemory memory) throws IOException {
+    try (Held<Optional<StoredSnapshot>> held =
+        memory.read(
+            false, () -> true, limit -> Optional.ofNullable(reader.snapshot(stream, limit)))) {
+      StoredSnapshot found = held.value().orElse(null);
+      return found == null
+          ? new byte[] {DONE}
+          : message(DONE, 16 + found.data().length)
+              .putLong(found.version())
+              .putLong(found.timeMillis())
+              .put(found.data())
+              .array();
+    }
+  }
+
+  private byte[] answerRead(ByteBuffer in, boolean isOfAll, ReadMemory memory) throws IOException {
     long from = in.getLong();
     int most = in.getInt();
     boolean includesDeleted = in.get() != 0;
     Selection which = new Selection(isOfAll ? null : served(in), from, includesDeleted);
-    Page page = reader.page(which, most, record -> peers.owns(record.streamBytes()));
-    if (isOfAll && in.getLong() != peers.layout()) {
-      throw new ElsewhereException();
+    Predicate<EventRecord> isOwn = record -> peers.owns(record.streamBytes());
+    try (Held<Page> held =
+        memory.read(false, () -> true, limit -> reader.page(which, most, limit, isOwn))) {
+      if (isOfAll && in.getLong() != peers.layout()) {
+        throw new ElsewhereException();
+      }
+      Page page = held.value();
+      List<byte[]> records = page.events().stream().map(StreamRouter::record).toList();
+      ByteBuffer out = message(DONE, 9 + records.stream().mapToInt(each -> each.length).sum());
+      out.putLong(page.next()).put(flag(page.isLast()));
+      records.forEach(out::put);
+      return out.array();
     }
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    out.writeBytes(message(DONE, 9).putLong(page.next()).put(flag(page.isLast())).array());
-    page.events().forEach(event -> out.writeBytes(record(event)));
-    return out.toByteArray();
   }
 
   /** Reads the name of a stream, which this store must serve. */
@@ -312,8 +372,10 @@ final class StreamRouter {
     return ByteBuffer.allocate(1 + more).put(first);
   }
 
-  private static ByteBuffer question(byte operation, Selection which, int most, int more) {
-    return message(operation, 13 + more)
+  private static ByteBuffer question(
+      byte operation, long bytesMax, Selection which, int most, int more) {
+    return message(operation, 21 + more)
+        .putLong(bytesMax)
         .putLong(which.from())
         .putInt(most)
         .put(flag(which.includesDeleted()));
@@ -347,10 +409,10 @@ final class StreamRouter {
   private static Page page(ByteBuffer in) throws IOException {
     long next = in.getLong();
     boolean isLast = in.get() != 0;
-    byte[] records = rest(in);
+    byte[] records = in.array();
     List<Event> events = new ArrayList<>();
     EventRecord record = new EventRecord();
-    for (int at = 0; at < records.length; at += record.size()) {
+    for (int at = in.position(); at < records.length; at += record.size()) {
       record.read(records, at, records.length);
       events.add(record.event());
     }

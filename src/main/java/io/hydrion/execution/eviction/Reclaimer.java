@@ -47,6 +47,8 @@ public final class Reclaimer implements DirectReclaim {
   /** An assisting writer does a step per this many bytes of its commands. */
   private static final int BYTES_PER_ASSIST = 8 << 10;
 
+  private static final long READER_PAUSE_NS = 100_000_000;
+  private static final int READER_ROUNDS_MAX = 50;
   private static final int ASSISTS_MAX = 32;
   private static final int DIRECT_ROUNDS_MAX = 12;
   private static final int COMPACTING_ROUNDS_MAX = 3;
@@ -227,6 +229,27 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
     return makeRoom(worker, 0, bytes);
+  }
+
+  /**
+   * Makes room for a large reply. No key is evicted while unsent responses take the room: slow
+   * readers are closed instead, and free it a little later.
+   *
+   * @param mayWait whether to wait for that; not on an event loop, which has to close them
+   */
+  public boolean makeRoomForReply(Worker worker, long bytes, boolean mayWait) {
+    for (int round = 0; !Heap.hasRoomFor(bytes); round++) {
+      if (!context.clientMemory().closeSlowReaders()) {
+        HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous reply
+        return makeRoom(worker, 0, bytes);
+      }
+      if (!mayWait || round == READER_ROUNDS_MAX) {
+        return false;
+      }
+      LockSupport.parkNanos(READER_PAUSE_NS);
+      HeapTrimmer.awaitNewCycle();
+    }
+    return true;
   }
 
   /**

@@ -135,6 +135,13 @@ public final class Exchange {
     }
   }
 
+  /** As {@link #requireRoom}, but slow readers give way before keys do. */
+  public void requireRoomForResponse(long bytes) {
+    if (!connection.makeRoomForResponse(bytes)) {
+      throw OutputBuffer.outOfMemory();
+    }
+  }
+
   /** Whether the server has closed the client. Any thread may call it. */
   public boolean isClosing() {
     return session.session().isClosing() || connection.memory().isCutOff();
@@ -279,9 +286,7 @@ public final class Exchange {
           if (replies == null) {
             throw closed(failure);
           }
-          if (!makeRoom(replies.length)) { // for the response
-            throw OutputBuffer.outOfMemory();
-          }
+          requireRoomForResponse(replies.length);
           then.accept(replies);
         });
   }

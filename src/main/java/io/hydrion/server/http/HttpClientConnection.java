@@ -249,6 +249,14 @@ public final class HttpClientConnection extends ChannelDuplexHandler
         : backend.reclaimer().makeRoomOnHeap(own, bytes);
   }
 
+  /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */
+  boolean makeRoomForResponse(long bytes) {
+    Worker own = requireNonNull(worker);
+    return own.current() != null
+        ? Heap.hasRoomFor(bytes)
+        : backend.reclaimer().makeRoomForReply(own, bytes, false);
+  }
+
   /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
   @Override
   public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {

@@ -312,9 +312,9 @@ public final class TableCommands {
             Cursor cursor = new Cursor(owner, result, stages.format(), 0, keep(query));
             read(cursor, 0, stages.cursorRows(), query, reply, now);
           }
-          return reply.toBytes();
+          return reply;
         },
-        (again, to, reply) -> to.raw(reply));
+        (again, to, reply) -> TableReplies.copy(reply, to));
   }
 
   /**
@@ -337,7 +337,7 @@ public final class TableCommands {
       }
       RespWriter reply = reply(out.isResp3());
       TableReplies.write(result, stages.format(), query, reply);
-      out.raw(reply.toBytes());
+      TableReplies.copy(reply, out);
       return true;
     } finally {
       query.memory().releaseAll();
@@ -433,9 +433,9 @@ public final class TableCommands {
         () -> {
           RespWriter reply = reply(resp3);
           read(cursors.take(id, owner, now), id, rows, query, reply, now);
-          return reply.toBytes();
+          return reply;
         },
-        (again, to, reply) -> to.raw(reply));
+        (again, to, reply) -> TableReplies.copy(reply, to));
   }
 
   private void deleteCursor(Request request, RespWriter out) {

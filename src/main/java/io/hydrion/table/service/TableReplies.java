@@ -10,8 +10,8 @@ import io.hydrion.table.data.Vector;
 import io.hydrion.table.format.ArrowWriter;
 import io.hydrion.table.plan.Field;
 import io.hydrion.util.Bytes;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.UncheckedIOException;
 
 /** Results of queries as replies, written on the threads of the queries. */
@@ -53,9 +53,9 @@ final class TableReplies {
           }
         }
         case ARROW -> {
-          ByteArrayOutputStream stream = new ByteArrayOutputStream();
-          ArrowWriter.write(result, stream);
-          out.bulk(stream.toByteArray());
+          RespWriter stream = new RespWriter();
+          ArrowWriter.write(result, asStream(stream));
+          out.bulk(stream.bytes(), 0, stream.length());
         }
       }
     } catch (ReplyTooLargeException e) {
@@ -63,6 +63,26 @@ final class TableReplies {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  /** Unlike a ByteArrayOutputStream, a RespWriter asks the heap before it grows. */
+  private static OutputStream asStream(RespWriter out) {
+    return new OutputStream() {
+      @Override
+      public void write(int b) {
+        out.raw(new byte[] {(byte) b});
+      }
+
+      @Override
+      public void write(byte[] bytes, int offset, int length) {
+        out.raw(bytes, offset, length);
+      }
+    };
+  }
+
+  /** Passes on a reply that was written on another thread. */
+  static void copy(RespWriter reply, RespWriter out) {
+    out.raw(reply.bytes(), 0, reply.length());
   }
 
   private static void head(Result result, RespWriter out) {
