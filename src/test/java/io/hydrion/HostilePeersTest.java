@@ -235,6 +235,40 @@ class HostilePeersTest {
     assertOnlyStrangersAreClosed();
   }
 
+  @Test
+  void strangers_causeNoLineInTheLogForEachConnection() throws IOException {
+    start(128);
+    attack(port, 20, send("a\r\n".repeat(5000)));
+    attack(port, 20, send("POST / HTTP/1.1\r\n"));
+    for (Socket socket : sockets.subList(20, 40)) {
+      assertThat(socket.getInputStream().read()).isEqualTo(-1);
+    }
+    await().until(() -> info("client_output_buffer_limit_disconnections") == 20);
+    String log = wholeLog();
+    assertThat(log).containsOnlyOnce("SECURITY ATTACK").doesNotContain("output buffer limits");
+  }
+
+  /** The log with all lines that are still queued. */
+  private String wholeLog() throws IOException {
+    client.eval("redis.log(redis.LOG_WARNING, 'the end')");
+    Path out = directory.resolve("out");
+    await().untilAsserted(() -> assertThat(out).content().contains("the end"));
+    return Files.readString(out);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void debugLog_hasNoPasswordKeyOrValue(boolean isFromTheStart) throws IOException {
+    start(128, "--loglevel", isFromTheStart ? "debug" : "notice");
+    client.configSet("loglevel", "debug");
+    assertThat(http("POST /set/private-key/private-value?_token=secret", Bytes.EMPTY))
+        .contains("OK");
+    request100(connect(httpPort), "/get/private-key", "authorization", "Bearer secret");
+    command("TABLE.CREATE private SCHEMA 1 a TEXT");
+    command("TABLE.SQL 1 private", Bytes.of("SELECT a FROM private WHERE a = 'private-value'"));
+    assertThat(wholeLog()).contains("HTTP POST 200").doesNotContain("secret", "private");
+  }
+
   // ---- large bodies
 
   @ParameterizedTest

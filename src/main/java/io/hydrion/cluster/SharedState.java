@@ -10,6 +10,7 @@ import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
+import io.hydrion.util.text.Printable;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -91,7 +92,7 @@ public final class SharedState {
       error = users.define(key.substring(USER.length()), value);
     }
     if (error != null) {
-      LOG.error("Cannot apply '{}' of the cluster: {}", key, error);
+      LOG.error("Cannot apply '{}' of the cluster: {}", key, Printable.withoutQuotes(error));
     }
   }
 

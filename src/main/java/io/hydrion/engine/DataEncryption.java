@@ -92,6 +92,7 @@ final class DataEncryption {
       if (Files.exists(file) && Files.isSameFile(file, keyFile)) {
         throw ENCRYPTION_KEY_FILE.error("The key file cannot be among the data files");
       }
+      encrypted.requireHeaderOrPlaintext(file);
     }
     if (settings.get(ENCRYPTION_MIGRATE)) {
       migrate(encrypted);
@@ -145,15 +146,37 @@ final class DataEncryption {
         }
       }
       for (Path file : files) {
-        if (encrypted.migrate(file)) {
-          LOG.info("Encrypted {} with the current key", file);
-        }
+        migrate(encrypted, file);
       }
+      addHeaders(encrypted);
       if (hasRaftFiles()) {
         new RaftEncryption(encrypted.keys()).migrate(clusterDirectory());
       }
     }
     LOG.warn("All files are migrated. Remove 'encryption-migrate': it accepts forged plaintext.");
+  }
+
+  private static void migrate(EncryptedDisk encrypted, Path file) throws IOException {
+    try {
+      if (encrypted.migrate(file)) {
+        LOG.info("Encrypted {} with the current key", file);
+      }
+    } catch (IOException e) {
+      throw new IOException(
+          "Cannot migrate %s: %s. A migration needs room for a copy of the file, and can be repeated."
+              .formatted(file, OsErrors.text(e)),
+          e);
+    }
+  }
+
+  /** A part of a plaintext log may be empty; without a header, it would count as damaged. */
+  private void addHeaders(EncryptedDisk encrypted) throws IOException {
+    Path directory = settings.resolve(settings.get(APPENDDIRNAME));
+    for (String name : disk.list(directory)) {
+      if (name.endsWith(".aof") && disk.size(directory.resolve(name)) == 0) {
+        encrypted.append(directory.resolve(name)).close();
+      }
+    }
   }
 
   private Path clusterDirectory() {

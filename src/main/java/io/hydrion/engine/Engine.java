@@ -12,6 +12,7 @@ import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 
 import io.hydrion.acl.Users;
+import io.hydrion.audit.Actor;
 import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
@@ -80,6 +81,7 @@ import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.SharedRandom;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
@@ -144,6 +146,10 @@ public final class Engine implements AutoCloseable {
       Disk disk) {
     tls = new Tls(settings, clock);
     context = context(settings, clock, random);
+    AuditLog audit = context.audit();
+    tls.onRefusal(
+        (address, reason) ->
+            audit.denied(new Actor(0, address, Addresses.ip(address), null, null), reason, null));
     Sessions sessions = context.sessions();
     String runId = randomId();
     admission =

@@ -12,6 +12,8 @@ import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 import static io.hydrion.config.Directives.HTTP_ALLOWED_HOSTS;
 import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
 import static io.hydrion.config.Directives.HTTP_PORT;
+import static io.hydrion.config.Directives.IP_ALLOW;
+import static io.hydrion.config.Directives.IP_DENY;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REQUIREPASS;
@@ -78,7 +80,8 @@ public final class Exposure {
       engine.tls.start();
       exposure.findListeners(engine.tls.encryptsHttp());
       exposure.checkLogins(engine.context.users(), engine.admission.isProtected());
-      exposure.checkPeers();
+      exposure.checkPeers(
+          engine.context.users().isDefaultOpen() && !engine.admission.isProtected());
       exposure.checkSwitches();
       exposure.checkFiles();
 
@@ -174,11 +177,20 @@ public final class Exposure {
     }
   }
 
-  private void checkPeers() {
+  /**
+   * @param isOpen whether other machines need no password
+   */
+  private void checkPeers(boolean isOpen) {
     if (settings.get(CLUSTER_ENABLED) && !isLoopback(settings.get(BIND))) {
       risk(
           settings.get(CLUSTER_SECRET).isEmpty(),
           "without cluster-secret, whoever may be a client may also join as a node");
+      risk(
+          !settings.get(IP_ALLOW).isEmpty() || !settings.get(IP_DENY).isEmpty(),
+          "ip-allow and ip-deny do not cover the cluster bus"
+              + (isOpen && settings.get(CLUSTER_SECRET).isEmpty()
+                  ? ": anybody on the network can join as a node"
+                  : ""));
       risk(!settings.get(TLS_CLUSTER), "without tls-cluster, nodes talk unencrypted");
     }
     risk(

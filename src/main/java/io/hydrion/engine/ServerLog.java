@@ -67,6 +67,8 @@ public final class ServerLog {
           + " %d{dd MMM yyyy HH:mm:ss.SSS} %level{TRACE=.,DEBUG=-,INFO=*,WARN=#,ERROR=#,FATAL=#} "
           + MESSAGE;
 
+  private static final String OWN = "io.hydrion";
+
   /** Ratis and ScaleCube log verbosely. */
   private static final List<String> TALKATIVE = List.of("org.apache.ratis", "io.scalecube");
 
@@ -88,7 +90,10 @@ public final class ServerLog {
       TALKATIVE.forEach(library -> builder.add(builder.newLogger(library, Level.ERROR)));
     }
     builder.add(
-        builder.newRootLogger(level(settings.get(LOGLEVEL))).add(builder.newAppenderRef("async")));
+        builder
+            .newRootLogger(libraryLevel(settings.get(LOGLEVEL)))
+            .add(builder.newAppenderRef("async")));
+    builder.add(builder.newLogger(OWN, level(settings.get(LOGLEVEL))));
     Configuration config = builder.build();
     Configurator.reconfigure(config);
     if (config.getAppender("sink") instanceof RollingFileAppender file) {
@@ -174,7 +179,13 @@ public final class ServerLog {
 
   /** Changes the level while the server runs. */
   public static void setLevel(LogLevel level) {
-    Configurator.setRootLevel(level(level));
+    Configurator.setRootLevel(libraryLevel(level));
+    Configurator.setLevel(OWN, level(level));
+  }
+
+  /** Below INFO, libraries log requests, statements and messages, with passwords and data. */
+  private static Level libraryLevel(LogLevel level) {
+    return level(level).isMoreSpecificThan(Level.INFO) ? level(level) : Level.INFO;
   }
 
   private static Level level(LogLevel level) {

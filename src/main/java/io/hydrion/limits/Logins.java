@@ -17,6 +17,7 @@ import io.hydrion.util.SeededHash;
 import io.hydrion.util.io.Addresses;
 import java.net.InetAddress;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
@@ -124,6 +125,13 @@ public final class Logins {
       failures()
           .get(source(actor.ip(), isNode), any -> new Failures())
           .add(fingerprint, clock.monotonicMillis());
+    }
+  }
+
+  /** Records that none of the names in a client's certificate is a user who may log in. */
+  public void failedByCertificate(Actor actor, List<String> names) {
+    if (!names.isEmpty()) {
+      audit.login(actor.as(names.getFirst()), "certificate", false);
     }
   }
 

@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLIENT_OUTPUT_BUFFER_LIMIT;
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.OutputBufferLimits;
 import io.hydrion.time.Clock;
+import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -44,7 +45,8 @@ public final class OutputBufferLimiter {
     if (!isBeyond(waitingBytes) || session.isCutOff()) {
       return false;
     }
-    LOG.warn(
+    LOG.log(
+        session.isAuthenticated() ? Level.WARN : Level.DEBUG, // strangers must not fill the log
         "Client {} scheduled to be closed ASAP for overcoming of output buffer limits.",
         session.address());
     sessions.countClosedForOutput();

@@ -20,6 +20,7 @@ import io.netty.channel.Channel;
 import java.io.IOException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import javax.net.ssl.SSLException;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -54,6 +55,7 @@ public final class Tls {
   private final AtomicLong nextWarningMillis = new AtomicLong(Long.MIN_VALUE);
   private volatile @Nullable TlsContexts contexts;
   private volatile boolean hasHadPort;
+  private volatile BiConsumer<String, String> refusals = (address, reason) -> {};
 
   /** Reads no file yet; {@link #start} must follow. */
   public Tls(Settings settings, Clock clock) {
@@ -185,6 +187,21 @@ public final class Tls {
     }
     channel.closeFuture().addListener(closed -> explanations.release());
     return true;
+  }
+
+  /** Whether a host name is in the server's certificate, other than by a wildcard. */
+  public boolean isOwnName(String host) {
+    TlsContexts current = contexts;
+    return current != null && current.hasName(host);
+  }
+
+  /** Sets who is told the address of each peer whose handshake fails here, and the reason. */
+  public void onRefusal(BiConsumer<String, String> listener) {
+    refusals = listener;
+  }
+
+  void refused(Channel channel, String reason) {
+    refusals.accept(Addresses.text(channel.remoteAddress()), reason);
   }
 
   String userField() {

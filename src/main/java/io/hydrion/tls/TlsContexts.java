@@ -39,6 +39,7 @@ import java.net.Socket;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateParsingException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
@@ -193,8 +194,12 @@ final class TlsContexts {
     return List.copyOf(protocols);
   }
 
-  private SslContextBuilder server(ClientAuth clientAuth) {
-    return common(SslContextBuilder.forServer(own.key(), own.chain())).clientAuth(clientAuth);
+  private SslContextBuilder server(ClientAuth clientAuth) throws SSLException {
+    SslContextBuilder builder =
+        common(SslContextBuilder.forServer(own.key(), own.chain())).clientAuth(clientAuth);
+    return provider == SslProvider.JDK || authorities.isEmpty()
+        ? builder
+        : builder.trustManager(new ClientCertificateVerifier(authorities));
   }
 
   /** As in Redis, a certificate of the authority is enough; its names are not checked. */
@@ -261,6 +266,16 @@ final class TlsContexts {
     secured.setEnabledCipherSuites(suites.toArray(String[]::new));
     secured.startHandshake();
     return secured;
+  }
+
+  /** Whether the server's certificate has exactly this DNS name. */
+  boolean hasName(String host) {
+    try {
+      return TlsPeer.alternativeNames(own.chain().getFirst(), TlsPeer.DNS_NAME).stream()
+          .anyMatch(host::equalsIgnoreCase);
+    } catch (CertificateParsingException e) {
+      return false;
+    }
   }
 
   /** Without them, the JDK would trust every public authority. */

@@ -20,7 +20,9 @@ import javax.net.ssl.SSLSession;
  *     with a character for each byte; empty without a certificate
  */
 public record TlsPeer(List<String> userNames) {
-  private static final Integer URI_NAME = 6; // the tag of GeneralName in RFC 5280
+  // The tags of GeneralName in RFC 5280.
+  static final Integer DNS_NAME = 2;
+  private static final Integer URI_NAME = 6;
 
   static TlsPeer of(SSLSession session, String field) {
     if (field.equals("off")) {
@@ -28,7 +30,8 @@ public record TlsPeer(List<String> userNames) {
     }
     try {
       X509Certificate certificate = (X509Certificate) session.getPeerCertificates()[0];
-      List<String> names = field.equals("CN") ? commonName(certificate) : uris(certificate);
+      List<String> names =
+          field.equals("CN") ? commonName(certificate) : alternativeNames(certificate, URI_NAME);
       return new TlsPeer(names.stream().map(ConfigText::toByteString).toList());
     } catch (SSLPeerUnverifiedException | NamingException | CertificateParsingException e) {
       return new TlsPeer(List.of());
@@ -46,16 +49,17 @@ public record TlsPeer(List<String> userNames) {
     return List.of();
   }
 
-  private static List<String> uris(X509Certificate certificate) throws CertificateParsingException {
-    List<String> uris = new ArrayList<>();
+  static List<String> alternativeNames(X509Certificate certificate, Integer tag)
+      throws CertificateParsingException {
+    List<String> found = new ArrayList<>();
     Collection<List<?>> names = certificate.getSubjectAlternativeNames();
     if (names != null) {
       for (List<?> name : names) {
-        if (URI_NAME.equals(name.get(0)) && name.get(1) instanceof String uri) {
-          uris.add(uri);
+        if (tag.equals(name.get(0)) && name.get(1) instanceof String text) {
+          found.add(text);
         }
       }
     }
-    return uris;
+    return found;
   }
 }

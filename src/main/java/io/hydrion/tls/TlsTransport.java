@@ -12,6 +12,7 @@ import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.nio.channels.ClosedChannelException;
+import java.security.cert.CertificateException;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -80,6 +81,9 @@ final class TlsTransport extends ChannelDuplexHandler {
         ctx.fireUserEventTriggered(TlsPeer.of(ssl.engine().getSession(), tls.userField()));
       } else if (handshake.cause() instanceof SSLException cause && ctx.channel().isActive()) {
         tls.handshakeFailed(ctx.channel(), cause);
+        if (!ssl.engine().getUseClientMode()) {
+          tls.refused(ctx.channel(), refusal(cause) == null ? "tls-handshake" : "tls-certificate");
+        }
       }
     } else if (event instanceof SslCloseCompletionEvent closing) {
       if (closing.isSuccess()) {
@@ -95,12 +99,26 @@ final class TlsTransport extends ChannelDuplexHandler {
     ctx.fireExceptionCaught(failure.getCause() instanceof SSLException e ? e : failure);
   }
 
+  /** Why the peer's certificate has been refused; null if that is not the failure. */
+  private static @Nullable Throwable refusal(SSLException failure) {
+    Throwable cause = failure;
+    while (cause != null && !(cause instanceof CertificateException)) {
+      cause = cause.getCause();
+    }
+    return cause;
+  }
+
   /** Why a handshake has failed, fit for the log: without a peer's bytes, which may be secret. */
   static String reason(SSLException failure) {
     if (failure instanceof NotSslRecordException) {
       return "the peer does not speak TLS";
     }
-    String text = String.valueOf(failure.getMessage()).replaceAll("\\P{Print}", "?");
+    Throwable refusal = refusal(failure);
+    String why =
+        refusal == null
+            ? String.valueOf(failure.getMessage())
+            : "its certificate is refused: " + refusal.getMessage();
+    String text = why.replaceAll("\\P{Print}", "?");
     return text.substring(0, Math.min(text.length(), REASON_LENGTH_MAX));
   }
 }

@@ -60,6 +60,24 @@ class ClusterEventsTest extends TwoNodes {
   }
 
   @Test
+  void largeEventsAndSnapshots_areReadThroughAnyNode() {
+    String data = "x".repeat(3 << 20);
+    for (Hydrion node : List.of(first, second)) {
+      String stream = node == first ? "a" : "b";
+      String json = "{\"eventId\":\"%s\",\"version\":0,\"data\":\"%s\"}".formatted(stream, data);
+      send(request(node, "/streams/" + stream).POST(HttpRequest.BodyPublishers.ofString(json)));
+      send(
+          request(node, "/streams/" + stream + "/snapshot")
+              .PUT(HttpRequest.BodyPublishers.ofString(json)));
+    }
+    for (Hydrion node : List.of(first, second)) {
+      assertThat(read(node, "/streams/a")).containsExactly("a");
+      assertThat(read(node, "/all")).containsExactlyInAnyOrder("a", "b");
+      assertThat(send(request(node, "/streams/a/snapshot")).length()).isGreaterThan(data.length());
+    }
+  }
+
+  @Test
   void anyNode_servesAllStreams_andMergesThem() {
     append(first, "a", 0);
     append(second, "a", 1);

@@ -14,6 +14,8 @@ import io.hydrion.cli.CheckRdb;
 import io.hydrion.cli.Decrypt;
 import io.hydrion.cli.Keygen;
 import io.hydrion.cli.Tool;
+import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
 import io.hydrion.testing.KeptServers;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.util.io.EncryptionKeys;
@@ -31,6 +33,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.apache.logging.log4j.core.config.Configurator;
+import org.apache.logging.log4j.core.config.DefaultConfiguration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -243,9 +247,74 @@ class DataEncryptionTest {
     change(segment, 20);
     byte[] before = Files.readAllBytes(segment);
     try (Hydrion server = start(key)) {
-      assertThat(run(server.client(), "EVENT.APPEND", "stream", "x")).contains("is damaged");
+      assertThat(run(server.client(), "EVENT.APPEND", "stream", "x"))
+          .contains("is damaged")
+          .doesNotContain(data.toString());
     }
     assertThat(segment).hasBinaryContent(before);
+  }
+
+  private Path find(String suffix) throws IOException {
+    return contents(data).keySet().stream()
+        .filter(file -> file.toString().endsWith(suffix))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"yes", "no"})
+  void emptiedBaseOfTheLog_stopsTheStart(String isRdb) throws IOException {
+    try (Hydrion server = start(key, "aof-use-rdb-preamble", isRdb)) {
+      fill(server.client());
+    }
+    Path base = Files.write(find(isRdb.equals("yes") ? "base.rdb" : "base.aof"), new byte[0]);
+    assertRefused(base.getFileName() + " is empty", key);
+  }
+
+  @Test
+  void emptyBaseInPlaintext_isMigrated() throws IOException {
+    try (Hydrion server = start("", "aof-use-rdb-preamble", "no")) {
+      run(server.client(), "SET", "a", MARKER);
+    }
+    Files.write(find("base.aof"), new byte[0]); // as Redis begins
+    try (Hydrion server = start(key, "encryption-migrate", "yes")) {
+      assertThat(run(server.client(), "GET", "a")).contains(MARKER);
+    }
+  }
+
+  @Test
+  void emptiedEvents_areNoEmptyStore_andTheLogSaysSo() throws IOException {
+    fill(key);
+    Files.write(find(".events"), new byte[0]);
+    Path log = other.resolve("log");
+    ServerLog.start(new Settings(Config.builder().set("logfile", log.toString()).build()));
+    try (Hydrion server = start(key)) {
+      for (int i = 0; i < 2; i++) {
+        assertThat(run(server.client(), "EVENT.READ", "stream"))
+            .contains("IOERR", "from position 0 on are missing")
+            .doesNotContain(data.toString());
+      }
+    } finally {
+      Configurator.reconfigure(new DefaultConfiguration()); // writes what is queued
+    }
+    assertThat(Files.readString(log)).containsOnlyOnce("from position 0 on are missing");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {".events", "incr.aof", "dump.rdb"})
+  void damagedHeader_isNotTakenForPlaintext(String suffix) throws IOException {
+    fill(key);
+    Path file = find(suffix);
+    Files.write(file, new byte[16], StandardOpenOption.WRITE);
+    assertRefused(file + " is encrypted, but its header is damaged", key);
+    assertRefused("its header is damaged", key, "encryption-migrate", "yes");
+  }
+
+  @Test
+  void failedMigration_namesItsFile() throws IOException {
+    fill("");
+    Files.createDirectories(data.resolve("dump.rdb.encrypting/in-the-way"));
+    assertRefused("Cannot migrate " + data.resolve("dump.rdb"), key, "encryption-migrate", "yes");
   }
 
   @Test

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
 import io.hydrion.config.Config;
+import io.hydrion.config.Settings;
+import io.hydrion.engine.ServerLog;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.TestKeys;
 import java.io.IOException;
@@ -16,6 +18,9 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLSocket;
+import org.apache.logging.log4j.core.config.Configurator;
+import org.apache.logging.log4j.core.config.DefaultConfiguration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
@@ -75,6 +80,50 @@ class HardenedConfTest {
             .bind("127.0.0.1")
             .set("http-bind", "127.0.0.1")
             .build());
+  }
+
+  @Test
+  void refusedCertificates_areExplained_andAudited() throws Exception {
+    authority = new TestAuthority(directory);
+    authority.issue("bob");
+    TestKeys.write(directory.resolve("data.key"), 1);
+    TestAuthority foreign = new TestAuthority(directory.resolve("foreign"));
+    Path log = directory.resolve("log");
+    ServerLog.start(new Settings(Config.builder().set("logfile", log.toString()).build()));
+    try (Hydrion server = start();
+        Jedis bob = connect("bob");
+        SSLSocket stranger = TestAuthority.socket(authority.client(foreign, "alice"), port)) {
+      assertThatThrownBy(() -> stranger.getInputStream().read())
+          .hasMessageMatching(".*(unknown_ca|certificate).*");
+      assertThatThrownBy(bob::ping).hasMessageStartingWith("NOAUTH");
+      assertThat(get(server, "https", "bob").statusCode()).isEqualTo(401);
+    } finally {
+      Configurator.reconfigure(new DefaultConfiguration()); // writes what is queued
+    }
+    assertThat(log).content().contains("its certificate is refused: PKIX");
+    assertThat(Files.readAllLines(directory.resolve("audit.log")))
+        .anyMatch(line -> line.contains("\"tls-certificate\""))
+        .filteredOn(line -> line.matches(".*\"login\".*\"failure\".*\"certificate\".*"))
+        .hasSize(2);
+  }
+
+  @Test
+  void nameInTheServersCertificate_isAKnownHost() throws Exception {
+    authority = new TestAuthority(directory);
+    TestKeys.write(directory.resolve("data.key"), 1);
+    try (Hydrion server = start()) {
+      assertThat(status(server, "CACHE.test:9080")).isEqualTo("HTTP/1.1 200");
+      assertThat(status(server, "other.test")).isEqualTo("HTTP/1.1 403");
+    }
+  }
+
+  private String status(Hydrion server, String host) throws Exception {
+    try (SSLSocket socket =
+        TestAuthority.socket(authority.client(authority, "alice"), server.httpPort())) {
+      String request = "GET /get/app:a HTTP/1.1\r\nHost: " + host + "\r\n\r\n";
+      socket.getOutputStream().write(request.getBytes(ISO_8859_1));
+      return new String(socket.getInputStream().readNBytes(12), ISO_8859_1);
+    }
   }
 
   private Jedis connect(String user) throws Exception {

@@ -40,7 +40,8 @@ public final class TestAuthority {
   /** Writes NAME.crt and NAME.key. */
   void issue(String name, String newKey, int days) throws Exception {
     Files.writeString(
-        directory.resolve("names"), "subjectAltName=IP:127.0.0.1,URI:spiffe://test/" + name);
+        directory.resolve("names"),
+        "subjectAltName=IP:127.0.0.1,DNS:cache.test,URI:spiffe://test/" + name);
     openssl("req %s -keyout %s.key -out request -subj /O=test/CN=%2$s".formatted(newKey, name));
     openssl(
         "x509 -req -in request -CA ca.crt -CAkey ca.key -CAcreateserial -extfile names"

@@ -3,6 +3,7 @@ package io.hydrion.event.http;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.client.AppendErrors;
 import io.hydrion.server.http.OutputBuffer;
+import io.hydrion.util.text.Printable;
 import io.vertx.core.MultiMap;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.handler.HttpException;
@@ -28,7 +29,7 @@ record EventFailure(
         thrown instanceof CompletionException wrapped && wrapped.getCause() != null
             ? wrapped.getCause()
             : thrown;
-    String text = String.valueOf(why.getMessage());
+    String text = Printable.withoutDirectories(String.valueOf(why.getMessage()));
     if (why instanceof AppendException refusal) {
       return switch (refusal.reason()) {
         case WRONG_VERSION -> new EventFailure(409, GrpcStatus.FAILED_PRECONDITION, text, refusal);

@@ -79,9 +79,15 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
               try (Held<List<Event>> page = reads(store).read(which, count)) {
                 onNext(page.value());
               }
+              onComplete(); // from this thread, so that it follows the page
               return store;
             })
-        .whenComplete((store, failure) -> exchange.execute(() -> finish(failure)));
+        .whenComplete(
+            (store, failure) -> {
+              if (failure != null) {
+                onError(failure);
+              }
+            });
   }
 
   /** The client has gone. */

@@ -94,9 +94,15 @@ public final class EventIndex {
     for (String name : names()) {
       Path path = directory.resolve(name);
       IndexFile file = open(path);
+      if (file != null && file.end() > logEnd) { // events are synced before their index
+        throw new LogDamageException(
+            name,
+            -1,
+            "The events from position %d on are missing. Restore them, or delete %s to go on without them"
+                .formatted(logEnd, path));
+      }
       if (file != null
           && file.first() == end
-          && file.end() <= logEnd
           && (sharedSeed == null || sharedSeed.equals(file.seed()))) {
         found.add(file);
         hasTombstones = hasTombstones || file.hasTombstones();

@@ -22,6 +22,7 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -187,7 +188,10 @@ public final class EventCommands {
         () -> {
           try {
             done.complete(operation.run(events.store()));
-          } catch (IOException | RuntimeException e) {
+          } catch (IOException e) {
+            events.warn(e);
+            done.completeExceptionally(e);
+          } catch (RuntimeException e) {
             done.completeExceptionally(e);
           }
         },
@@ -230,13 +234,15 @@ public final class EventCommands {
         case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);
         case STREAM_NOT_FOUND -> "NOSTREAM " + text;
         case BUSY -> "TRYAGAIN " + text;
-        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + text;
+        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + Printable.withoutDirectories(text);
         case READ_ONLY -> "READONLY " + text;
         case NO_REPLICAS, UNCONFIRMED -> text;
         case CLOSED -> "ERR " + text;
       };
     }
-    return (why instanceof IOException ? "IOERR " : "ERR ") + why.getMessage();
+    return why instanceof IOException
+        ? "IOERR " + Printable.withoutDirectories(String.valueOf(why.getMessage()))
+        : "ERR " + why.getMessage();
   }
 
   private static String withVersion(AppendException refusal) {

@@ -18,9 +18,11 @@ import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.ClientMemory;
 import io.hydrion.time.Clock;
+import io.hydrion.time.LogThrottle;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -45,6 +47,7 @@ public final class EventService implements AutoCloseable {
   private final Clock clock;
   private final EventSubscriptions subscriptions;
   private final ReadMemory readMemory;
+  private final LogThrottle warnings;
   private final Disk disk;
   private final EventReplication replication;
 
@@ -75,6 +78,7 @@ public final class EventService implements AutoCloseable {
     this.settings = settings;
     this.clock = clock;
     this.readMemory = readMemory;
+    warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, clients);
     replication = new EventReplication(this, journal, of, pause);
     of.setReplicatedState(replication);
@@ -120,6 +124,15 @@ public final class EventService implements AutoCloseable {
               }
             });
     return result;
+  }
+
+  /** Logs that a client's operation has failed for the disk or a damaged file. */
+  void warn(IOException failure) {
+    if (warnings.admits()) {
+      LOG.warn(
+          "The event store has failed: {}. This is logged at most once a minute.",
+          OsErrors.textWithFile(failure));
+    }
   }
 
   /** Returns the store without blocking; the future is already complete if the store is open. */

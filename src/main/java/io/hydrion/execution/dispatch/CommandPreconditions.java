@@ -18,6 +18,7 @@ import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
+import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.util.Locale;
@@ -48,6 +49,7 @@ final class CommandPreconditions {
   private final Reclaimer reclaimer;
   private final CommandExecutor executor;
   private final Throttle throttle;
+  private final LogThrottle attackWarnings;
 
   CommandPreconditions(
       ServerContext context,
@@ -65,6 +67,7 @@ final class CommandPreconditions {
     this.pause = pause;
     this.eviction = eviction;
     serverFlags = context.flags();
+    attackWarnings = new LogThrottle(context.clock());
   }
 
   /**
@@ -76,10 +79,12 @@ final class CommandPreconditions {
   @Nullable CommandSpec pass(
       Session session, Worker worker, Request request, @Nullable CommandSpec row) {
     if (request.is(0, "post") || request.is(0, "host:")) {
-      LOG.warn(
-          "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host:"
-              + " commands to Hydrion. Connection from {} aborted.",
-          session.address());
+      if (attackWarnings.admits()) {
+        LOG.warn(
+            "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host:"
+                + " commands to Hydrion. Connection from {} aborted.",
+            session.address());
+      }
       context.audit().denied(session.actor(), "cross-protocol", null);
       session.cutOff();
       return null;

@@ -14,6 +14,7 @@ import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
@@ -109,7 +110,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     LOG.error(
         "== CRITICAL == This replica is sending an error to its master: '{}' after processing the"
             + " command '{}'",
-        text,
+        Printable.withoutQuotes(text),
         request.command().fullName());
     context.telemetry().errors().count(text);
   }

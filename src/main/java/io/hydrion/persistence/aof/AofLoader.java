@@ -8,6 +8,7 @@ import io.hydrion.persistence.log.LogDirectory.LoadSummary;
 import io.hydrion.persistence.log.LogSink;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -62,6 +63,9 @@ final class AofLoader {
         from = sink.snapshot(in, part.name());
       }
       hadSnapshot = true;
+    } else if (isEmptied(path, isLast)) {
+      throw new LogDamageException(
+          part.name(), -1, "The AOF file " + part.name() + " is empty: restore it from a backup");
     }
     sink.file(part.name());
     AofReader reader;
@@ -88,6 +92,13 @@ final class AofLoader {
       case BAD -> bad(part, reader.valid(), isLast);
     }
     progress.fileRead(size);
+  }
+
+  /** A snapshot is never empty, and an encrypted file gets its header before it is listed. */
+  private boolean isEmptied(Path path, boolean isLast) throws IOException {
+    return path.toString().endsWith(".base.rdb")
+        ? disk.size(path) == 0
+        : !isLast && disk instanceof EncryptedDisk encrypted && encrypted.isHeadless(path);
   }
 
   private void bad(Part part, long valid, boolean isLast) throws IOException {

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.HTTP_ALLOWED_HOSTS;
 import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
 
 import io.hydrion.config.Settings;
+import io.hydrion.tls.Tls;
 import io.netty.util.NetUtil;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
@@ -32,8 +33,10 @@ final class BrowserPolicy {
           + " localhost, or use a password";
 
   private final Settings settings;
+  private final Tls tls;
 
-  BrowserPolicy(Settings settings) {
+  BrowserPolicy(Settings settings, Tls tls) {
+    this.tls = tls;
     this.settings = settings;
   }
 
@@ -86,6 +89,9 @@ final class BrowserPolicy {
   /** Refuses unknown host names: a page may point its own name to this machine. */
   void checkHost(HttpServerRequest request) {
     HostAndPort host = request.authority();
+    if (host != null && tls.encryptsHttp() && tls.isOwnName(host.host())) {
+      return; // an authority has given this name to the server, not to a page's author
+    }
     // HTTP/1.0 needs no Host, but every browser sends one.
     if (host == null ? request.headers().contains("host") : !isKnownHost(host.host())) {
       throw new HttpException(403, FOREIGN_HOST);

@@ -56,7 +56,8 @@ final class EventLoopServer extends VerticleBase {
     Router router = Router.router(vertx);
     HttpErrors.handle(router);
     Backend backend = gateway.backend();
-    HttpAuthenticator access = new HttpAuthenticator(backend.settings(), backend.context().users());
+    HttpAuthenticator access =
+        new HttpAuthenticator(backend.settings(), backend.context().users(), backend.tls());
     RequestGuard guard = new RequestGuard(backend.context(), access::check);
     router.route().handler(guard::begin).handler(guard::admit);
     gateway.routes().mount(router);

@@ -3,6 +3,7 @@ package io.hydrion.server.http;
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
+import io.hydrion.tls.Tls;
 import io.hydrion.util.Bytes;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
@@ -30,9 +31,9 @@ public final class HttpAuthenticator {
   private final Users users;
   private final BrowserPolicy browsers;
 
-  HttpAuthenticator(Settings settings, Users users) {
+  HttpAuthenticator(Settings settings, Users users, Tls tls) {
     this.users = users;
-    browsers = new BrowserPolicy(settings);
+    browsers = new BrowserPolicy(settings, tls);
   }
 
   /** Passes a request on to its route, or refuses it. The first handler of all requests. */

@@ -81,10 +81,7 @@ public final class HttpErrors {
     }
     if (status == 500) {
       RequestGuard.tagged(
-          context,
-          () ->
-              LOG.error(
-                  "{} {} failed", context.request().method(), context.request().path(), failure));
+          context, () -> LOG.error("HTTP {} failed", context.request().method(), failure));
     }
     if (isGrpc(context.request())) {
       sendToGrpc(context.response(), status, text);

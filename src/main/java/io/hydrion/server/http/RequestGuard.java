@@ -182,6 +182,10 @@ public final class RequestGuard {
       if (given != null) {
         logins.failed(actorOf(context), method(context), given.user(), fingerprint(given));
       } else if (status == 401 || status == 403) {
+        if (status == 401) {
+          HttpClientConnection connection = context.get(CONNECTION);
+          logins.failedByCertificate(actorOf(context), connection.certifiedNames());
+        }
         server.audit().denied(actorOf(context), status == 401 ? "no-login" : "origin", null);
       }
       throw refusal;
@@ -222,10 +226,13 @@ public final class RequestGuard {
         connection.loginFingerprint = fingerprint;
         logins.succeeded(actorOf(context), method(context));
       }
-    } else if (connection.loginFingerprint == 0
-        && connection.certifiedNames().contains(HttpAuthenticator.userOf(context).name())) {
+    } else if (connection.loginFingerprint == 0 && !connection.certifiedNames().isEmpty()) {
       connection.loginFingerprint = 1;
-      logins.succeeded(actorOf(context), "certificate");
+      if (connection.certifiedNames().contains(HttpAuthenticator.userOf(context).name())) {
+        logins.succeeded(actorOf(context), "certificate");
+      } else {
+        logins.failedByCertificate(actorOf(context), connection.certifiedNames());
+      }
     }
   }
 

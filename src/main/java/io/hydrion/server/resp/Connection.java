@@ -19,6 +19,7 @@ import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
 import io.hydrion.tls.TlsPeer;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -201,6 +202,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       if (user != null) {
         session.login(user);
         backend.context().logins().succeeded(session.actor(), "certificate");
+      } else {
+        backend.context().logins().failedByCertificate(session.actor(), peer.userNames());
       }
     }
   }
@@ -497,7 +500,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       LOG.warn(
           "== CRITICAL == This master is sending an error to its replica: '{}' after processing the"
               + " command '{}'",
-          Bytes.string(reply).strip(),
+          Printable.withoutQuotes(Bytes.string(reply).strip()),
           name);
     }
     LOG.warn(

@@ -58,6 +58,20 @@ record CipherFrame(long position, long offset, int length, long synced) {
     return length <= LENGTH_MAX && bytes.getChar(at + NONCE + 2) == (char) ~length ? length : -1;
   }
 
+  /** Whether the start of a file has anything like the head of a frame, in its place. */
+  static boolean occursIn(ByteBuffer start) {
+    for (int at = EncryptionKeys.HEADER; at + HEAD <= start.limit(); at += BLOCK) {
+      CipherFrame frame = of(start, at, at);
+      if (frame.length >= 0
+          && Long.compareUnsigned(frame.offset, at) < 0
+          && frame.synced >= EncryptionKeys.HEADER
+          && frame.synced <= at) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** What the head at an index claims; {@link #open} verifies it. */
   static CipherFrame of(ByteBuffer bytes, int at, long position) {
     return new CipherFrame(

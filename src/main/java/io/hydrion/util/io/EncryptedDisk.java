@@ -70,6 +70,23 @@ public final class EncryptedDisk implements Disk {
     return Arrays.copyOf(start, FrameReader.readFully(in, 0, start, HEADER));
   }
 
+  /** Refuses an encrypted file that has lost its header: a migration would encrypt it again. */
+  public void requireHeaderOrPlaintext(Path file) throws IOException {
+    byte[] start = new byte[BATCH * CipherFrame.SIZE_MAX];
+    try (RandomInput in = disk.openRandom(file)) {
+      start = Arrays.copyOf(start, FrameReader.readFully(in, 0, start, start.length));
+    }
+    if (!EncryptionKeys.isEncrypted(start) && CipherFrame.occursIn(ByteBuffer.wrap(start))) {
+      throw new EncryptionException(
+          file + " is encrypted, but its header is damaged. Restore it from a backup.");
+    }
+  }
+
+  /** Whether a file has not even a whole header. */
+  public boolean isHeadless(Path file) throws IOException {
+    return disk.size(file) < HEADER;
+  }
+
   /**
    * Whether a file has the first key, or no data.
    *

@@ -9,12 +9,24 @@ public final class Printable {
 
   private static final Pattern CONTROLS = Pattern.compile(CONTROL);
   private static final Pattern NOT_OF_HOST = Pattern.compile("[^\\w.:%\\[\\]-]");
+  private static final Pattern QUOTED = Pattern.compile("(?s)(?<!\\w)'.*'");
+  private static final Pattern DIRECTORY = Pattern.compile("(?<!\\S)\\.?/\\S*/");
 
   private Printable() {}
 
   /** A text as one line, with a question mark for each control character. */
   public static String line(String text) {
     return CONTROLS.matcher(text).replaceAll("?");
+  }
+
+  /** An error without what it quotes, which may be a key, a value or a password. */
+  public static String withoutQuotes(String error) {
+    return QUOTED.matcher(error).replaceAll("'...'");
+  }
+
+  /** A message for a client, with the names of files but not of their directories. */
+  public static String withoutDirectories(String message) {
+    return DIRECTORY.matcher(message).replaceAll("");
   }
 
   /** The part of a text that C sees: all before its first zero byte. */
