@@ -498,15 +498,49 @@ class HostilePeersTest {
   }
 
   @Test
+  void largeAppendsAtOnce_overResp() throws IOException {
+    startFullCache();
+    String head = "AUTH secret\r\n*3\r\n$12\r\nEVENT.APPEND\r\n$1\r\ne\r\n$" + 15 * MB + "\r\n";
+    attack(port, 30, send(head + "x".repeat(15 * MB) + "\r\nQUIT\r\n"));
+    awaitResponses();
+    assertThat(client.dbSize()).isGreaterThan(7000);
+  }
+
+  @Test
+  void largeAppendsAtOnce_overHttp() throws IOException {
+    startFullCache();
+    String body = "{\"data\":\"" + "x".repeat(20 * MB) + "\"}";
+    String head = HEAD + PASSWORD + "Connection: close\r\nContent-Length: " + body.length();
+    attack(httpPort, 8, send("POST /streams/e" + head + "\r\n\r\n" + body));
+    awaitResponses();
+    assertThat(client.dbSize()).isGreaterThan(7000);
+  }
+
+  private void awaitResponses() throws IOException {
+    for (Socket socket : sockets) {
+      try {
+        socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+      } catch (SocketException closedByTheServer) {
+        socket.close();
+      }
+    }
+  }
+
+  @Test
+  void renamedSlowlog_isNotReadAsACommandLog() throws IOException {
+    start(128, "--rename-command", "slowlog", "hidden");
+    assertThatThrownBy(() -> command("COMMANDLOG GET 5 slow")).hasMessageContaining("is hidden");
+    assertThat((List<?>) command("COMMANDLOG GET 5 large-reply")).isEmpty();
+  }
+
+  @Test
   void largeResultsOfQueries() throws IOException {
     startFullCache();
     command("TABLE.CREATE t SCHEMA 1 a TEXT");
     command("TABLE.INSERT t ROWS 2500" + " a".repeat(2499), new byte[20_000]);
     String query = "'SELECT x.a FROM t x, t y' FORMAT ARROW";
     attackAtOnce(port, 2, send("AUTH secret\r\nTABLE.SQL 1 t " + query + "\r\nQUIT\r\n"));
-    for (Socket socket : sockets) {
-      socket.getInputStream().transferTo(OutputStream.nullOutputStream());
-    }
+    awaitResponses();
   }
 
   @Test

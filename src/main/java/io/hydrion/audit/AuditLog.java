@@ -69,6 +69,10 @@ public final class AuditLog implements AutoCloseable {
   private final Deque<String> queue = new ArrayDeque<>();
   private final AuditQuota activity = new AuditQuota("login-or-command", ACTIVITY_PER_PERIOD);
   private final AuditQuota denials = new AuditQuota("denied", DENIALS_PER_PERIOD);
+
+  /** Apart from the others, so that strangers cannot hide what a user is refused. */
+  private final AuditQuota userDenials = new AuditQuota("denied", DENIALS_PER_PERIOD);
+
   private int queuedBytes;
   private long periodStartMillis;
   private long written;
@@ -126,7 +130,7 @@ public final class AuditLog implements AutoCloseable {
 
   /** Records that a connection, a request or a command has been refused. */
   public void denied(Actor actor, String reason, @Nullable String command) {
-    if (isOn && admits(denials, reason, actor, actor.user())) {
+    if (isOn && admits(actor.user() == null ? denials : userDenials, reason, actor, actor.user())) {
       AuditRecord record = record("denied", Outcome.FAILURE).put("event.reason", reason);
       add(record.by(actor).put("hydrion.command", command), QUEUE_BYTES_MAX / 2);
     }
@@ -200,6 +204,7 @@ public final class AuditLog implements AutoCloseable {
     periodStartMillis = clock.monotonicMillis();
     activity.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
     denials.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
+    userDenials.renew(clock.millis(), summary -> add(summary, QUEUE_BYTES_MAX / 2));
   }
 
   private synchronized void add(AuditRecord record, int queuedMax) {

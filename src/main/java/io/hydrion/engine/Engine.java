@@ -370,7 +370,8 @@ public final class Engine implements AutoCloseable {
     Settings settings = context.settings();
     budget.register(Part.KEYS, context.keyspace()::memory);
     budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
-    budget.register(Part.EVENTS, events::memory);
+    budget.register(Part.EVENTS, events::indexMemory);
+    budget.register(Part.APPENDS, events::appendsMemory);
     budget.register(
         Part.BACKLOG,
         () -> Math.min(replication.history().memory(), settings.get(REPL_BACKLOG_SIZE)));

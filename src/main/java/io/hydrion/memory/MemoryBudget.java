@@ -25,8 +25,10 @@ public final class MemoryBudget implements AutoCloseable {
     SCRIPTS(Charge.RESIDENT),
     /** The replication backlog, up to repl-backlog-size. */
     BACKLOG(Charge.RESIDENT),
-    /** The index and the queue of the event store. */
+    /** The index of the event store. */
     EVENTS(Charge.RESIDENT),
+    /** Events that wait to be written. */
+    APPENDS(Charge.TRANSIENT),
     /** The fixed arrays of databases, beyond what the usual sixteen take. Evictions free none. */
     DATABASES(Charge.TRANSIENT),
     /** RESP connections and their buffers. */
@@ -133,7 +135,8 @@ public final class MemoryBudget implements AutoCloseable {
     return sum;
   }
 
-  private long read(Part part) {
+  /** What a part holds, without waiting for {@link #refresh}. */
+  public long read(Part part) {
     LongSupplier source = sources.get(part.ordinal());
     return source == null ? 0 : source.getAsLong();
   }
@@ -233,7 +236,8 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** Without clients, most of whose buffers are off the heap, and Lua, which counts garbage too. */
   private long heldOnHeap() {
-    long besides = bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS);
+    long besides =
+        bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS) + bytes(Part.APPENDS);
     return slabs.reservedBytes() + sampledResident + besides + bytes(Part.DATABASES);
   }
 }

@@ -95,6 +95,16 @@ class AuditLogTest {
   }
 
   @Test
+  void floodOfStrangers_hidesNoDenialOfAUser() {
+    for (int i = 0; i < 5000; i++) {
+      audit.denied(from(i).as(null), "no-login", "get");
+    }
+    assertThat(written()).hasSize(AuditLog.DENIALS_PER_PERIOD);
+    audit.denied(from(1), "acl-key", "get");
+    assertThat(written()).hasSize(1);
+  }
+
+  @Test
   void fullDisk_keepsWhatFits_prefersChanges_andTellsWhatWasLost() throws IOException {
     Path full = Path.of("/dev/full");
     assumeTrue(Files.isWritable(full));

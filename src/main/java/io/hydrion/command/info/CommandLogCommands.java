@@ -112,6 +112,9 @@ public final class CommandLogCommands {
   private CommandLog log(Request request, int i) {
     for (Kind kind : Kind.values()) {
       if (request.is(i, kind.label())) {
+        if (kind == Kind.SLOW && request.worker().context().commands().isRenamed("slowlog")) {
+          throw new CommandError("ERR the slow log is hidden by rename-command");
+        }
         return log(kind);
       }
     }

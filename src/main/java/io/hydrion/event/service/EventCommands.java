@@ -4,6 +4,7 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
@@ -19,6 +20,7 @@ import io.hydrion.event.store.StoreReads;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
@@ -264,6 +266,7 @@ public final class EventCommands {
   private void append(Request request, RespWriter out) {
     String stream = stream(request, 1);
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
+    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
     NewEvent event = new NewEvent(options.id, options.type, request.copy(2));
     reply(
         request,
@@ -386,6 +389,7 @@ public final class EventCommands {
   private void saveSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
     long version = request.integer(3);
+    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
     byte[] data = request.copy(4);
     reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());

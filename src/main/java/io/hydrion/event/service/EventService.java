@@ -322,9 +322,15 @@ public final class EventService implements AutoCloseable {
     }
   }
 
-  /** The memory of the store in bytes; 0 before it is opened. */
-  public long memory() {
+  /** The memory of the store's index in bytes; 0 before it is opened. */
+  public long indexMemory() {
     EventStore opened = store;
-    return opened == null ? 0 : opened.memory();
+    return opened == null ? 0 : new StoreReplication(opened).indexBytes();
+  }
+
+  /** The memory of the appends that wait, in bytes. */
+  public long appendsMemory() {
+    EventStore opened = store;
+    return opened == null ? 0 : new StoreReplication(opened).waitingBytes();
   }
 }

@@ -115,6 +115,16 @@ public final class StoreReplication {
     return Objects.requireNonNull(store.router, "the store has no peers").answer(question, memory);
   }
 
+  /** The part of {@link EventStore#memory} that the index holds. */
+  public long indexBytes() {
+    return store.index.memory();
+  }
+
+  /** The part of {@link EventStore#memory} that appends hold while they wait. */
+  public long waitingBytes() {
+    return store.appender.waitingBytes();
+  }
+
   /** Lets subscribers look for events that other stores have appended to their streams. */
   public void poll() {
     store.subscriptions.wakeStreams();

@@ -170,6 +170,14 @@ final class CommandPreconditions {
   /** Makes room for what a command may store, in the budget and on the heap. */
   private boolean makeRoom(Session session, Worker worker, Request request) {
     if ((request.flags() & MAY_GROW) == 0) {
+      if (request.hasFlag(CommandFlags.WRITE)
+          && request.hasFlag(
+              CommandFlags.NO_MULTI) // a write of events, which checks the heap itself
+          && request.byteCount() > Reclaimer.LARGE_BYTES) {
+        boolean unused =
+            reclaimer.makeRoomForRequest(
+                worker, (long) Reclaimer.EVENT_COPIES * request.byteCount());
+      }
       return true;
     }
     long bytes =

@@ -11,6 +11,7 @@ import io.hydrion.memory.Fragmentation.Effort;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.store.Defragmenter;
@@ -33,6 +34,9 @@ public final class Reclaimer implements DirectReclaim {
 
   /** Requests above this size are checked for room before they run. */
   public static final int LARGE_BYTES = SlabAllocator.SMALL_MAX;
+
+  /** A write of events is copied for the waiting command, for the store, and for its file. */
+  public static final int EVENT_COPIES = 3;
 
   private static final long TICK_MS = 100;
   private static final long BLOCKED_MS = 5;
@@ -228,6 +232,22 @@ public final class Reclaimer implements DirectReclaim {
 
   @Override
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
+    return makeRoom(worker, 0, bytes);
+  }
+
+  /**
+   * Makes room for a copy of a large request, which is in memory up to twice already. No key is
+   * evicted while other requests and responses take the room.
+   */
+  public boolean makeRoomForRequest(Worker worker, long bytes) {
+    if (Heap.hasRoomFor(bytes)) {
+      return true;
+    }
+    long others = budget.read(Part.HTTP) + budget.read(Part.APPENDS) - 2 * bytes;
+    if (context.clientMemory().closeSlowReaders() || others > budget.transientMax()) {
+      return false;
+    }
+    HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request
     return makeRoom(worker, 0, bytes);
   }
 

@@ -246,7 +246,7 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     // A command of this loop may have caused the call. Then nothing can be evicted.
     return own.current() != null
         ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomOnHeap(own, bytes);
+        : backend.reclaimer().makeRoomForRequest(own, bytes);
   }
 
   /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */
