@@ -243,7 +243,7 @@ public final class Reclaimer implements DirectReclaim {
     if (Heap.hasRoomFor(bytes)) {
       return true;
     }
-    long others = budget.read(Part.HTTP) + budget.read(Part.APPENDS) - 2 * bytes;
+    long others = Math.max(0, budget.read(Part.HTTP) - 2 * bytes) + budget.read(Part.APPENDS);
     if (context.clientMemory().closeSlowReaders() || others > budget.transientMax()) {
       return false;
     }
