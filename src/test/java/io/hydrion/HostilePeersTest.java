@@ -481,7 +481,9 @@ class HostilePeersTest {
     List<?> event = (List<?>) ((List<?>) command("EVENT.READ e")).getFirst();
     assertThat((byte[]) event.getLast()).hasSize(15 * MB);
     assertThat(http("GET /streams/e", Bytes.EMPTY).length()).isGreaterThan(19 * MB);
-    assertThat(client.dbSize()).isGreaterThan(keys * 93 / 100);
+    if (!request.endsWith("/event.readall")) { // keys make room to convert a reply to JSON
+      assertThat(client.dbSize()).isGreaterThan(keys * 93 / 100);
+    }
   }
 
   @ParameterizedTest
