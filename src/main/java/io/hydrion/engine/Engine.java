@@ -12,6 +12,7 @@ import static io.hydrion.config.Directives.SHARDS;
 import static io.hydrion.config.Directives.TLS_CLUSTER;
 
 import io.hydrion.acl.Users;
+import io.hydrion.audit.Actor;
 import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.Cluster;
 import io.hydrion.cluster.ForwardingTransport;
@@ -28,6 +29,7 @@ import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
 import io.hydrion.event.service.ClusterEvents;
 import io.hydrion.event.service.EventService;
+import io.hydrion.event.store.ReadMemory;
 import io.hydrion.execution.AccessTracker;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
@@ -46,6 +48,7 @@ import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.limits.Logins;
 import io.hydrion.limits.RateLimiter;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.metrics.HotKeys;
@@ -78,6 +81,7 @@ import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.SharedRandom;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
@@ -142,6 +146,10 @@ public final class Engine implements AutoCloseable {
       Disk disk) {
     tls = new Tls(settings, clock);
     context = context(settings, clock, random);
+    AuditLog audit = context.audit();
+    tls.onRefusal(
+        (address, reason) ->
+            audit.denied(new Actor(0, address, Addresses.ip(address), null, null), reason, null));
     Sessions sessions = context.sessions();
     String runId = randomId();
     admission =
@@ -185,7 +193,16 @@ public final class Engine implements AutoCloseable {
             pause,
             replication.replicas(),
             scripts);
-    events = new EventService(settings, clock, context.journal(), replication, pause, disk);
+    events =
+        new EventService(
+            settings,
+            clock,
+            context.journal(),
+            replication,
+            pause,
+            disk,
+            new ReadMemory(Heap.capacity(), this::awaitRoomForEvents),
+            context.clientMemory());
     tables = new TableService(clock, context.budget());
     purge =
         new DiskPurge(
@@ -239,6 +256,15 @@ public final class Engine implements AutoCloseable {
     } catch (ConfigException e) {
       close();
       throw e;
+    }
+  }
+
+  private boolean awaitRoomForEvents(long bytes) {
+    Worker worker = executor.workers().take();
+    try {
+      return reclaimer.makeRoomForReply(worker, bytes, true);
+    } finally {
+      executor.workers().release(worker);
     }
   }
 
@@ -345,7 +371,8 @@ public final class Engine implements AutoCloseable {
     Settings settings = context.settings();
     budget.register(Part.KEYS, context.keyspace()::memory);
     budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
-    budget.register(Part.EVENTS, events::memory);
+    budget.register(Part.EVENTS, events::indexMemory);
+    budget.register(Part.APPENDS, events::appendsMemory);
     budget.register(
         Part.BACKLOG,
         () -> Math.min(replication.history().memory(), settings.get(REPL_BACKLOG_SIZE)));

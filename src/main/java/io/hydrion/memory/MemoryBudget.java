@@ -25,8 +25,10 @@ public final class MemoryBudget implements AutoCloseable {
     SCRIPTS(Charge.RESIDENT),
     /** The replication backlog, up to repl-backlog-size. */
     BACKLOG(Charge.RESIDENT),
-    /** The index and the queue of the event store. */
+    /** The index of the event store. */
     EVENTS(Charge.RESIDENT),
+    /** Events that wait to be written. */
+    APPENDS(Charge.TRANSIENT),
     /** The fixed arrays of databases, beyond what the usual sixteen take. Evictions free none. */
     DATABASES(Charge.TRANSIENT),
     /** RESP connections and their buffers. */
@@ -133,7 +135,8 @@ public final class MemoryBudget implements AutoCloseable {
     return sum;
   }
 
-  private long read(Part part) {
+  /** What a part holds, without waiting for {@link #refresh}. */
+  public long read(Part part) {
     LongSupplier source = sources.get(part.ordinal());
     return source == null ? 0 : source.getAsLong();
   }
@@ -156,6 +159,11 @@ public final class MemoryBudget implements AutoCloseable {
   public long charged() {
     long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, transientMax(limit()));
     return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident + inTransit;
+  }
+
+  /** How many bytes of keys the transient parts may displace. */
+  public long transientMax() {
+    return transientMax(limit());
   }
 
   private static long transientMax(long limit) {
@@ -228,7 +236,8 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** Without clients, most of whose buffers are off the heap, and Lua, which counts garbage too. */
   private long heldOnHeap() {
-    long besides = bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS);
+    long besides =
+        bytes(Part.SCRIPTS) + slabs.objectBytes() + bytes(Part.REPLICAS) + bytes(Part.APPENDS);
     return slabs.reservedBytes() + sampledResident + besides + bytes(Part.DATABASES);
   }
 }

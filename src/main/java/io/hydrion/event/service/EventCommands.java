@@ -4,6 +4,7 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
@@ -14,19 +15,25 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.StreamVersions;
 import io.hydrion.event.service.EventService.Operation;
 import io.hydrion.event.store.EventStore;
+import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.StoreReads;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.Session;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Future;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -165,14 +172,28 @@ public final class EventCommands {
     void run(Request request, RespWriter out, T result);
   }
 
+  @FunctionalInterface
+  private interface Read<T> {
+    Held<T> run(StoreReads reads) throws IOException;
+  }
+
   /** Lets the client wait until the store has done something. */
   private <T> void await(Request request, Operation<T> operation, Finish<T> finish) {
+    await(request, operation, finish, result -> {});
+  }
+
+  /** As above; {@code release} gets the result when the reply has been made of it, or has not. */
+  private <T> void await(
+      Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
     CompletableFuture<T> done = new CompletableFuture<>();
     request.await(
         () -> {
           try {
             done.complete(operation.run(events.store()));
-          } catch (IOException | RuntimeException e) {
+          } catch (IOException e) {
+            events.warn(e);
+            done.completeExceptionally(e);
+          } catch (RuntimeException e) {
             done.completeExceptionally(e);
           }
         },
@@ -182,7 +203,22 @@ public final class EventCommands {
           } else {
             finish.run(again, out, done.join());
           }
+        },
+        () -> {
+          if (done.state() == Future.State.SUCCESS) {
+            release.accept(done.join());
+          }
         });
+  }
+
+  /** The same for a command that replies events or a snapshot. */
+  private <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
+    Session session = request.session();
+    await(
+        request,
+        store -> read.run(new StoreReads(store, events.readMemory(), () -> !session.isClosing())),
+        (again, out, held) -> reply.accept(out, held.value()),
+        Held::close);
   }
 
   /** The same for a command that only replies. */
@@ -200,13 +236,15 @@ public final class EventCommands {
         case STREAM_EXISTS -> "STREAMEXISTS " + withVersion(refusal);
         case STREAM_NOT_FOUND -> "NOSTREAM " + text;
         case BUSY -> "TRYAGAIN " + text;
-        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + text;
+        case NOT_WRITTEN, FAILED, DIVERGED -> "IOERR " + Printable.withoutDirectories(text);
         case READ_ONLY -> "READONLY " + text;
         case NO_REPLICAS, UNCONFIRMED -> text;
         case CLOSED -> "ERR " + text;
       };
     }
-    return (why instanceof IOException ? "IOERR " : "ERR ") + why.getMessage();
+    return why instanceof IOException
+        ? "IOERR " + Printable.withoutDirectories(String.valueOf(why.getMessage()))
+        : "ERR " + why.getMessage();
   }
 
   private static String withVersion(AppendException refusal) {
@@ -228,6 +266,7 @@ public final class EventCommands {
   private void append(Request request, RespWriter out) {
     String stream = stream(request, 1);
     EventOptions options = EventOptions.parse(request, 3, EventOptions.APPEND);
+    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
     NewEvent event = new NewEvent(options.id, options.type, request.copy(2));
     reply(
         request,
@@ -286,7 +325,7 @@ public final class EventCommands {
   private void read(Request request, @Nullable String stream, int firstOption) {
     EventOptions options = EventOptions.parse(request, firstOption, EventOptions.READ);
     Selection which = new Selection(stream, options.from, options.includesDeleted);
-    reply(request, store -> store.read(which, options.count), EventCommands::events);
+    replyRead(request, reads -> reads.read(which, options.count), EventCommands::events);
   }
 
   private static void events(RespWriter out, List<Event> events) {
@@ -329,8 +368,7 @@ public final class EventCommands {
 
   private void loadSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
-    reply(
-        request, store -> Optional.ofNullable(store.loadSnapshot(stream)), EventCommands::snapshot);
+    replyRead(request, reads -> reads.snapshot(stream), EventCommands::snapshot);
   }
 
   private static void snapshot(RespWriter out, Optional<StoredSnapshot> found) {
@@ -351,6 +389,7 @@ public final class EventCommands {
   private void saveSnapshot(Request request, RespWriter out) {
     String stream = stream(request, 2);
     long version = request.integer(3);
+    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
     byte[] data = request.copy(4);
     reply(
         request, store -> store.saveSnapshot(stream, version, data).join(), (to, where) -> to.ok());

@@ -10,15 +10,19 @@ import io.hydrion.config.Settings;
 import io.hydrion.event.SyncPolicy;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.EventStores;
+import io.hydrion.event.store.ReadMemory;
 import io.hydrion.event.store.StorePeers;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.time.Clock;
+import io.hydrion.time.LogThrottle;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -41,7 +45,9 @@ public final class EventService implements AutoCloseable {
 
   private final Settings settings;
   private final Clock clock;
-  private final EventSubscriptions subscriptions = new EventSubscriptions();
+  private final EventSubscriptions subscriptions;
+  private final ReadMemory readMemory;
+  private final LogThrottle warnings;
   private final Disk disk;
   private final EventReplication replication;
 
@@ -61,7 +67,9 @@ public final class EventService implements AutoCloseable {
       Journal journal,
       Replication of,
       Pause pause,
-      Disk serverDisk) {
+      Disk serverDisk,
+      ReadMemory readMemory,
+      ClientMemory clients) {
     // The store renames whole directories, so it needs the real file system.
     disk =
         serverDisk instanceof EncryptedDisk encrypted
@@ -69,8 +77,16 @@ public final class EventService implements AutoCloseable {
             : new FileDisk();
     this.settings = settings;
     this.clock = clock;
+    this.readMemory = readMemory;
+    warnings = new LogThrottle(clock);
+    subscriptions = new EventSubscriptions(readMemory, clients);
     replication = new EventReplication(this, journal, of, pause);
     of.setReplicatedState(replication);
+  }
+
+  /** What bounds the reads of clients and of other nodes. */
+  public ReadMemory readMemory() {
+    return readMemory;
   }
 
   /** How it is replicated. */
@@ -108,6 +124,15 @@ public final class EventService implements AutoCloseable {
               }
             });
     return result;
+  }
+
+  /** Logs that a client's operation has failed for the disk or a damaged file. */
+  void warn(IOException failure) {
+    if (warnings.admits()) {
+      LOG.warn(
+          "The event store has failed: {}. This is logged at most once a minute.",
+          OsErrors.textWithFile(failure));
+    }
   }
 
   /** Returns the store without blocking; the future is already complete if the store is open. */
@@ -297,9 +322,15 @@ public final class EventService implements AutoCloseable {
     }
   }
 
-  /** The memory of the store in bytes; 0 before it is opened. */
-  public long memory() {
+  /** The memory of the store's index in bytes; 0 before it is opened. */
+  public long indexMemory() {
     EventStore opened = store;
-    return opened == null ? 0 : opened.memory();
+    return opened == null ? 0 : new StoreReplication(opened).indexBytes();
+  }
+
+  /** The memory of the appends that wait, in bytes. */
+  public long appendsMemory() {
+    EventStore opened = store;
+    return opened == null ? 0 : new StoreReplication(opened).waitingBytes();
   }
 }

@@ -11,6 +11,7 @@ import io.hydrion.memory.Fragmentation.Effort;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.HeapTrimmer;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.store.Defragmenter;
@@ -34,6 +35,9 @@ public final class Reclaimer implements DirectReclaim {
   /** Requests above this size are checked for room before they run. */
   public static final int LARGE_BYTES = SlabAllocator.SMALL_MAX;
 
+  /** A write of events is copied for the waiting command, for the store, and for its file. */
+  public static final int EVENT_COPIES = 3;
+
   private static final long TICK_MS = 100;
   private static final long BLOCKED_MS = 5;
   private static final int TICKS_PER_RETRY = 300;
@@ -47,6 +51,8 @@ public final class Reclaimer implements DirectReclaim {
   /** An assisting writer does a step per this many bytes of its commands. */
   private static final int BYTES_PER_ASSIST = 8 << 10;
 
+  private static final long READER_PAUSE_NS = 100_000_000;
+  private static final int READER_ROUNDS_MAX = 50;
   private static final int ASSISTS_MAX = 32;
   private static final int DIRECT_ROUNDS_MAX = 12;
   private static final int COMPACTING_ROUNDS_MAX = 3;
@@ -227,6 +233,43 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
     return makeRoom(worker, 0, bytes);
+  }
+
+  /**
+   * Makes room for a copy of a large request, which is in memory up to twice already. No key is
+   * evicted while other requests and responses take the room.
+   */
+  public boolean makeRoomForRequest(Worker worker, long bytes) {
+    if (Heap.hasRoomFor(bytes)) {
+      return true;
+    }
+    long others = Math.max(0, budget.read(Part.HTTP) - 2 * bytes) + budget.read(Part.APPENDS);
+    if (context.clientMemory().closeSlowReaders() || others > budget.transientMax()) {
+      return false;
+    }
+    HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous request
+    return makeRoom(worker, 0, bytes);
+  }
+
+  /**
+   * Makes room for a large reply. No key is evicted while unsent responses take the room: slow
+   * readers are closed instead, and free it a little later.
+   *
+   * @param mayWait whether to wait for that; not on an event loop, which has to close them
+   */
+  public boolean makeRoomForReply(Worker worker, long bytes, boolean mayWait) {
+    for (int round = 0; !Heap.hasRoomFor(bytes); round++) {
+      if (!context.clientMemory().closeSlowReaders()) {
+        HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous reply
+        return makeRoom(worker, 0, bytes);
+      }
+      if (!mayWait || round == READER_ROUNDS_MAX) {
+        return false;
+      }
+      LockSupport.parkNanos(READER_PAUSE_NS);
+      HeapTrimmer.awaitNewCycle();
+    }
+    return true;
   }
 
   /**

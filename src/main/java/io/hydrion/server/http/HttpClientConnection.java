@@ -246,7 +246,15 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     // A command of this loop may have caused the call. Then nothing can be evicted.
     return own.current() != null
         ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomOnHeap(own, bytes);
+        : backend.reclaimer().makeRoomForRequest(own, bytes);
+  }
+
+  /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */
+  boolean makeRoomForResponse(long bytes) {
+    Worker own = requireNonNull(worker);
+    return own.current() != null
+        ? Heap.hasRoomFor(bytes)
+        : backend.reclaimer().makeRoomForReply(own, bytes, false);
   }
 
   /** A broken connection is just closed: Vert.x would log an error for each pipelined request. */
