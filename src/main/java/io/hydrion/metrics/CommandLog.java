@@ -77,7 +77,7 @@ public final class CommandLog {
   /** Adds a command if its figure reaches the threshold, and drops the oldest one if need be. */
   void add(Arguments command, Session by, long nowMillis, long value) {
     long least = threshold;
-    if (least >= 0 && value >= least) {
+    if (least >= 0 && value >= least && most > 0) { // as in Redis, no id is used up otherwise
       add(arguments(command), by, nowMillis, value);
     }
   }
