@@ -8,6 +8,7 @@ import io.hydrion.cli.Main;
 import io.hydrion.config.Config;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.TestSocket;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.Socket;
@@ -390,6 +391,30 @@ class FullCacheTest {
     table("OPTIMIZE", "t");
     assertThat(table("DELETE", "t", "WHERE", "id = 1")).isEqualTo(4000L);
     assertThat(table("DELETE", "t", "WHERE", "id = 2")).isEqualTo(2000L);
+  }
+
+  @Test
+  void manySortedCursors_onAFullCache_areRefused() throws IOException {
+    start(true, "--maxmemory 100mb --maxmemory-policy allkeys-lru");
+    write(110 * MB, 10_000);
+    table("CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
+    StringBuilder csv = new StringBuilder("id,s");
+    for (int i = 0; i < 200_000; i++) {
+      csv.append('\n').append(i).append(',').append("%032x".formatted(i * 0x9e3779b97f4a7c15L));
+    }
+    table("LOAD", "t", "FORMAT", "CSV", csv.toString());
+    List<TestSocket> clients = new ArrayList<>();
+    for (int i = 0; i < 100; i++) {
+      clients.add(new TestSocket(port));
+      clients.getLast().send("TABLE.QUERY 1 t SORTBY 1 s WITHCURSOR COUNT 1".split(" "));
+    }
+    List<String> replies = new ArrayList<>();
+    for (TestSocket each : clients) {
+      try (each) {
+        replies.add(String.valueOf(each.read()));
+      }
+    }
+    assertThat(replies).anyMatch(reply -> reply.contains("OOM"));
   }
 
   @Test

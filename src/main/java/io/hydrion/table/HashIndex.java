@@ -1,8 +1,11 @@
 package io.hydrion.table;
 
 import io.hydrion.table.data.MemoryTracker;
+import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.util.SeededHash;
+import it.unimi.dsi.fastutil.ints.Int2LongMap;
+import it.unimi.dsi.fastutil.ints.Int2LongOpenHashMap;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
@@ -21,6 +24,7 @@ final class HashIndex {
 
   private static final int FIRST = 4;
   private static final int PART_BYTES = 96;
+  private static final int SHORT_BYTES_MAX = 256;
   private static final int ENTRY_BYTES = Long.BYTES + 3 * Integer.BYTES;
 
   private final long seed = SeededHash.of(ThreadLocalRandom.current().nextLong());
@@ -73,9 +77,19 @@ final class HashIndex {
 
   /** Adds some rows of a vector, whose numbers begin with {@code firstRow}. */
   void add(Vector values, int from, int n, long firstRow) {
+    Int2LongMap ofLongStrings = null; // a dictionary or a default repeats them at no cost
     for (int i = from; i < from + n; i++) {
       if (!values.isNull(i)) {
-        long hash = hash(values, i);
+        long hash;
+        if (values.type().storage() == Type.Storage.BYTES
+            && values.pool().length(values.entry(i)) > SHORT_BYTES_MAX) {
+          ofLongStrings = ofLongStrings == null ? new Int2LongOpenHashMap() : ofLongStrings;
+          hash =
+              ofLongStrings.computeIfAbsent(
+                  values.entry(i), (int entry) -> values.pool().hash(entry, seed));
+        } else {
+          hash = hash(values, i);
+        }
         int at = (int) (hash >>> 58);
         Part part = parts[at];
         if (part == null) {

@@ -1,5 +1,6 @@
 package io.hydrion.table;
 
+import io.hydrion.memory.Heap;
 import io.hydrion.table.data.Casts;
 import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
@@ -427,7 +428,10 @@ public final class Table {
     private void reserve(long bytes) {
       reserved += bytes;
       if (reserved >= UNCHECKED_MAX) {
-        MemoryTracker.requireHeap(reserved);
+        if (!Heap.hasReserveFor(reserved)) {
+          throw new TableException(
+              TableException.Reason.MEMORY, "no room on the heap for the table");
+        }
         reserved = 0;
       }
     }

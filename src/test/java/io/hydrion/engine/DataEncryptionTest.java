@@ -193,7 +193,7 @@ class DataEncryptionTest {
   void keyFile_isNeverEncryptedWithItself() throws IOException {
     fill("");
     Path inside = TestKeys.write(data.resolve("events/key"), 1);
-    assertRefused("among the data files", inside.toString(), "encryption-migrate", "yes");
+    assertRefused("would overwrite the file of", inside.toString(), "encryption-migrate", "yes");
   }
 
   @ParameterizedTest

@@ -1,7 +1,9 @@
 package io.hydrion.table.cpu;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Optional;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,14 +46,19 @@ final class MorselScheduler {
   static void run(Query query, PipelineSource source, Stage.Factory stages, Demand demand) {
     MorselScheduler workers = new MorselScheduler(query, source, stages, demand);
     int helpers = Math.min(query.threads(), source.morsels()) - 1;
+    // A helper may wait behind many queries, and must not keep the memory of one that has ended.
+    AtomicReference<@Nullable MorselScheduler> running = new AtomicReference<>(workers);
     try {
       for (int i = 0; i < helpers; i++) {
-        query.executor().execute(workers::help);
+        query
+            .executor()
+            .execute(() -> Optional.ofNullable(running.get()).ifPresent(MorselScheduler::help));
       }
     } catch (RejectedExecutionException e) {
       // The executor is saturated; continue with fewer threads.
     }
     workers.work();
+    running.set(null);
     workers.finish();
   }
 

@@ -39,6 +39,10 @@ public final class MemoryTracker {
 
   /** Accounts for bytes before they are allocated; fails if they exceed the limit. */
   public void take(long bytes) {
+    long before = used.get();
+    if (shared != null && (before + bytes) / CHECKED_MIN != before / CHECKED_MIN) {
+      requireHeap(Math.max(bytes, CHECKED_MIN)); // the accounts are estimates
+    }
     long now = used.addAndGet(bytes);
     long most = limit.getAsLong();
     if (now > most) {
@@ -65,7 +69,7 @@ public final class MemoryTracker {
    * of garbage, or of an array that is copied in order to grow.
    */
   public static void requireHeap(long bytes) {
-    if (bytes >= CHECKED_MIN && !Heap.hasReserveFor(bytes)) {
+    if (bytes >= CHECKED_MIN && !Heap.hasRoomFor(bytes)) {
       throw new TableException(TableException.Reason.MEMORY, "no room on the heap for the rows");
     }
   }

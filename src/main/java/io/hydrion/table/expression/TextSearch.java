@@ -83,6 +83,7 @@ interface TextSearch {
     int p = 0;
     int retryText = -1;
     int retryPattern = -1;
+    long steps = stepsMax(end - off);
     while (t < end || p < pattern.length) {
       if (p < pattern.length && pattern[p] == '%') {
         retryPattern = ++p;
@@ -105,6 +106,7 @@ interface TextSearch {
       if (retryText < 0 || retryText == end) {
         return false;
       }
+      steps = spend(steps, p - retryPattern);
       retryText = Utf8.skip(text, retryText, end, 1);
       t = retryText;
       p = retryPattern;
@@ -122,6 +124,7 @@ interface TextSearch {
     int at = off;
     // Tests the first and the last byte at eight places at once.
     long ones = 0x0101010101010101L;
+    long steps = stepsMax(end - off);
     long firsts = (first & 0xff) * ones;
     long lasts = (wanted[wanted.length - 1] & 0xff) * ones;
     for (; at <= last - 7; at += 8) {
@@ -132,9 +135,12 @@ interface TextSearch {
           zeros != 0;
           zeros &= zeros - 1) {
         int candidate = at + Long.numberOfTrailingZeros(zeros) / 8;
-        if (isAt(text, candidate, end, wanted)) {
+        int equal =
+            Arrays.mismatch(text, candidate, candidate + wanted.length, wanted, 0, wanted.length);
+        if (equal < 0) {
           return candidate;
         }
+        steps = spend(steps, equal / 32); // they are compared many at a time
       }
     }
     for (; at <= last; at++) {
@@ -143,6 +149,18 @@ interface TextSearch {
       }
     }
     return -1;
+  }
+
+  /** A long pattern that nearly matches everywhere takes quadratic time, which no timeout ends. */
+  private static long stepsMax(int textBytes) {
+    return 100_000 + 64L * textBytes;
+  }
+
+  private static long spend(long steps, int used) {
+    if (used > steps) {
+      throw TableException.invalid("the pattern nearly matches at too many places of a text");
+    }
+    return steps - used;
   }
 
   private static boolean isAt(byte[] text, int at, int end, byte[] wanted) {
