@@ -117,8 +117,13 @@ final class ConnectionMemory extends ChannelInboundHandlerAdapter {
       var names = socket.pipeline().names();
       boolean isBehindTls = tls != null && names.indexOf(tls.name()) > names.indexOf(socket.name());
       socket.pipeline().addAfter((tls != null && isBehindTls ? tls : socket).name(), null, this);
-      inputBytes += tls == null ? 0 : TLS_BYTES;
     }
+  }
+
+  /** Counts the TLS layer from now on: the handshake may never end. */
+  void countTls() {
+    inputBytes += TLS_BYTES;
+    report();
   }
 
   @Override

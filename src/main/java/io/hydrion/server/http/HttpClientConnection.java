@@ -25,6 +25,7 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.ChannelOutputShutdownEvent;
 import io.netty.channel.socket.SocketChannel;
+import io.netty.handler.ssl.SslHandler;
 import io.netty.util.ReferenceCountUtil;
 import io.vertx.core.Handler;
 import io.vertx.core.http.HttpConnection;
@@ -139,6 +140,9 @@ public final class HttpClientConnection extends ChannelDuplexHandler
       isRefused = true;
       ctx.close();
       return;
+    }
+    if (ctx.pipeline().get(SslHandler.class) != null) {
+      memory().countTls();
     }
 
     waitingSinceNanos = System.nanoTime();
