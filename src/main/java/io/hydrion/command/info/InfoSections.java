@@ -123,7 +123,9 @@ public final class InfoSections {
 
   /** Reports everything that INFO everything shows. */
   public static void reportAll(InfoSources sources, MetricSink out) {
-    new InfoSections(sources, out).report(ALL);
+    InfoSections sections = new InfoSections(sources, out);
+    sections.report(ALL);
+    sections.clusterHealth();
   }
 
   void report(Set<Section> wanted) {
@@ -133,8 +135,8 @@ public final class InfoSections {
     }
   }
 
-  private void cluster() {
-    out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
+  /** Only for Prometheus: INFO's section on the cluster is that of Redis. */
+  private void clusterHealth() {
     if (sources.cluster().get() instanceof Cluster cluster) {
       ClusterHealth health = cluster.quorum().health();
       out.put(Metric.CLUSTER_IS_LEADER, health.leader().equals(cluster.id()) ? 1 : 0);
@@ -167,7 +169,7 @@ public final class InfoSections {
       case COMMANDSTATS -> commandStats();
       case ERRORSTATS -> context.telemetry().errors().byCode().forEach(this::errorStats);
       case LATENCYSTATS -> latencyStats();
-      case CLUSTER -> cluster();
+      case CLUSTER -> out.put(Metric.CLUSTER_ENABLED, settings.get(CLUSTER_ENABLED) ? 1 : 0);
       case KEYSPACE -> keyspace();
       case KEYSIZES -> keySizes();
       case DEBUG -> debug();
