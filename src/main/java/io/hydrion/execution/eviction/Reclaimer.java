@@ -259,7 +259,12 @@ public final class Reclaimer implements DirectReclaim {
    */
   public boolean makeRoomForReply(Worker worker, long bytes, boolean mayWait) {
     for (int round = 0; !Heap.hasRoomFor(bytes); round++) {
-      if (!context.clientMemory().closeSlowReaders()) {
+      // Readers that are not known to be slow yet will soon have finished, or be closed.
+      boolean awaitsReaders =
+          mayWait
+              && round < READER_ROUNDS_MAX
+              && context.clientMemory().total() > budget.transientMax();
+      if (!context.clientMemory().closeSlowReaders() && !awaitsReaders) {
         HeapTrimmer.awaitNewCycle(); // the last one may have seen the previous reply
         return makeRoom(worker, 0, bytes);
       }

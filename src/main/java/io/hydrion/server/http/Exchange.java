@@ -16,6 +16,7 @@ import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -26,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * event loop of its connection. Failures become error responses.
  */
 public final class Exchange {
+  /** What all event loops need to parse JSON: they must not rely on the same free memory. */
+  private static final AtomicLong PARSING_BYTES = new AtomicLong();
+
   /** Each time that a body has grown by this much, the client's timeout starts again. */
   private static final int PROGRESS_BYTES = 64 * 1024;
 
@@ -197,8 +201,13 @@ public final class Exchange {
   public void json(Consumer<JsonNode> then) {
     body(
         body -> {
-          requireRoom(JsonBody.memory(body));
-          then.accept(JsonBody.object(body));
+          long bytes = JsonBody.memory(body);
+          try {
+            requireRoom(PARSING_BYTES.addAndGet(bytes));
+            then.accept(JsonBody.object(body));
+          } finally {
+            PARSING_BYTES.addAndGet(-bytes);
+          }
         });
   }
 
