@@ -478,6 +478,8 @@ class HostilePeersTest {
     for (Socket socket : sockets) {
       socket.close();
     }
+    // Until the server has noticed that, any reader of 15 MB may be the one that holds most.
+    await().atMost(Duration.ofMillis(TIMEOUT_MS)).until(() -> info("connected_clients") == 1);
     List<?> event = (List<?>) ((List<?>) command("EVENT.READ e")).getFirst();
     assertThat((byte[]) event.getLast()).hasSize(15 * MB);
     assertThat(http("GET /streams/e", Bytes.EMPTY).length()).isGreaterThan(19 * MB);
