@@ -668,14 +668,16 @@ class RdbFileTest {
       Disk.Input input =
           MemoryFile.input(changed, 64, random.nextBoolean() ? changed.length : Long.MAX_VALUE);
       long allocated = THREADS.getCurrentThreadAllocatedBytes();
-      long begin = System.nanoTime();
+      long begin = THREADS.getCurrentThreadCpuTime();
       try {
         new RdbFileReader(input, false, window).read(sink);
       } catch (RdbFormatException e) {
         refused++;
         assertThat(e.offset()).isBetween(0L, (long) changed.length);
       }
-      assertThat(System.nanoTime() - begin).as("round %d", round).isLessThan(2_000_000_000L);
+      assertThat(THREADS.getCurrentThreadCpuTime() - begin)
+          .as("round %d", round)
+          .isLessThan(2_000_000_000L);
       assertThat(THREADS.getCurrentThreadAllocatedBytes() - allocated)
           .as("round %d", round)
           .isLessThan(BYTES_MAX);
