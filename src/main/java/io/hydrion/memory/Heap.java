@@ -85,6 +85,9 @@ public final class Heap {
     }
     if (HeapTrimmer.isRunning()) {
       HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
+      if (!fitsBesideGarbage(bytes)) { // floating garbage takes a second cycle
+        HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
+      }
       return fitsBesideGarbage(bytes);
     }
     return liveBytes() + bytes <= Math.min(capacity(), OldGeneration.capacity());

@@ -33,6 +33,12 @@ public final class HeapTrimmer {
   private static long level = Long.MAX_VALUE;
   private static long unaccounted;
 
+  /**
+   * What was dropped before the last cycle. It may have survived as floating garbage: a dead old
+   * object keeps a young one alive, and young objects are roots of the marking.
+   */
+  private static long floating;
+
   private HeapTrimmer() {}
 
   /** Starts the thread, which ends at once unless the JVM collects concurrently on request. */
@@ -62,7 +68,8 @@ public final class HeapTrimmer {
    * @param bytes how much the caller hopes to gain
    */
   public static synchronized void awaitCycle(long bytes) {
-    long garbage = Math.max(DROPPED.get(), Heap.usedBytes() - Heap.heldBytes() - unaccounted);
+    long garbage =
+        Math.max(DROPPED.get() + floating, Heap.usedBytes() - Heap.heldBytes() - unaccounted);
     if (isRunning && (garbage >= bytes / 2 || System.nanoTime() - endNs >= FUTILE_NS)) {
       cycle();
     }
@@ -107,7 +114,7 @@ public final class HeapTrimmer {
 
   private static void cycle() {
     isRequested = false;
-    DROPPED.set(0);
+    floating = DROPPED.getAndSet(0);
     long beganNs = System.nanoTime();
     long heldBefore = Heap.heldBytes();
     System.gc(); // concurrent, as run has checked

@@ -21,7 +21,9 @@ public final class SlabAllocator {
   /*
    * Allocation is best-fit, and a freed span is coalesced with its free neighbors. A slab's size is
    * a power of two less the array's header: it fills whole G1 regions, and is never copied by the
-   * collector. A span above SHARED_MAX has a slab to itself.
+   * collector. A span above SHARED_MAX has a slab to itself. A slab for spans above SMALL_MAX has
+   * only the regions that a whole number of them needs: the rest would stay empty in a cache of
+   * such values, and no move could gain it.
    *
    * An empty slab is kept for a moment, since a full cache needs it again at once, and then left to
    * the collector. Sparse slabs are evacuated: nothing is allocated in them while the owners of
@@ -203,7 +205,7 @@ public final class SlabAllocator {
     int least = Heap.arrayLength(Math.max(length, SLAB_MIN));
     for (int size = SLAB_MAX / 2; span == null && size >= SLAB_USUAL; size /= 2) {
       if (size > least && size < slabBytes(length)) {
-        span = fromNewSlab(length, size - Heap.ARRAY_HEADER, false);
+        span = fromNewSlab(length, fitted(size - Heap.ARRAY_HEADER, length), false);
       }
     }
     if (span == null && length <= SMALL_MAX) {
@@ -230,7 +232,20 @@ public final class SlabAllocator {
 
   private synchronized @Nullable Span reuse(int length) {
     Span found = length > SHARED_MAX ? emptyDedicated(length) : bestFit(length);
+    while (found != null && isWorthReplacing(found.slab, length)) {
+      drop(found.slab);
+      found = bestFit(length);
+    }
     return found == null ? null : cut(found, length);
+  }
+
+  /** Whether spans of this length would fill an empty slab badly. A few such slabs do no harm. */
+  private boolean isWorthReplacing(Slab slab, int length) {
+    int size = slab.array.length;
+    return slab.usedBytes == 0
+        && !slab.isDedicated
+        && size < reservedBytes / 8
+        && fitted(size, length) < size - size / 8;
   }
 
   private @Nullable Span bestFit(int length) {
@@ -354,8 +369,19 @@ public final class SlabAllocator {
     long least = Math.min(reservedBytes / 16, SLAB_MAX / 2);
     int most = Math.clamp(Heap.capacity() / 48, SLAB_USUAL, SLAB_MAX);
     int ideal = Math.clamp(Math.max((long) length * SPANS_PER_SLAB, least), SLAB_USUAL, most);
-    int wanted = Math.max(Math.clamp(reservedBytes / 4, SLAB_MIN, ideal), 3 * length);
-    return Integer.highestOneBit(2 * wanted - 1) - Heap.ARRAY_HEADER;
+    int wanted = Math.clamp(reservedBytes / 4, SLAB_MIN, ideal);
+    return length <= SMALL_MAX
+        ? wholeRegions(Math.max(wanted, 3 * length))
+        : fitted(Math.max(wholeRegions(wanted), 3 * length), length);
+  }
+
+  private static int wholeRegions(int bytes) {
+    return Integer.highestOneBit(2 * bytes - 1) - Heap.ARRAY_HEADER;
+  }
+
+  /** A slab's length without the regions that large spans of this length would leave empty. */
+  private static int fitted(int slabBytes, int length) {
+    return length <= SMALL_MAX ? slabBytes : Heap.arrayLength(slabBytes - slabBytes % length);
   }
 
   private Slab addSlab(byte[] array, boolean isDedicated) {

@@ -4,13 +4,16 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.memory.Fragmentation.Effort;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SlabAllocatorTest {
   private static final int MB = 1 << 20;
@@ -113,12 +116,30 @@ class SlabAllocatorTest {
     }
     freed.forEach(Span::release);
     heapLeft = isFull ? -MB : heapLeft;
+    compact(kept);
+    assertThat(slabs.activeBytes()).isLessThan(slabs.spanBytes() * 11 / 10 + 24 * MB);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {3 * MB + 100, 4 * MB + 100, 5_800_000, 7 * MB})
+  void largeValuesThatReplaceSmallOnes_fillTheirSlabs(int size) {
+    Deque<Span> cache = new ArrayDeque<>();
+    for (long written = 0; written < 500 * MB; written += cache.getLast().length()) {
+      cache.add(allocate(written < 200 * MB ? 60_000 : size));
+      while (slabs.spanBytes() > 200 * MB) {
+        cache.removeFirst().release();
+      }
+    }
+    compact(new ArrayList<>(cache));
+    assertThat(slabs.activeBytes()).isLessThan(236L * MB);
+  }
+
+  private void compact(List<Span> kept) {
     for (int pass = 0; slabs.beginEvacuation(Effort.NORMAL); pass++) {
       assertThat(pass).isLessThan(200);
       kept.replaceAll(span -> span.isEvacuating() ? move(span) : span);
       slabs.endEvacuation();
     }
-    assertThat(slabs.activeBytes()).isLessThan(slabs.spanBytes() * 11 / 10 + 24 * MB);
   }
 
   private Span move(Span span) {

@@ -145,6 +145,7 @@ public final class ParallelBatch {
       }
       owner.effects().takeOver(lane.worker.effects());
       owner.changes().takeOver(lane.worker.changes());
+      lane.worker.forgetValues(); // the next batch may never come
       lane.input.clear();
       lane.ownShards = 0;
     }

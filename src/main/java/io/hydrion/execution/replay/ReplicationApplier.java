@@ -10,6 +10,7 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
@@ -36,8 +37,8 @@ public final class ReplicationApplier implements RecordedCommands.Target {
   private static final int BUFFER_MIN = 64 * 1024;
   private static final int KEPT_MAX = 1024 * 1024;
 
-  /** A value is in the buffer, in the store, and on its way to log or backlog. */
-  private static final int COPIES = 3;
+  /** A value needs room in the buffer, later in the store, and each time for log or backlog. */
+  private static final int COPIES = 2;
 
   /** The time for the collector, a snapshot or a backlog to free memory. */
   private static final long MEMORY_WAIT_NS = 250_000_000;
@@ -213,7 +214,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
           Math.max(BUFFER_MIN, session.decoder().bufferLength(decoded - start, (long) kept + more));
       if (kept + (long) more > context.settings().get(CLIENT_QUERY_BUFFER_LIMIT)
           || wanted > Integer.MAX_VALUE - 128
-          || (wanted > KEPT_MAX && !executor.makeRoomOnHeap(worker, COPIES * wanted))) {
+          || (wanted > KEPT_MAX && !awaitRoom(COPIES * wanted))) {
         throw new IOException("no room for a command of the primary");
       }
       buffer = BufferPool.take((int) wanted);
@@ -225,6 +226,21 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     decoded -= start;
     end = kept;
     start = 0;
+  }
+
+  /**
+   * Waits a while for room, which may be in the heap's reserve. To give up ends the connection, and
+   * a command that is larger than the primary's backlog then costs a full sync.
+   */
+  private boolean awaitRoom(long bytes) throws IOException {
+    for (int failures = 0; failures < CommandExecutor.REPEATS_MAX; failures++) {
+      if (executor.makeRoomOnHeap(worker, bytes) || Heap.hasReserveFor(bytes)) {
+        return true;
+      }
+      checkNotStopped();
+      LockSupport.parkNanos(MEMORY_WAIT_NS);
+    }
+    return false;
   }
 
   @Override
@@ -239,7 +255,7 @@ public final class ReplicationApplier implements RecordedCommands.Target {
     long bytes = request.byteCount() + session.queuedBytes();
     if (bytes > KEPT_MAX) { // as the primary has done; what it has evicted has left holes here
       runBatch();
-      boolean unused = executor.makeRoomOnHeap(worker, (COPIES - 1) * bytes);
+      boolean unused = executor.makeRoomOnHeap(worker, COPIES * bytes);
     } else if (isBatching && !hasSkipped && addToBatch(request, after)) {
       return;
     }
