@@ -2,7 +2,6 @@ package io.hydrion;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cli.Main;
 import io.hydrion.testing.RawHttp2;
@@ -23,6 +22,8 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.zip.GZIPOutputStream;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -75,11 +76,13 @@ class HostilePeersTest {
             .redirectErrorStream(true)
             .redirectOutput(out.toFile())
             .start();
-    await()
-        .atMost(Duration.ofMillis(TIMEOUT_MS))
-        .untilAsserted(() -> assertThat(out).content().contains("Ready to accept", "HTTP port"));
+    await().untilAsserted(() -> assertThat(out).content().contains("Ready to accept", "HTTP port"));
     client = login("default", "secret");
     client.aclSetUser("nobody", "on", ">x", "-@all");
+  }
+
+  private static ConditionFactory await() {
+    return Awaitility.await().atMost(Duration.ofMillis(TIMEOUT_MS));
   }
 
   private static List<String> words(String text) {
@@ -474,17 +477,17 @@ class HostilePeersTest {
     command("EVENT.SNAPSHOT SAVE e 0", data);
     long keys = client.dbSize();
     askWithoutReading(request, 40);
-    await().atMost(Duration.ofMillis(TIMEOUT_MS)).until(() -> info("evicted_clients") > 1);
+    await().until(() -> info("evicted_clients") > 1);
     for (Socket socket : sockets) {
       socket.close();
     }
     // Until the server has noticed that, any reader of 15 MB may be the one that holds most.
-    await().atMost(Duration.ofMillis(TIMEOUT_MS)).until(() -> info("connected_clients") == 1);
+    await().until(() -> info("connected_clients") == 1);
     List<?> event = (List<?>) ((List<?>) command("EVENT.READ e")).getFirst();
     assertThat((byte[]) event.getLast()).hasSize(15 * MB);
     assertThat(http("GET /streams/e", Bytes.EMPTY).length()).isGreaterThan(19 * MB);
     if (!request.endsWith("/event.readall")) { // keys make room to convert a reply to JSON
-      assertThat(client.dbSize()).isGreaterThan(keys * 93 / 100);
+      assertMostKeysAreLeft(keys);
     }
   }
 
@@ -496,10 +499,28 @@ class HostilePeersTest {
     long before = info("keyspace_hits");
     long keys = client.dbSize();
     askWithoutReading(request, 200);
-    await()
-        .atMost(Duration.ofMillis(TIMEOUT_MS))
-        .until(() -> info("keyspace_hits") >= before + 100);
-    assertThat(client.dbSize()).isGreaterThan(keys * 93 / 100);
+    if (request.startsWith("http1")) {
+      awaitFirstBytes();
+    } else { // each connection gets its 100 responses, or is closed before that
+      await().until(() -> info("keyspace_hits") >= before + 100 || info("connected_clients") == 1);
+    }
+    assertThat(info("keyspace_hits")).isGreaterThan(before);
+    assertMostKeysAreLeft(keys);
+  }
+
+  /** Transient memory may displace 5 %, and eviction takes whole batches. The fault took half. */
+  private void assertMostKeysAreLeft(long before) {
+    assertThat(client.dbSize()).isGreaterThan(before * 85 / 100);
+  }
+
+  private void awaitFirstBytes() throws IOException {
+    for (Socket socket : sockets) {
+      try {
+        int unused = socket.getInputStream().read();
+      } catch (SocketException closedByTheServer) {
+        socket.close();
+      }
+    }
   }
 
   @Test
