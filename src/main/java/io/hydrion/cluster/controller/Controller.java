@@ -313,7 +313,9 @@ public final class Controller {
       }
     }
     for (Node node : topology.nodes()) {
-      boolean isSilent = isSilent(node.id(), nowNanos, 1);
+      // A new leader gives all nodes time to report, but that does not bring a failed one back.
+      boolean isSilent =
+          isSilent(node.id(), nowNanos, 1) || (node.hasFailed() && seen(node.id()).report == null);
       if (isSilent != node.hasFailed()) {
         changes.add(new TopologyChange.Failed(node.id(), isSilent));
       } else if (node.isPrimary() && !isSilent) {
@@ -358,7 +360,10 @@ public final class Controller {
           replica.isInSync()
               || (seen(replica.id()).report != null
                   && heartbeat.epoch() >= seen(replica.id()).suspectEpoch);
-      if (heartbeat.inSync().contains(replica.id()) && isProven && !isSuspect(replica.id())) {
+      if (heartbeat.inSync().contains(replica.id())
+          && isProven
+          && !isSuspect(replica.id())
+          && !topology.isReplaced(replica.id())) {
         actual.add(replica.id());
       }
     }

@@ -24,8 +24,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ControllerTest {
   private static final long LEASE = 1_000_000_000;
 
-  private final Controller controller =
-      new Controller(new Controller.Rules(LEASE, 1, true, true, true), 0);
+  private static final Controller.Rules RULES = new Controller.Rules(LEASE, 1, true, true, true);
+
+  private Controller controller = new Controller(RULES, 0);
   private final List<String> alive = new ArrayList<>();
   private final Set<String> following = new HashSet<>();
   private final Map<String, NodeInfo> infos = new HashMap<>();
@@ -161,6 +162,31 @@ class ControllerTest {
     infos.put(old.id(), new NodeInfo("elsewhere", 1, 2, "", "", 1));
     run(1);
     assertThat(topology.node(old.id())).isNotNull();
+  }
+
+  @Test
+  void wipedReplica_isNotInSyncForItsSuccessorAtItsAddress_soNoPrimaryWaitsForIt()
+      throws Exception {
+    Node old = startPair();
+    wipe(old);
+    following.add("new"); // and the old one, as its primary knows replicas by address
+    run(5);
+    assertThat(topology.node("new").isInSync()).isTrue();
+    assertThat(topology.node(old.id()).isInSync()).isFalse();
+  }
+
+  @Test
+  void newLeader_doesNotTakeAFailedNodeForRecovered() throws Exception {
+    Node old = startPair();
+    following.clear();
+    alive.remove(old.id());
+    run(3);
+    controller = new Controller(RULES, now);
+    run(1);
+    assertThat(topology.node(old.id()).hasFailed()).isTrue();
+    alive.add(old.id());
+    run(1);
+    assertThat(topology.node(old.id()).hasFailed()).isFalse();
   }
 
   @Test
