@@ -277,6 +277,8 @@ def main():
     p.add_argument("--history", type=float, metavar="SECONDS",
                    help="instead: random clients for so long, under random faults; ends with 1 if values are lost")
     p.add_argument("--acks", choices=["async", "in-sync"], default="in-sync", help="of a history (default: in-sync)")
+    p.add_argument("--faults", choices=["single", "operator", "overlapping"], default="single",
+                   help="of a history: one at a time (default); what operators do to directories; two at once, on nodes with a log")
     p.add_argument("--quick", action="store_true", help="tiny sizes, to check that the cases run")
     p.add_argument("--seed", type=int, help="of the faults, to repeat a history")
     p.add_argument("--only", choices=["hydrion", "redis"], help="one of the two")
@@ -290,7 +292,7 @@ def main():
         subprocess.run([f"{ROOT}/hydrion", "build", "cluster"], check=True) # the start-up cache, before anything is timed
     if a.history:
         from history import History
-        raise SystemExit(History(both["hydrion"], a.history, a.seed or random.randrange(2**31), a.acks).run())
+        raise SystemExit(History(both["hydrion"], a.history, a.seed or random.randrange(2**31), a.acks, a.faults).run())
     if unknown := set(a.cases) - set(CASES):
         fail(f"no case {', '.join(unknown)}")
     if a.quick:

@@ -4,16 +4,28 @@ import glob
 import pathlib
 import random
 import resource
+import shutil
 import signal
+import tempfile
 import threading
 import time
 
 from common import fail, say
-from nodes import Cluster, slot_of
+from nodes import Cluster, Node, slot_of
 
 WRITERS, KEYS = 4, 8
 NODES_MAX = 8
-FAULTS = ["kill", "pause", "isolate", "halves", "bridge", "one way", "restart", "move", "join", "clock"]
+
+# The methods of History that are faults. Those of the first list may overlap when the nodes have a log.
+OVERLAPPING = ["kill", "pause", "isolate", "halves", "bridge", "one_way", "restart", "move"]
+FAULTS = {
+    "single": [*OVERLAPPING, "join", "clock"],
+    "operator": ["kill", "restart", "move", "starve", "wipe", "stale", "clone", "save_and_kill_shard"],
+    "overlapping": [*OVERLAPPING, "starve"],
+}
+
+# So long after the last fault is healed, and its processes have started, every node serves.
+RECOVERY_S = 15
 CLOCK_OFFSETS_S = [-86_400, -3600, -20, 20, 3600, 86_400]
 
 # A history is checked and then forgotten in rounds, so that its memory does not grow with its length.
@@ -22,6 +34,10 @@ ROUND_S = 60
 # A write that has timed out may run after later ones. This keeps the values of a register ascending all the same.
 RAISE = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end"
 
+# Moves one unit between two accounts, slowly enough for a fault to fall into the middle.
+TRANSFER = "redis.call('DECR', KEYS[1]) for i = 1, ARGV[1] do redis.call('GET', KEYS[1]) end redis.call('INCR', KEYS[2])"
+TRANSFER_READS = 20_000
+
 # With cluster-acks async, a fault may cost the writes of the second before it, and those of the time
 # for which a primary that is cut off still serves.
 BEFORE_S, AFTER_S = 1.0, 2.5
@@ -29,6 +45,10 @@ BEFORE_S, AFTER_S = 1.0, 2.5
 
 def key_of(kind, writer, index, round_number):
     return f"{kind}:{writer}:{index}:{round_number}"
+
+
+def both_ways(links):
+    return links + [(b, a) for a, b in links]
 
 
 def with_false_clock(command):
@@ -87,14 +107,47 @@ class Writer(threading.Thread):
             self.latest[key] = (time.monotonic(), value)
 
 
+class Teller(threading.Thread):
+    """Transfers between pairs of accounts, by scripts and by transactions. The sum of each pair stays 0."""
+
+    def __init__(self, cluster, seed):
+        super().__init__(daemon=True)
+        self.cluster, self.random, self.is_over = cluster, random.Random(seed), False
+        self.pairs = [(f"{{account:{i}}}:from", f"{{account:{i}}}:to") for i in range(KEYS)]
+        self.transfers, self.problems = 0, set()
+
+    def run(self):
+        client = self.cluster.client()
+        while not self.is_over:
+            one, other = self.random.choice(self.pairs)
+            try:
+                self.check(client.call(one, "MGET", one, other), one)
+                if self.random.random() < 0.5:
+                    client.call(one, "EVAL", TRANSFER, 2, one, other, TRANSFER_READS)
+                else:
+                    client.transact(one, ("DECR", one), ("INCR", other))
+                self.transfers += 1
+            except (OSError, RuntimeError):
+                client.learn()
+            time.sleep(0.01)
+        client.close()
+
+    def check(self, balances, key):
+        if total := sum(int(balance or 0) for balance in balances):
+            self.problems.add(f"{key} and its other account have the sum {total}")
+
+
 class History:
-    def __init__(self, command, seconds, seed, acks):
+    def __init__(self, command, seconds, seed, acks, kind):
         self.seconds, self.seed, self.random = seconds, seed, random.Random(seed)
         self.faults = [] # (begin, end)
         self.problems, self.lost = [], 0
         say(f"seed {seed}")
         self.acks, self.round_number, self.next_faults = acks, 0, []
-        self.cluster = Cluster("hydrion", with_false_clock(command), args=["--cluster-acks", acks])
+        self.kind = kind
+        self.unsaved = [] # (begin, end): all copies of what was written then have been killed
+        log = ["--appendonly", "yes", "--appendfsync", "always"] if kind == "overlapping" else []
+        self.cluster = Cluster("hydrion", with_false_clock(command), args=["--cluster-acks", acks, *log])
 
     def run(self):
         """Returns 0 when all that the clients saw was as promised."""
@@ -113,78 +166,194 @@ class History:
         self.round_number += 1
         self.faults, self.lost = [], 0
         writers = [Writer(c, i, self.seed + i, latest, self.round_number) for i in range(WRITERS)]
-        for writer in writers:
-            writer.start()
-        while time.monotonic() < end_s:
+        teller = Teller(c, self.seed)
+        clients = [*writers, teller]
+        for each in clients:
+            each.start()
+        while time.monotonic() < end_s and not self.problems:
             time.sleep(self.random.uniform(0.5, 2))
             self.disturb()
-        for writer in writers:
-            writer.is_over = True
-        for writer in writers:
-            writer.join()
+        for each in clients:
+            each.is_over = True
+        for each in clients:
+            each.join()
         with contextlib.closing(c.client(10)) as client:
             for writer in writers:
                 self.check(writer, client)
                 for key in writer.sent:
                     self.insist(client, "DEL", key)
+            for one, other in teller.pairs:
+                teller.check(self.insist(client, "MGET", one, other), one)
+        self.problems += teller.problems
         writes = sum(len(a) for w in writers for a in w.acknowledged.values())
         if not writes:
             self.problems.append("no write was acknowledged")
         say(f"round {self.round_number}: {len(self.faults)} faults, {writes} writes, {sum(len(w.reads) for w in writers)} reads, "
-            f"{sum(w.failures for w in writers)} errors; {self.lost} writes lost within the promise; "
+            f"{teller.transfers} transfers, {sum(w.failures for w in writers)} errors; {self.lost} writes lost within the promise; "
             f"the checker has {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MB")
 
     def insist(self, client, command, key, *args):
         """Repeats a command until it is answered."""
         return self.cluster.until(lambda: [client.call(key, command, key, *args)], f"{command} {key} is answered")[0]
 
-    # ---- faults, one after the other: two at once may take all copies of a key
-
     def disturb(self):
-        c, node = self.cluster, self.random.choice(self.cluster.nodes)
-        others = [n for n in c.nodes if n is not node]
-        self.next_faults = self.next_faults or self.random.sample(FAULTS, len(FAULTS))
-        fault = self.next_faults.pop()
-        length_s = self.random.uniform(0.3, 4)
-        say(f"{fault} {node.number} for {length_s:.1f} s")
+        """One fault, or two at once. Without a log, two could take all copies of a key."""
+        self.next_faults = self.next_faults or self.random.sample(FAULTS[self.kind], len(FAULTS[self.kind]))
+        faults = [self.next_faults.pop()]
+        if self.kind == "overlapping":
+            faults.append(self.random.choice(["kill", "restart", "pause", "starve"]))
         begin_s = time.monotonic()
-        if fault == "kill":
-            node.kill()
-            time.sleep(length_s)
-            node.start()
-        elif fault == "restart":
-            node.stop()
-            node.start()
-        elif fault == "move":
-            self.move()
-        elif fault == "clock":
-            self.set_clocks()
-        elif fault == "join":
-            if len(c.nodes) < NODES_MAX:
-                c.add()
-        elif fault == "pause":
-            node.signal(signal.SIGSTOP)
-            time.sleep(length_s)
-            node.signal(signal.SIGCONT)
-        else:
-            half = {node} if fault not in ("halves", "bridge") else {node, self.random.choice(others)}
-            pairs = [(a, b) for a in half for b in c.nodes if b not in half]
-            if fault == "bridge": # one node still reaches both sides
-                pairs = [(a, b) for a, b in pairs if b is not pairs[0][1]]
-            if fault in ("halves", "bridge"):
-                pairs += [(b, a) for a, b in pairs]
-            elif fault == "one way":
-                pairs = pairs[: self.random.randint(1, len(pairs))]
-            for a, b in pairs:
-                c.net.cut(a.address, b.address)
-            time.sleep(length_s)
-            for a, b in pairs:
-                c.net.cut(a.address, b.address, False)
+        healings = []
+        for fault, node in zip(faults, self.victims()):
+            say(f"{fault} {node.number}")
+            healings.append(getattr(self, fault)(node))
+            next(healings[-1], None)
+            time.sleep(self.random.uniform(0.3, 4))
+        for healing in self.random.sample(healings, len(healings)):
+            next(healing, None)
+            time.sleep(self.random.uniform(0, 3) if len(healings) > 1 else 0)
         self.faults.append((begin_s, time.monotonic()))
+        self.await_recovery()
+
+    def victims(self):
+        """Two nodes: the leader and another, both nodes of a shard, or any."""
+        c = self.cluster
+        one, other = self.random.sample(c.nodes, 2)
+        aim = self.random.choice(("leader", "shard", "any"))
+        if aim == "leader":
+            leader = c.until(lambda: c.leader(one), "there is a leader")
+            return leader, one if one is not leader else other
+        return self.random.sample(self.shard(), 2) if aim == "shard" else (one, other)
+
+    def shard(self):
+        """A primary and a replica of it."""
+        return self.random.choice(self.cluster.until(self.cluster.shards, "a shard has a replica"))
+
+    def await_recovery(self):
+        c = self.cluster
+        for node in c.nodes:
+            c.until(lambda: node.call("PING"), f"node {node.number} has started")
+        began_s = time.monotonic()
         c.await_ok()
+        if (took_s := time.monotonic() - began_s) > RECOVERY_S:
+            self.problems.append(f"all nodes served only {took_s:.0f} s after the faults were healed")
         c.await_replicas()
 
-    def set_clocks(self):
+    # ---- Faults. Each yields when it has begun, and then heals.
+
+    def kill(self, node):
+        node.kill()
+        yield
+        node.start()
+
+    def restart(self, node):
+        node.stop()
+        yield
+        node.start()
+
+    def pause(self, node):
+        node.signal(signal.SIGSTOP)
+        yield
+        node.signal(signal.SIGCONT)
+
+    def starve(self, node):
+        """Leaves a node a twentieth of its time."""
+        is_over = threading.Event()
+
+        def throttle():
+            while not is_over.wait(0.02):
+                node.signal(signal.SIGSTOP)
+                is_over.wait(0.38)
+                node.signal(signal.SIGCONT)
+
+        thread = threading.Thread(target=throttle, daemon=True)
+        thread.start()
+        yield
+        is_over.set()
+        thread.join()
+
+    def wipe(self, node):
+        node.kill()
+        node.replace_files(None)
+        yield
+        node.start()
+
+    def stale(self, node):
+        """Restores a node's directory as it was before a restart."""
+        with tempfile.TemporaryDirectory() as copy:
+            node.call("SAVE")
+            node.copy_files(copy)
+            node.stop()
+            node.start()
+            self.await_recovery()
+            node.kill()
+            node.replace_files(copy)
+        yield
+        node.start()
+
+    def clone(self, _):
+        """Starts a copy of a primary's directory at another address. It must accept no write."""
+        c, (primary, _) = self.cluster, self.shard()
+        key = next(k for k in (f"clone:{i}" for i in range(10_000)) if c.owner(k) is primary)
+        twin = Node(c.net, len(c.net.names), c.command, c.options, copy_of=primary)
+        try:
+            end_s = time.monotonic() + 30
+            while twin.process.poll() is None and time.monotonic() < end_s:
+                with contextlib.suppress(OSError, RuntimeError):
+                    self.problems.append(f"a clone of node {primary.number} has answered INCR with {twin.call('INCR', key)}")
+                time.sleep(0.1)
+        finally:
+            twin.kill()
+            shutil.rmtree(twin.dir)
+        yield
+
+    def save_and_kill_shard(self, _):
+        """The replica returns first, and has less than the primary has saved."""
+        primary, replica = self.shard()
+        saved_s = time.monotonic()
+        primary.call("SAVE")
+        primary.kill()
+        replica.kill()
+        self.unsaved.append((saved_s, time.monotonic() + 0.1))
+        replica.start()
+        yield
+        time.sleep(8)
+        primary.start()
+
+    def cut(self, pairs):
+        for a, b in pairs:
+            self.cluster.net.cut(a.address, b.address)
+        yield
+        for a, b in pairs:
+            self.cluster.net.cut(a.address, b.address, False)
+
+    def links_from(self, *half):
+        return [(a, b) for a in half for b in self.cluster.nodes if b not in half]
+
+    def links_from_pair(self, node):
+        return self.links_from(node, self.random.choice([n for n in self.cluster.nodes if n is not node]))
+
+    def isolate(self, node):
+        return self.cut(self.links_from(node))
+
+    def one_way(self, node):
+        links = self.links_from(node)
+        return self.cut(links[: self.random.randint(1, len(links))])
+
+    def halves(self, node):
+        return self.cut(both_ways(self.links_from_pair(node)))
+
+    def bridge(self, node):
+        """As halves, but one node still reaches both sides."""
+        links = self.links_from_pair(node)
+        return self.cut(both_ways([(a, b) for a, b in links if b is not links[0][1]]))
+
+    def join(self, _):
+        if len(self.cluster.nodes) < NODES_MAX:
+            self.cluster.add()
+        yield
+
+    def clock(self, _):
         """Makes all wall clocks jump, each by its own amount. They stay wrong during later faults."""
         offsets = {node: self.random.choice(CLOCK_OFFSETS_S) for node in self.cluster.nodes}
         for node, offset_s in offsets.items():
@@ -193,8 +362,9 @@ class History:
             draft.replace(draft.with_name("clock"))
         self.cluster.until(lambda: all(abs(int(node.call("TIME")[0]) - time.time() - offset_s) < 5
                                        for node, offset_s in offsets.items()), "the clocks have jumped")
+        yield
 
-    def move(self):
+    def move(self, _):
         """Starts to move slots that are in use; the next fault may hit the moves."""
         primaries = [line[0] for line in self.cluster.lines() if len(line) > 8]
         for i in range(KEYS):
@@ -202,10 +372,13 @@ class History:
             with contextlib.suppress(OSError, RuntimeError): # the slot may be there already
                 self.cluster.owner(key).call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot_of(key), slot_of(key), "NODE",
                                              primaries[i % len(primaries)])
+        yield
 
     # ---- the check
 
     def may_lose(self, when):
+        if any(begin <= when <= end for begin, end in self.unsaved):
+            return True
         return self.acks == "async" and any(begin - BEFORE_S <= when <= end + AFTER_S for begin, end in self.faults)
 
     def check(self, writer, client):

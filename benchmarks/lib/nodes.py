@@ -17,6 +17,7 @@ from common import encode, fail, read_reply
 PORT = 6379
 PROXY_PORT = 6380
 SLOTS = 16384
+OWN_FILES = ("log", "clock") # in a node's directory, but not its server's
 CLONE_NEWNET = 0x40000000
 NETS = itertools.count()
 CRC = []
@@ -92,12 +93,33 @@ class Net:
 class Node:
     """A server process in a namespace."""
 
-    def __init__(self, net, number, command, args):
+    def __init__(self, net, number, command, args, copy_of=None):
         self.net, self.number, self.command, self.args = net, number, command, args
         self.dir = tempfile.mkdtemp(prefix=f"node{number}-")
         self.address = net.add(number)
         self.process = None
+        if copy_of:
+            copy_of.copy_files(self.dir)
         self.start()
+
+    def copy_files(self, to):
+        """Copies the server's files while it stands still, as a snapshot of its disk would."""
+        self.signal(signal.SIGSTOP)
+        try:
+            time.sleep(0.1) # a signal takes effect a little later
+            shutil.copytree(self.dir, to, ignore=shutil.ignore_patterns(*OWN_FILES), dirs_exist_ok=True)
+        finally:
+            self.signal(signal.SIGCONT)
+
+    def replace_files(self, copy):
+        """Removes the files of a server that has ended, and puts those of a copy there, if any."""
+        for path in pathlib.Path(self.dir).iterdir():
+            if path.is_dir():
+                shutil.rmtree(path)
+            elif path.name not in OWN_FILES:
+                path.unlink()
+        if copy:
+            shutil.copytree(copy, self.dir, dirs_exist_ok=True)
 
     def start(self):
         line = ["ip", "netns", "exec", self.net.names[self.address], *self.command, "--port", str(PORT),
@@ -210,6 +232,15 @@ class Client:
                     self.owners[slot] = address
         raise RuntimeError("too many redirections")
 
+    def transact(self, key, *commands):
+        """Sends commands in MULTI and EXEC to the last known owner; raises OSError when they may have run."""
+        address = self.owners.get(slot_of(key), self.addresses[0])
+        try:
+            return [self.at(address).call(*command) for command in (("MULTI",), *commands, ("EXEC",))][-1]
+        except (OSError, RuntimeError, ValueError) as e:
+            self.drop(address)
+            raise OSError(str(e)) from e
+
     def close(self):
         for address in list(self.connections):
             self.drop(address)
@@ -288,6 +319,22 @@ class Cluster:
                 connection.close()
                 return [line.split(" ") for line in text.splitlines()]
         return []
+
+    def by_id(self, lines):
+        nodes = {node.address: node for node in self.nodes}
+        return {line[0]: nodes.get(line[1].split(":")[0]) for line in lines if "fail" not in line[2]}
+
+    def leader(self, asked):
+        """The leader, as one node sees it; None when it knows none."""
+        fields = dict(line.split(":", 1) for line in self.info(asked).splitlines())
+        return self.by_id(self.lines()).get(fields.get("cluster_leader"))
+
+    def shards(self):
+        """Pairs of a primary that has slots and one of its replicas."""
+        lines = self.lines()
+        nodes, owners = self.by_id(lines), {line[0] for line in lines if len(line) > 8}
+        pairs = [(nodes.get(line[3]), nodes.get(line[0])) for line in lines if line[3] in owners]
+        return [pair for pair in pairs if all(pair)]
 
     def await_replicas(self):
         """Waits until each primary has a replica that follows it."""
