@@ -19,7 +19,6 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -33,8 +32,6 @@ public final class RdbSaver implements AutoCloseable {
 
   /** How often to check whether a save point has been reached. */
   private static final long CHECK_MILLIS = 100;
-
-  private static final long WAIT_NANOS = 1_000_000;
 
   /** After a failure, save points are suspended for this long. */
   private static final long RETRY_SECONDS = 5;
@@ -249,24 +246,15 @@ public final class RdbSaver implements AutoCloseable {
    * @return false when it failed, or a background save is running
    */
   public boolean save() {
-    while (!snapshots.acquire()) {
-      if (isRunning()) {
-        return false;
-      }
-      LockSupport.parkNanos(WAIT_NANOS);
-    }
-    try {
-      return saveAlone();
-    } finally {
-      snapshots.release();
-    }
+    return snapshots.await(this::isRunning) && saveAndRelease();
   }
 
   /** As {@link #save}, but it also waits for a background save; false when it failed. */
   public boolean saveAfterOthers() {
-    if (!snapshots.await()) {
-      return false;
-    }
+    return snapshots.await() && saveAndRelease();
+  }
+
+  private boolean saveAndRelease() {
     try {
       return saveAlone();
     } finally {

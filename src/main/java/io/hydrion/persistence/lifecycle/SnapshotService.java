@@ -174,8 +174,13 @@ public final class SnapshotService {
    * @return false when the caller holds locks that the other thread may need
    */
   boolean await() {
+    return await(() -> context.keyspace().shard(0).isHeld());
+  }
+
+  /** Waits for the right, and takes it; false when the caller has given up. */
+  boolean await(BooleanSupplier givesUp) {
     while (!acquire()) {
-      if (context.keyspace().shard(0).isHeld()) {
+      if (givesUp.getAsBoolean()) {
         return false;
       }
       LockSupport.parkNanos(WAIT_NANOS);
