@@ -5,6 +5,8 @@ import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
 import io.hydrion.execution.Request;
 import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.store.arena.StoreFullException;
 
 /** Checks for free memory before a command that could otherwise run out of it half-way. */
@@ -16,6 +18,9 @@ public final class MemoryCheck {
    * The maximum length of a string that fits into a record with its key, whatever the settings say.
    */
   private static final long LENGTH_MAX = Integer.MAX_VALUE - (1 << 20);
+
+  /** Requests up to this size may always wait: they take no more than their clients do anyway. */
+  private static final int WAITING_FREE = 4096;
 
   private MemoryCheck() {}
 
@@ -36,6 +41,19 @@ public final class MemoryCheck {
   public static void forBytes(long bytes) {
     if (bytes > 2 * LARGE && !Heap.hasRoomFor(bytes)) {
       throw StoreFullException.beforeChanges(bytes);
+    }
+  }
+
+  /**
+   * Refuses a command that is about to {@link Request#await} while others that do hold half of the
+   * heap that the keys leave.
+   */
+  public static void forWaiting(Request request) {
+    MemoryBudget budget = request.worker().context().budget();
+    if (request.byteCount() > WAITING_FREE
+        && !request.isRetry()
+        && budget.read(Part.WAITING) > budget.spare() / 2) {
+      throw new CommandError("OOM too many large commands are waiting; try again");
     }
   }
 

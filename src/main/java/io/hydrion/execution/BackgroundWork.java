@@ -1,6 +1,7 @@
 package io.hydrion.execution;
 
 import io.hydrion.audit.LogTags;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
 import java.time.Duration;
@@ -8,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,20 +27,30 @@ public final class BackgroundWork {
    */
   private static final long CLOSE_MILLIS_MAX = 1000;
 
+  /** A command is copied to be finished later, and its handler has copied what the work needs. */
+  private static final int COPIES = 2;
+
   private final ServerContext context;
   private final CommandExecutor executor;
   private final WorkerPool workers;
   private final Set<Thread> running = ConcurrentHashMap.newKeySet();
+  private final AtomicLong bytes = new AtomicLong();
   private volatile boolean closed;
 
   /** A command that waits for work; belongs to the thread that does it. */
   private record Job(
-      Session session, QueuedCommand command, long shards, long redacted, long beganNanos) {}
+      Session session,
+      QueuedCommand command,
+      long shards,
+      long redacted,
+      long beganNanos,
+      AtomicLong countedBytes) {}
 
   BackgroundWork(ServerContext context, CommandExecutor executor, WorkerPool workers) {
     this.context = context;
     this.executor = executor;
     this.workers = workers;
+    context.budget().register(Part.WAITING, bytes::get);
   }
 
   /** How many clients wait for work. */
@@ -55,7 +67,9 @@ public final class BackgroundWork {
             request.queue(),
             request.shardSet(),
             request.redacted(),
-            context.clock().nanos());
+            context.clock().nanos(),
+            new AtomicLong());
+    bytes.addAndGet(job.countedBytes.addAndGet(COPIES * job.command.memory()));
     Thread thread = Thread.ofVirtual().name("hydrion-background").unstarted(() -> run(job, work));
     session.setHalt(Session.Halt.BLOCKED);
     session.setBackgroundThread(thread);
@@ -75,8 +89,13 @@ public final class BackgroundWork {
     } catch (RejectedExecutionException e) {
       // The client's I/O thread has shut down.
     } finally {
+      uncount(job);
       running.remove(Thread.currentThread());
     }
+  }
+
+  private void uncount(Job job) {
+    bytes.addAndGet(-job.countedBytes.getAndSet(0));
   }
 
   /** Does one piece of work and finishes the command; returns the work still to do, or null. */
@@ -115,6 +134,7 @@ public final class BackgroundWork {
       worker.end();
     }
     if (reply != null) {
+      uncount(job); // before the client can send its next command
       job.session.setBackgroundThread(null);
       Blocking.release(
           job.session, reply, worker.effects().takePosition(), worker.takePendingReplies());

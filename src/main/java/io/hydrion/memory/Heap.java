@@ -40,7 +40,8 @@ public final class Heap {
   /** Smaller arrays are covered by the margin. */
   private static final int SMALL = 64 * 1024;
 
-  private static final long UNACCOUNTED_USUAL = 56L << 20;
+  /** What is on the heap of a busy server besides what it counts, with the young generation. */
+  static final long UNACCOUNTED_USUAL = 56L << 20;
 
   private static final long POLL_NS = 100_000;
 

@@ -29,6 +29,8 @@ public final class MemoryBudget implements AutoCloseable {
     EVENTS(Charge.RESIDENT),
     /** Events that wait to be written. */
     APPENDS(Charge.TRANSIENT),
+    /** The arguments of commands that wait for a thread or for the disk. */
+    WAITING(Charge.TRANSIENT),
     /** The fixed arrays of databases, beyond what the usual sixteen take. Evictions free none. */
     DATABASES(Charge.TRANSIENT),
     /** RESP connections and their buffers. */
@@ -168,6 +170,18 @@ public final class MemoryBudget implements AutoCloseable {
 
   private static long transientMax(long limit) {
     return Math.max(TRANSIENT_MIN, limit / TRANSIENT_SHARE);
+  }
+
+  /** What clients and their requests hold, without waiting for {@link #refresh}. */
+  public long inTransit() {
+    long sum = read(Part.CLIENTS) + read(Part.HTTP) + read(Part.WAITING);
+    return sum + read(Part.APPENDS) + read(Part.QUERIES);
+  }
+
+  /** About how much may be {@link #inTransit} without displacing more keys than it may. */
+  public long spare() {
+    long kept = storeBytes() + sampledResident + bytes(Part.DATABASES);
+    return Math.max(Heap.capacity() - Heap.UNACCOUNTED_USUAL - kept, transientMax());
   }
 
   /** The most that maxmemory can be with this heap. */

@@ -301,6 +301,13 @@ public final class ClientMemory {
     }
   }
 
+  /** Closes a client for the memory that it holds. */
+  public void evict(Session session) {
+    if (!session.isCutOff()) {
+      evict(new Holder(session, session.heldBytes.get(), 0));
+    }
+  }
+
   private void evict(Holder holder) {
     Session session = holder.session;
     LOG.warn(

@@ -9,6 +9,7 @@ import io.hydrion.protocol.RespDecoder;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.io.Addresses;
 import java.net.InetAddress;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -242,6 +243,13 @@ public final class Session implements LogTags.Source {
   public void setResp3(boolean value) {
     resp3 = value;
     subscriptions.updateSubscribed();
+  }
+
+  /**
+   * Its user and its address, by which clients take turns in a {@link io.hydrion.util.FairQueue}.
+   */
+  public List<String> flow() {
+    return List.of(user(), String.valueOf(ip()));
   }
 
   /** The name of the client's user. */

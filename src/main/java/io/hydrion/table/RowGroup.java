@@ -5,6 +5,8 @@ import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
+import io.hydrion.table.data.StringPool;
+import io.hydrion.table.data.Type;
 import io.hydrion.table.data.Vector;
 import io.hydrion.table.encoding.Segment;
 import java.util.ArrayList;
@@ -48,11 +50,20 @@ public record RowGroup(
   }
 
   private static Vector initial(Column column, int n, Scratch scratch) {
-    ColumnBuilder one = new ColumnBuilder(column.typeIn(column.added()), MemoryTracker.unlimited());
-    one.appendValue(column.initial());
+    Vector one = single(column.typeIn(column.added()), column.initial());
     int[] first = scratch.ints();
     Arrays.fill(first, 0, n, 0);
-    return convert(column, column.added(), one.view().gather(first, n, false, scratch), scratch);
+    return convert(column, column.added(), one.gather(first, n, false, scratch), scratch);
+  }
+
+  /** A vector of one value, which is not copied: a default may be long. */
+  private static Vector single(Type type, @Nullable Object value) {
+    if (value instanceof byte[] string) {
+      return Vector.ofStrings(type, 1, StringPool.of(string), null, null);
+    }
+    ColumnBuilder one = new ColumnBuilder(type, MemoryTracker.unlimited());
+    one.appendValue(value);
+    return one.view();
   }
 
   /**
@@ -163,17 +174,16 @@ public record RowGroup(
     return bytes;
   }
 
-  /** The value of one row as returned by {@link Vector#get}. */
-  public @Nullable Object get(Column column, int row, Scratch scratch) {
+  /** Appends the value of one row to a column of the same type. */
+  public void copy(Column column, int row, Scratch scratch, ColumnBuilder to) {
     int at = find(column);
     if (at >= 0 && !isRetyped(column)) {
-      return segments.get(at).get(row);
+      segments.get(at).copy(row, to);
+      return;
     }
     Scratch.Mark mark = scratch.mark();
     int batch = row / Scratch.ROWS * Scratch.ROWS;
-    Object value =
-        read(column, batch, Math.min(Scratch.ROWS, size - batch), scratch).get(row - batch);
+    to.append(read(column, batch, Math.min(Scratch.ROWS, size - batch), scratch), row - batch, 1);
     scratch.release(mark);
-    return value;
   }
 }

@@ -149,7 +149,8 @@ public record Schema(int version, int nextId, List<Column> columns) {
     boolean follows = version > before.version && nextId >= before.nextId;
     for (Column column : columns) {
       if (column.id() >= before.nextId) {
-        follows &= column.added() > before.version;
+        follows &=
+            column.added() > before.version && (column.nullable() || column.initial() != null);
         continue;
       }
       follows &=
@@ -157,6 +158,7 @@ public record Schema(int version, int nextId, List<Column> columns) {
               .anyMatch(
                   old ->
                       old.id() == column.id()
+                          && old.nullable() == column.nullable()
                           && old.added() == column.added()
                           && Objects.deepEquals(old.initial(), column.initial())
                           && old.type().equals(column.typeIn(before.version))

@@ -378,6 +378,9 @@ public final class Table {
         append(new RowGroup(0, size, schema.version(), ids, segments, RowGroup.NONE_DELETED, size));
         return;
       }
+      for (int i = 0; i < segments.size(); i++) {
+        checkNulls(schema.columns().get(i), segments.get(i));
+      }
       if (tail.size() + size > RowGroup.ROWS) {
         close();
       }
@@ -406,8 +409,23 @@ public final class Table {
       return bytes;
     }
 
+    /**
+     * Queries rely on NOT NULL, and RESTORE takes any bytes.
+     *
+     * @param values null when the rows have the column's default
+     */
+    private static void checkNulls(Column column, @Nullable Segment values) {
+      TableException.checkFormat(
+          column.nullable() || (values == null ? column.initial() != null : !values.hasNulls()),
+          "a column that is NOT NULL has a NULL");
+    }
+
     /** Adds an encoded group, whose rows get the next numbers. */
     public void append(RowGroup rows) {
+      for (Column column : schema.columns()) {
+        int at = rows.columns().indexOf(column.id());
+        checkNulls(column, at < 0 ? null : rows.segments().get(at));
+      }
       close();
       RowGroup group = rows.withFirstRow(tail.first);
       reserve(group.memoryBytes());

@@ -1,6 +1,7 @@
 package io.hydrion.event.http;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.BinaryNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
@@ -27,7 +28,6 @@ import io.vertx.ext.web.handler.HttpException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -82,6 +82,7 @@ public final class EventRoutes implements Routes {
     String stream = stream(context);
     begin(context, EventPermission.APPEND, stream)
         .json(
+            JsonBody.DATA,
             json -> {
               NewEvent event =
                   new NewEvent(
@@ -161,11 +162,13 @@ public final class EventRoutes implements Routes {
   }
 
   private static byte[] data(JsonNode json) {
-    try {
-      return Base64.getDecoder().decode(text(json, "data", "data"));
-    } catch (IllegalArgumentException e) {
-      throw new HttpException(400, "ERR data must be in Base64: " + e.getMessage());
+    if (json.get("data") instanceof BinaryNode data) {
+      return data.binaryValue();
     }
+    if (json.hasNonNull("data")) {
+      throw new HttpException(400, "ERR data must be a string");
+    }
+    return Bytes.EMPTY;
   }
 
   private static long number(JsonNode value, String name) {
@@ -186,6 +189,7 @@ public final class EventRoutes implements Routes {
     String stream = stream(context);
     begin(context, EventPermission.SAVE_SNAPSHOT, stream)
         .json(
+            JsonBody.DATA,
             json -> {
               long version = number(json.path("version"), "version");
               byte[] data = data(json);

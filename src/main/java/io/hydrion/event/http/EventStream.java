@@ -5,6 +5,7 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.vertx.core.Future;
@@ -63,7 +64,8 @@ abstract class EventStream implements Flow.Subscriber<List<Event>> {
   abstract void end(@Nullable Throwable failure);
 
   private StoreReads reads(EventStore store) {
-    return new StoreReads(store, events.readMemory(), () -> !isOver && !exchange.isClosing());
+    Reader reader = new Reader(exchange.flow(), () -> !isOver && !exchange.isClosing());
+    return new StoreReads(store, events.readMemory(), reader);
   }
 
   /** Sends all pages. */

@@ -5,6 +5,7 @@ import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
 import io.hydrion.server.http.Exchange;
 import io.vertx.core.buffer.Buffer;
@@ -41,10 +42,10 @@ final class RequiredReads {
       String stream,
       Function<StoredSnapshot, Buffer> encode,
       Consumer<Buffer> send) {
+    Reader reader = new Reader(exchange.flow(), () -> !exchange.isClosing());
     return events.call(
         store -> {
-          StoreReads reads =
-              new StoreReads(store, events.readMemory(), () -> !exchange.isClosing());
+          StoreReads reads = new StoreReads(store, events.readMemory(), reader);
           try (Held<Optional<StoredSnapshot>> held = reads.snapshot(stream)) {
             Buffer bytes =
                 encode.apply(

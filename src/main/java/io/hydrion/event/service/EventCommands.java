@@ -16,6 +16,7 @@ import io.hydrion.event.StreamVersions;
 import io.hydrion.event.service.EventService.Operation;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
@@ -185,6 +186,7 @@ public final class EventCommands {
   /** As above; {@code release} gets the result when the reply has been made of it, or has not. */
   private <T> void await(
       Request request, Operation<T> operation, Finish<T> finish, Consumer<T> release) {
+    MemoryCheck.forWaiting(request);
     CompletableFuture<T> done = new CompletableFuture<>();
     request.await(
         () -> {
@@ -214,9 +216,10 @@ public final class EventCommands {
   /** The same for a command that replies events or a snapshot. */
   private <T> void replyRead(Request request, Read<T> read, BiConsumer<RespWriter, T> reply) {
     Session session = request.session();
+    Reader reader = new Reader(session.flow(), () -> !session.isClosing());
     await(
         request,
-        store -> read.run(new StoreReads(store, events.readMemory(), () -> !session.isClosing())),
+        store -> read.run(new StoreReads(store, events.readMemory(), reader)),
         (again, out, held) -> reply.accept(out, held.value()),
         Held::close);
   }

@@ -5,6 +5,7 @@ import io.hydrion.event.Event;
 import io.hydrion.event.Selection;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory;
+import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.event.store.StoreReads;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -63,7 +64,8 @@ public final class EventSubscriptions {
       push.end();
       forget(s);
     }
-    StoreReads reads = new StoreReads(store, readMemory, () -> !s.isClosing());
+    StoreReads reads =
+        new StoreReads(store, readMemory, new Reader(s.flow(), () -> !s.isClosing()));
     return () -> reads.pages(from, true).subscribe(push);
   }
 

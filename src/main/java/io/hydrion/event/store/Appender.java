@@ -643,9 +643,9 @@ final class Appender {
     long memory = 0;
     for (AppendRequest request : done) {
       memory += request.memory();
-      request.complete();
     }
-    waiting.addAndGet(-memory);
+    waiting.addAndGet(-memory); // first: a client's next append must not find its last one here
+    done.forEach(AppendRequest::complete);
   }
 
   /** Closes the appender once no thread is taking turns. Submitted requests are still appended. */

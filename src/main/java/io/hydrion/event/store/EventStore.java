@@ -269,7 +269,7 @@ public final class EventStore implements Closeable {
   }
 
   private StoreReads reads() {
-    return new StoreReads(this, ReadMemory.UNLIMITED, () -> true);
+    return new StoreReads(this, ReadMemory.UNLIMITED, ReadMemory.Reader.INTERNAL);
   }
 
   /**

@@ -1,10 +1,15 @@
 package io.hydrion.event.store;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendException.Reason;
 import io.hydrion.event.segment.ReadLimitException;
+import io.hydrion.util.FairQueue;
 import java.io.IOException;
-import java.util.concurrent.Semaphore;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
@@ -18,7 +23,8 @@ public final class ReadMemory {
    * The size of a read is not known in advance. It begins with a small limit; if that is too low,
    * it gives its memory back and begins again with more. So nobody waits for memory while holding
    * some. Small and large reads wait in different queues. So do those that ask another node, whose
-   * answer may need memory here in turn.
+   * answer may need memory here in turn. In each queue, users take turns, then their addresses, then
+   * the sizes of reads by powers of two.
    */
 
   /** For callers that answer for their own memory. */
@@ -32,6 +38,20 @@ public final class ReadMemory {
 
   /** Each queue admits this fraction (one nth) of the heap, or one read that is larger. */
   private static final int SHARE = 32;
+
+  /** How often a waiting read looks whether its client is still there. */
+  private static final long LOOK_MILLIS = 250;
+
+  /**
+   * Who reads.
+   *
+   * @param flow by which it takes turns with others, as in a {@link FairQueue}
+   * @param isWanted whether it is still there
+   */
+  public record Reader(List<String> flow, BooleanSupplier isWanted) {
+    /** The application of an embedded store, or another node. */
+    static final Reader INTERNAL = new Reader(List.of(), () -> true);
+  }
 
   /** The result of a read, whose memory is reserved until it is closed. */
   public record Held<T>(T value, Runnable release) implements AutoCloseable {
@@ -47,9 +67,59 @@ public final class ReadMemory {
     T run(long bytesMax) throws IOException;
   }
 
-  private record Queues(Semaphore small, Semaphore large) {
+  private record Queues(Permits small, Permits large) {
     Queues(int bytes) {
-      this(new Semaphore(bytes, true), new Semaphore(bytes, true));
+      this(new Permits(bytes), new Permits(bytes));
+    }
+  }
+
+  /** A semaphore whose waiters take turns by their flows, and give up when their clients do. */
+  private static final class Permits {
+    private record Waiter(int permits, CountDownLatch granted) {}
+
+    @GuardedBy("this")
+    private final FairQueue<Waiter> waiters = new FairQueue<>();
+
+    @GuardedBy("this")
+    private int available;
+
+    Permits(int permits) {
+      available = permits;
+    }
+
+    /** Waits for permits; false, without any, when the reader has gone or is interrupted. */
+    boolean acquire(Reader reader, long size, int permits) {
+      List<Object> flow = new ArrayList<>(reader.flow);
+      flow.add(Long.highestOneBit(size));
+      Waiter waiter = new Waiter(permits, new CountDownLatch(1));
+      synchronized (this) {
+        waiters.add(flow, waiter);
+        release(0);
+      }
+      try {
+        while (reader.isWanted.getAsBoolean()) {
+          if (waiter.granted.getCount() == 0) {
+            return true;
+          }
+          boolean unused = waiter.granted.await(LOOK_MILLIS, TimeUnit.MILLISECONDS);
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+      synchronized (this) {
+        waiters.remove(flow, waiter);
+        release(waiter.granted.getCount() == 0 ? permits : 0);
+      }
+      return false;
+    }
+
+    synchronized void release(int permits) {
+      available += permits;
+      for (Waiter next; (next = waiters.peek()) != null && next.permits <= available; ) {
+        waiters.poll();
+        available -= next.permits;
+        next.granted.countDown();
+      }
     }
   }
 
@@ -74,29 +144,30 @@ public final class ReadMemory {
   /**
    * Runs a read as soon as there is memory for it.
    *
-   * @param isWanted whether the reader is still there when its turn has come
-   * @throws AppendException when it is not, or the heap has no room
+   * @throws AppendException when the reader has gone, or the heap has no room
    */
-  <T> Held<T> read(boolean isForwarded, BooleanSupplier isWanted, Read<T> read) throws IOException {
+  <T> Held<T> read(boolean isForwarded, Reader reader, Read<T> read) throws IOException {
     if (queueBytes == 0) {
       return new Held<>(read.run(Long.MAX_VALUE), () -> {});
     }
     for (long limit = SMALL_BYTES; ; ) {
       try {
-        return attempt(isForwarded ? forwarded : local, limit, isWanted, read);
+        return attempt(isForwarded ? forwarded : local, limit, reader, read);
       } catch (ReadLimitException e) {
         limit = Math.max(e.bytes(), limit + limit / 8);
       }
     }
   }
 
-  private <T> Held<T> attempt(Queues queues, long limit, BooleanSupplier isWanted, Read<T> read)
+  private <T> Held<T> attempt(Queues queues, long limit, Reader reader, Read<T> read)
       throws IOException {
     boolean isLarge = limit > SMALL_BYTES;
-    Semaphore queue = isLarge ? queues.large : queues.small;
+    Permits queue = isLarge ? queues.large : queues.small;
     int permits = (int) Math.min(COPIES * limit, queueBytes);
     long largeBytes = isLarge ? COPIES * limit : 0;
-    queue.acquireUninterruptibly(permits);
+    if (!queue.acquire(reader, limit, permits)) {
+      throw new AppendException(Reason.CLOSED, "the client has gone", -1);
+    }
     long reserved = large.addAndGet(largeBytes);
     Runnable release =
         () -> {
@@ -104,9 +175,6 @@ public final class ReadMemory {
           queue.release(permits);
         };
     try {
-      if (!isWanted.getAsBoolean()) {
-        throw new AppendException(Reason.CLOSED, "the client has gone", -1);
-      }
       if (isLarge && !makeRoom.test(reserved)) {
         throw new AppendException(Reason.BUSY, "no memory for events of this size", -1);
       }

@@ -5,12 +5,12 @@ import io.hydrion.event.Selection;
 import io.hydrion.event.StoredSnapshot;
 import io.hydrion.event.store.EventReader.Page;
 import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.ReadMemory.Reader;
 import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Flow;
-import java.util.function.BooleanSupplier;
 
 /**
  * Reads from a store or its peers for one client, within a {@link ReadMemory}. The caller counts a
@@ -19,15 +19,12 @@ import java.util.function.BooleanSupplier;
 public final class StoreReads {
   private final EventStore store;
   private final ReadMemory memory;
-  private final BooleanSupplier isWanted;
+  private final Reader reader;
 
-  /**
-   * @param isWanted whether the client is still there
-   */
-  public StoreReads(EventStore store, ReadMemory memory, BooleanSupplier isWanted) {
+  public StoreReads(EventStore store, ReadMemory memory, Reader reader) {
     this.store = store;
     this.memory = memory;
-    this.isWanted = isWanted;
+    this.reader = reader;
   }
 
   /** See {@link EventStore#read}. */
@@ -41,8 +38,8 @@ public final class StoreReads {
     StreamRouter router = store.router;
     return router == null || router.serves(Bytes.utf8(stream))
         ? memory.read(
-            false, isWanted, limit -> Optional.ofNullable(store.reader.snapshot(stream, limit)))
-        : memory.read(true, isWanted, limit -> Optional.ofNullable(router.snapshot(stream, limit)));
+            false, reader, limit -> Optional.ofNullable(store.reader.snapshot(stream, limit)))
+        : memory.read(true, reader, limit -> Optional.ofNullable(router.snapshot(stream, limit)));
   }
 
   /** See {@link EventStore#pages}. A page is reserved until {@code onNext} returns. */
@@ -60,17 +57,17 @@ public final class StoreReads {
     }
     if (stream == null) {
       long layout = router.layout();
-      return (which, most) -> memory.read(true, isWanted, router.merge(which, most, layout));
+      return (which, most) -> memory.read(true, reader, router.merge(which, most, layout));
     }
     byte[] name = Bytes.utf8(stream);
     return (which, most) ->
         router.serves(name)
             ? localPage(which, most)
-            : memory.read(true, isWanted, limit -> router.page(name, which, most, limit));
+            : memory.read(true, reader, limit -> router.page(name, which, most, limit));
   }
 
   private Held<Page> localPage(Selection which, int most) throws IOException {
     return memory.read(
-        false, isWanted, limit -> store.reader.page(which, most, limit, record -> true));
+        false, reader, limit -> store.reader.page(which, most, limit, record -> true));
   }
 }

@@ -319,7 +319,9 @@ final class StreamRouter {
   private byte[] answerSnapshot(String stream, ReadMemory memory) throws IOException {
     try (Held<Optional<StoredSnapshot>> held =
         memory.read(
-            false, () -> true, limit -> Optional.ofNullable(reader.snapshot(stream, limit)))) {
+            false,
+            ReadMemory.Reader.INTERNAL,
+            limit -> Optional.ofNullable(reader.snapshot(stream, limit)))) {
       StoredSnapshot found = held.value().orElse(null);
       return found == null
           ? new byte[] {DONE}
@@ -338,7 +340,8 @@ final class StreamRouter {
     Selection which = new Selection(isOfAll ? null : served(in), from, includesDeleted);
     Predicate<EventRecord> isOwn = record -> peers.owns(record.streamBytes());
     try (Held<Page> held =
-        memory.read(false, () -> true, limit -> reader.page(which, most, limit, isOwn))) {
+        memory.read(
+            false, ReadMemory.Reader.INTERNAL, limit -> reader.page(which, most, limit, isOwn))) {
       if (isOfAll && in.getLong() != peers.layout()) {
         throw new ElsewhereException();
       }

@@ -169,15 +169,12 @@ final class CommandPreconditions {
 
   /** Makes room for what a command may store, in the budget and on the heap. */
   private boolean makeRoom(Session session, Worker worker, Request request) {
+    if (request.hasFlag(CommandFlags.NO_MULTI)
+        && request.byteCount() > Reclaimer.LARGE_BYTES
+        && !makeRoomOnHeap(worker, request, (long) Reclaimer.EVENT_COPIES * request.byteCount())) {
+      return false;
+    }
     if ((request.flags() & MAY_GROW) == 0) {
-      if (request.hasFlag(CommandFlags.WRITE)
-          && request.hasFlag(
-              CommandFlags.NO_MULTI) // a write of events, which checks the heap itself
-          && request.byteCount() > Reclaimer.LARGE_BYTES) {
-        boolean unused =
-            reclaimer.makeRoomForRequest(
-                worker, (long) Reclaimer.EVENT_COPIES * request.byteCount());
-      }
       return true;
     }
     long bytes =
@@ -185,6 +182,19 @@ final class CommandPreconditions {
             + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
     return (eviction.makeRoom(worker, bytes) || !request.hasFlag(CommandFlags.DENYOOM))
         && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, bytes));
+  }
+
+  /**
+   * Makes room for what a command allocates. One that runs alone may wait with that, so that the
+   * memory of many clients adds up: it evicts nothing for the others.
+   */
+  boolean makeRoomOnHeap(Worker worker, Request request, long bytes) {
+    if (!request.hasFlag(CommandFlags.NO_MULTI)) {
+      return reclaimer.makeRoomOnHeap(worker, bytes);
+    }
+    // Over HTTP it is in memory as a body, and as a command in an array from the pool.
+    long httpBytes = request.session().isHttp ? 4L * request.byteCount() : 0;
+    return reclaimer.makeRoomForRequest(worker, bytes, httpBytes);
   }
 
   private @Nullable CommandSpec queue(

@@ -243,8 +243,8 @@ public final class Dispatcher {
           long lacking = worker.lackingBytes + Reclaimer.LARGE_BYTES;
           room = Math.max(2 * room, lacking);
           if (++failures > CommandExecutor.REPEATS_MAX
-              || !(reclaimer.makeRoomOnHeap(worker, room)
-                  || (room > lacking && reclaimer.makeRoomOnHeap(worker, lacking)))) {
+              || !(preconditions.makeRoomOnHeap(worker, request, room)
+                  || (room > lacking && preconditions.makeRoomOnHeap(worker, request, lacking)))) {
             preconditions.reject(session, worker, passed, Errors.OUT_OF_MEMORY);
             return;
           }

@@ -35,7 +35,7 @@ public final class Reclaimer implements DirectReclaim {
   /** Requests above this size are checked for room before they run. */
   public static final int LARGE_BYTES = SlabAllocator.SMALL_MAX;
 
-  /** A write of events is copied for the waiting command, for the store, and for its file. */
+  /** Events or rows are copied for the waiting command, for the store, and for its file. */
   public static final int EVENT_COPIES = 3;
 
   private static final long TICK_MS = 100;
@@ -67,6 +67,7 @@ public final class Reclaimer implements DirectReclaim {
   private final SlabAllocator slabs;
   private final Defragmenter defragmenter;
   private final Scheduler timers;
+  private final LargeRequests largeRequests;
   private final AtomicBoolean isPurgeWanted = new AtomicBoolean();
   private final AtomicLong defragMillis = new AtomicLong();
 
@@ -98,6 +99,11 @@ public final class Reclaimer implements DirectReclaim {
     slabs = context.keyspace().slabs();
     defragmenter = context.keyspace().defragmenter();
     countsAtReset = defragmenter.counts();
+    largeRequests = new LargeRequests(budget, context.clientMemory(), context.clock());
+  }
+
+  public LargeRequests largeRequests() {
+    return largeRequests;
   }
 
   /** Starts the background work, and follows maxmemory. */
@@ -130,6 +136,7 @@ public final class Reclaimer implements DirectReclaim {
     budget.refresh();
     slabs.trim();
     BufferPool.trim();
+    largeRequests.tick();
     warnIfHeapIsTheLimit();
     boolean purges = isPurgeWanted.getAndSet(false);
     isPurging |= purges;
@@ -236,14 +243,19 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   /**
-   * Makes room for a copy of a large request, which is in memory up to twice already. No key is
-   * evicted while other requests and responses take the room.
+   * Makes room for copies of a large request. No key is evicted while other requests and responses
+   * take the room.
+   *
+   * @param httpBytes how much the request itself holds of {@link Part#HTTP}, at most
    */
-  public boolean makeRoomForRequest(Worker worker, long bytes) {
+  public boolean makeRoomForRequest(Worker worker, long bytes, long httpBytes) {
     if (Heap.hasRoomFor(bytes)) {
       return true;
     }
-    long others = Math.max(0, budget.read(Part.HTTP) - 2 * bytes) + budget.read(Part.APPENDS);
+    long others =
+        Math.max(0, budget.read(Part.HTTP) - httpBytes)
+            + budget.read(Part.APPENDS)
+            + budget.read(Part.WAITING);
     if (context.clientMemory().closeSlowReaders() || others > budget.transientMax()) {
       return false;
     }
@@ -258,7 +270,7 @@ public final class Reclaimer implements DirectReclaim {
    * @param mayWait whether to wait for that; not on an event loop, which has to close them
    */
   public boolean makeRoomForReply(Worker worker, long bytes, boolean mayWait) {
-    for (int round = 0; !Heap.hasRoomFor(bytes); round++) {
+    for (int round = 0; !Heap.hasRoomFor(bytes + (mayWait ? owedToHttp(bytes) : 0)); round++) {
       // Readers that are not known to be slow yet will soon have finished, or be closed.
       boolean awaitsReaders =
           mayWait
@@ -275,6 +287,11 @@ public final class Reclaimer implements DirectReclaim {
       HeapTrimmer.awaitNewCycle();
     }
     return true;
+  }
+
+  /** Replies over HTTP are yet to be converted, and cannot wait for the room that that takes. */
+  private long owedToHttp(long most) {
+    return Math.min(2 * budget.read(Part.HTTP), most);
   }
 
   /**

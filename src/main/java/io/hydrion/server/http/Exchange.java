@@ -16,6 +16,7 @@ import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -129,7 +130,8 @@ public final class Exchange {
 
   /** Makes room on the heap, by eviction if need be; false when there is none. */
   public boolean makeRoom(long bytes) {
-    return connection.makeRoom(bytes);
+    // A body is counted as input. A gRPC message is not, and is in memory up to twice.
+    return connection.makeRoom(bytes, received == null ? 2 * bytes : inputBytes);
   }
 
   /** As {@link #makeRoom}, but fails the request. */
@@ -169,6 +171,11 @@ public final class Exchange {
     return user;
   }
 
+  /** See {@link io.hydrion.session.Session#flow}. */
+  public List<String> flow() {
+    return session.session().flow();
+  }
+
   /** The client as logs name it. */
   public Actor actor() {
     return session.session().actor();
@@ -198,13 +205,13 @@ public final class Exchange {
   }
 
   /** As {@link #body}, for a JSON object. */
-  public void json(Consumer<JsonNode> then) {
+  public void json(JsonBody kind, Consumer<JsonNode> then) {
     body(
         body -> {
-          long bytes = JsonBody.memory(body);
+          long bytes = kind.memory(body);
           try {
             requireRoom(PARSING_BYTES.addAndGet(bytes));
-            then.accept(JsonBody.object(body));
+            then.accept(kind.object(body));
           } finally {
             PARSING_BYTES.addAndGet(-bytes);
           }
@@ -295,6 +302,7 @@ public final class Exchange {
           if (replies == null) {
             throw closed(failure);
           }
+          holdInput(replies.length > PROGRESS_BYTES ? replies.length : 0);
           requireRoomForResponse(replies.length);
           then.accept(replies);
         });

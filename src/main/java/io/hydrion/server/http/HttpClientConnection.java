@@ -244,13 +244,13 @@ public final class HttpClientConnection extends ChannelDuplexHandler
     return requireNonNull(memory);
   }
 
-  /** Makes room on the heap for something large, by eviction if need be; false if there is none. */
-  boolean makeRoom(long bytes) {
+  /** See {@link Exchange#makeRoom}. */
+  boolean makeRoom(long bytes, long heldBytes) {
     Worker own = requireNonNull(worker);
     // A command of this loop may have caused the call. Then nothing can be evicted.
     return own.current() != null
         ? Heap.hasRoomFor(bytes)
-        : backend.reclaimer().makeRoomForRequest(own, bytes);
+        : backend.reclaimer().makeRoomForRequest(own, bytes, heldBytes);
   }
 
   /** As {@link #makeRoom}, for a response: slow readers give way before keys do. */

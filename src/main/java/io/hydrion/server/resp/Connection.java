@@ -9,6 +9,7 @@ import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.ReplySink;
@@ -127,6 +128,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** No commands run and nothing is read until replies have been sent. */
   private boolean stalled;
 
+  /** The pending input is that of a large request, of which {@link LargeRequests} knows. */
+  private boolean isLarge;
+
+  /** Nothing is read until there is memory for the request. */
+  private boolean awaitsMemory;
+
   private volatile boolean isEncrypted;
 
   /** It needs no password, but counts as not logged in until its handshake has succeeded. */
@@ -192,6 +199,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
     session.buffers().queryCapacity = 0;
     backend.clients().disconnected(session);
+    endLarge();
   }
 
   @Override
@@ -286,7 +294,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       }
       runPending();
     }
-    reads.record(n, session.decoder().declaredLength());
+    reads.record(n, session.decoder().declaredLength(), pendingTo - pendingFrom);
     checkQueryBuffer();
   }
 
@@ -315,17 +323,18 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   /** An array for at least this many bytes; null when the client has been closed instead. */
   private byte @Nullable [] newQueryBuffer(long needed) {
     int size = Math.clamp(session.decoder().bufferLength(0, needed), 1024, QUERY_BUFFER_MAX);
+    int whole = Math.clamp(session.decoder().declaredLength(), size, QUERY_BUFFER_MAX);
+    if (whole >= LargeRequests.BYTES_MIN && !isAdmitted(whole)) {
+      size = (int) Math.min(size, needed + needed / 8); // for what has been read already
+      whole = size;
+    }
     // Nothing is allocated by a declared length, but an idle array of that length saves copies.
-    byte[] idle =
-        BufferPool.reuse(Math.clamp(session.decoder().declaredLength(), size, QUERY_BUFFER_MAX));
+    byte[] idle = BufferPool.reuse(whole);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
-    if (idle == null
-        && Math.max(size, session.decoder().declaredLength())
-            < backend.context().budget().allowanceMax()) {
+    if (idle == null && whole < backend.context().budget().allowanceMax()) {
       boolean unused = backend.reclaimer().makeRoomOnHeap(loop.worker, size);
     }
-    session.buffers().queryCapacity =
-        idle == null ? size : Math.max(size, session.decoder().declaredLength());
+    session.buffers().queryCapacity = idle == null ? size : whole;
     backend.context().clientMemory().update(session);
     if (session.isCutOff()) {
       return null;
@@ -343,6 +352,45 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       return null;
     }
     return array;
+  }
+
+  /** Whether there is memory for a large request; if not, nothing is read until there is. */
+  private boolean isAdmitted(int bytes) {
+    isLarge = true;
+    if (backend
+        .reclaimer()
+        .largeRequests()
+        .admits(session, bytes, () -> execute(this::readLarge))) {
+      return true;
+    }
+    awaitsMemory = true;
+    reads.setExact(true);
+    channel.config().setAutoRead(false);
+    return false;
+  }
+
+  private void readLarge() {
+    awaitsMemory = false;
+    readOn();
+  }
+
+  /** Lets other large requests have their turn, and the buffer if they need it. */
+  private void endLarge() {
+    int length = pendingTo - pendingFrom;
+    if (!isLarge) {
+      return;
+    }
+    boolean isShort = backend.reclaimer().largeRequests().leave(session);
+    reads.setExact(isShort);
+    if (isShort && length < pending.length / 2) {
+      byte[] rest = Bytes.copy(pending, pendingFrom, length);
+      BufferPool.release(pending);
+      pending = rest;
+      pendingFrom = 0;
+      pendingTo = length;
+      session.buffers().queryCapacity = length;
+    }
+    isLarge = length > 0;
   }
 
   /** Runs pending commands, unless they have to wait for the loop's next round. */
@@ -378,7 +426,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   private void readOn() {
-    if (!unfinished && !ended && !stalled) {
+    if (!unfinished && !ended && !stalled && !awaitsMemory) {
       boolean waits = session.halt() != Session.Halt.NONE;
       channel.config().setAutoRead(!waits || pendingTo - pendingFrom <= HALTED_MAX);
     }
@@ -408,7 +456,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private void runTurn() {
     unfinished = false;
     if (session.halt() == Session.Halt.NONE && pendingTo > pendingFrom) {
-      pendingFrom = run(pending, pendingFrom, pendingTo);
+      int from = pendingFrom;
+      pendingFrom = run(pending, from, pendingTo);
+      if (pendingFrom > from && !session.isServedInBackground()) {
+        endLarge();
+      }
     }
     if (pendingFrom == pendingTo) {
       pendingFrom = 0;
@@ -871,6 +923,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     execute(
         () -> {
           if (session.resume()) {
+            endLarge();
             runPending();
             flush();
             if (session.halt() == Session.Halt.NONE) {

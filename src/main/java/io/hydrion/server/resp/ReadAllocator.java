@@ -20,14 +20,26 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
   private boolean isWithinValue;
 
+  private boolean isExact;
+
+  /** How many bytes the incomplete command is known to lack. */
+  private long missing;
+
   ReadAllocator() {
     super(READS_MAX);
   }
 
+  /** Sets whether to read little beyond a request's end, because the next may have to wait. */
+  void setExact(boolean value) {
+    isExact = value;
+  }
+
   /**
-   * Records the size of a read, and the declared length of the command that it has left incomplete.
+   * Records the size of a read, and of the command that it has left incomplete the declared length
+   * and how much has been received.
    */
-  void record(int bytes, long incomplete) {
+  void record(int bytes, long incomplete, long received) {
+    missing = incomplete - received;
     boolean wasWithinValue = isWithinValue;
     isWithinValue = incomplete >= SMALL_BYTES / 2;
     isLarge = isWithinValue || wasWithinValue || (isLarge && bytes >= SMALL_BYTES / 2);
@@ -43,6 +55,9 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
       @Override
       public int guess() {
+        if (isExact) {
+          return Math.clamp(missing, SMALL_BYTES, LARGE_BYTES);
+        }
         return isLarge ? LARGE_BYTES : SMALL_BYTES;
       }
     };

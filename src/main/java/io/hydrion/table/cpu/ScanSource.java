@@ -155,7 +155,7 @@ final class ScanSource implements PipelineSource {
             Column read = columns.get(column);
             ColumnBuilder values = new ColumnBuilder(read.type(), worker.query.memory());
             for (int row : rows) {
-              values.appendValue(group.get(read, row, whole));
+              group.copy(read, row, whole, values);
             }
             return values.view();
           }

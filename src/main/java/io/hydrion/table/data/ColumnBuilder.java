@@ -247,8 +247,8 @@ public final class ColumnBuilder {
     long needed = offsets[size] + more;
     if (needed > bytes.length) {
       int grown = grow(bytes.length, needed);
+      memory.take(grown - bytes.length); // first: asking the heap may take a collection
       MemoryTracker.requireHeap(grown);
-      memory.take(grown - bytes.length);
       bytes = Arrays.copyOf(bytes, grown);
     }
   }

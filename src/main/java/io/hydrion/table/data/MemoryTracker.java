@@ -30,7 +30,12 @@ public final class MemoryTracker {
 
   /** Tracks one query's use of a shared memory budget. */
   public static MemoryTracker of(MemoryTracker shared) {
-    return new MemoryTracker(() -> Long.MAX_VALUE, shared);
+    return of(shared, Long.MAX_VALUE);
+  }
+
+  /** As above, with a limit of its own. */
+  public static MemoryTracker of(MemoryTracker shared, long limit) {
+    return new MemoryTracker(() -> limit, shared);
   }
 
   public static MemoryTracker unlimited() {
@@ -40,11 +45,13 @@ public final class MemoryTracker {
   /** Accounts for bytes before they are allocated; fails if they exceed the limit. */
   public void take(long bytes) {
     long before = used.get();
-    if (shared != null && (before + bytes) / CHECKED_MIN != before / CHECKED_MIN) {
+    long most = limit.getAsLong();
+    if (shared != null
+        && before + bytes <= most
+        && (before + bytes) / CHECKED_MIN != before / CHECKED_MIN) {
       requireHeap(Math.max(bytes, CHECKED_MIN)); // the accounts are estimates
     }
     long now = used.addAndGet(bytes);
-    long most = limit.getAsLong();
     if (now > most) {
       used.addAndGet(-bytes);
       throw new TableException(

@@ -119,6 +119,11 @@ record DoubleSegment(
   }
 
   @Override
+  public boolean hasNulls() {
+    return NullBits.count(nulls) > 0;
+  }
+
+  @Override
   public boolean mayMatch(Comparison comparison, Object value) {
     double wanted = (Double) value;
     // Zeros of both signs are equal, so 0.0 must not look larger than -0.0.

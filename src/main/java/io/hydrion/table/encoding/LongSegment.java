@@ -81,6 +81,11 @@ record LongSegment(Type type, Longs values, long[] nulls, long low, long high) i
   }
 
   @Override
+  public boolean hasNulls() {
+    return NullBits.count(nulls) > 0;
+  }
+
+  @Override
   public boolean mayMatch(Comparison comparison, Object value) {
     long wanted = (Long) value;
     return low <= high && comparison.mayHold(Long.compare(low, wanted), Long.compare(high, wanted));

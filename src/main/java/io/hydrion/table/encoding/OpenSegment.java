@@ -1,5 +1,6 @@
 package io.hydrion.table.encoding;
 
+import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Type;
@@ -49,6 +50,16 @@ public record OpenSegment(Vector values, long memoryBytes) implements Segment {
   @Override
   public @Nullable Object get(int row) {
     return values.get(row);
+  }
+
+  @Override
+  public void copy(int row, ColumnBuilder to) {
+    to.append(values, row, 1);
+  }
+
+  @Override
+  public boolean hasNulls() {
+    return NullBits.of(values).length > 0;
   }
 
   @Override

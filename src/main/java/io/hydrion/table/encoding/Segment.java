@@ -1,5 +1,6 @@
 package io.hydrion.table.encoding;
 
+import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.Comparison;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.Vector;
@@ -15,6 +16,14 @@ public sealed interface Segment permits OpenSegment, LongSegment, DoubleSegment,
 
   /** The value as returned by {@link Vector#get}. */
   @Nullable Object get(int row);
+
+  /** Whether any row is NULL. */
+  boolean hasNulls();
+
+  /** Appends a value. A string is not copied before the column has accounted for it. */
+  default void copy(int row, ColumnBuilder to) {
+    to.appendValue(get(row));
+  }
 
   /**
    * Whether any row may satisfy a comparison with a non-NULL value, judging by the minimum and

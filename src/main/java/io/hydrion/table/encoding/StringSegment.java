@@ -99,7 +99,26 @@ record StringSegment(
 
   @Override
   public @Nullable Object get(int row) {
-    return isNull(row) ? null : pool.get(codes.size() == 0 ? row : (int) codes.get(row));
+    return isNull(row) ? null : pool.get(entry(row));
+  }
+
+  private int entry(int row) {
+    return codes.size() == 0 ? row : (int) codes.get(row);
+  }
+
+  @Override
+  public void copy(int row, ColumnBuilder to) {
+    if (isNull(row)) {
+      to.appendNull();
+    } else {
+      int entry = entry(row);
+      to.append(pool.bytes(), pool.start(entry), pool.length(entry));
+    }
+  }
+
+  @Override
+  public boolean hasNulls() {
+    return NullBits.count(nulls) > 0;
   }
 
   @Override

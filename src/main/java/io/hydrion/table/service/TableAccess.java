@@ -2,6 +2,7 @@ package io.hydrion.table.service;
 
 import static io.hydrion.config.Directives.REPLICAOF;
 
+import io.hydrion.command.MemoryCheck;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.CommandHandler;
 import io.hydrion.execution.Request;
@@ -88,6 +89,7 @@ public final class TableAccess {
   /** Lets the client wait for a task on a thread for queries. */
   static <T> void await(
       TableService tables, Request request, Query query, Callable<T> task, Finish<T> finish) {
+    MemoryCheck.forWaiting(request);
     CompletableFuture<T> done = new CompletableFuture<>();
     request.await(
         () -> {

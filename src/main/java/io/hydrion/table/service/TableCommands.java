@@ -59,6 +59,11 @@ public final class TableCommands {
   /** How many rows TABLE.CURSOR READ replies when it isn't told. */
   private static final long CURSOR_ROWS = 1000;
 
+  /**
+   * A query that reads or computes more than this is not answered at once, however few its rows.
+   */
+  private static final long AT_ONCE_BYTES_MAX = 256 * 1024;
+
   private final TableService tables;
   private final TableChanges changes;
   private final TableCursors cursors = new TableCursors();
@@ -325,7 +330,7 @@ public final class TableCommands {
     if (stages.device() == GpuEngine.Choice.GPU || stages.cursorRows() > 0) {
       return false;
     }
-    Query query = tables.queryOnOneThread(stages.timeoutMillis());
+    Query query = tables.queryOnOneThread(stages.timeoutMillis(), AT_ONCE_BYTES_MAX);
     try {
       Map<String, Plan> scans = inputs.scans();
       if (!stages.isShort(scans)) {
@@ -339,6 +344,11 @@ public final class TableCommands {
       TableReplies.write(result, stages.format(), query, reply);
       TableReplies.copy(reply, out);
       return true;
+    } catch (TableException e) {
+      if (e.reason() != TableException.Reason.MEMORY) {
+        throw e;
+      }
+      return false;
     } finally {
       query.memory().releaseAll();
     }

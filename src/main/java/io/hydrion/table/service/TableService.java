@@ -70,17 +70,17 @@ public final class TableService implements AutoCloseable {
 
   /** Creates a query whose timeout starts now, and that shares its memory with all others. */
   public Query query(long timeoutMillis) {
-    return query(timeoutMillis, threads);
+    return query(timeoutMillis, threads, Long.MAX_VALUE);
   }
 
-  /** The same on the caller's thread alone. */
-  public Query queryOnOneThread(long timeoutMillis) {
-    return query(timeoutMillis, 1);
+  /** The same on the caller's thread alone, and with a limit on its memory. */
+  public Query queryOnOneThread(long timeoutMillis, long bytesMax) {
+    return query(timeoutMillis, 1, bytesMax);
   }
 
-  private Query query(long timeoutMillis, int threadsMax) {
+  private Query query(long timeoutMillis, int threadsMax, long bytesMax) {
     long nanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-    return new Query(pool, threadsMax, MemoryTracker.of(memory), nanos, clock);
+    return new Query(pool, threadsMax, MemoryTracker.of(memory, bytesMax), nanos, clock);
   }
 
   /**

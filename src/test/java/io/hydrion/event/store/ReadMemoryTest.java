@@ -6,9 +6,18 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.event.segment.ReadLimitException;
 import io.hydrion.event.store.ReadMemory.Held;
+import io.hydrion.event.store.ReadMemory.Reader;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ReadMemoryTest {
   private static final long LARGE = 15 << 20;
@@ -17,9 +26,13 @@ class ReadMemoryTest {
   private final ReadMemory memory = new ReadMemory(256 << 20, bytes -> hasRoom);
 
   private Held<Long> read(boolean isForwarded, long bytes) throws IOException {
+    return read(isForwarded, Reader.INTERNAL, bytes);
+  }
+
+  private Held<Long> read(boolean isForwarded, Reader reader, long bytes) throws IOException {
     return memory.read(
         isForwarded,
-        () -> true,
+        reader,
         limit -> {
           if (bytes > limit) {
             throw new ReadLimitException(bytes);
@@ -28,12 +41,61 @@ class ReadMemoryTest {
         });
   }
 
+  /** Starts a read, and returns when it waits for memory. */
+  private static <T> FutureTask<T> waiting(Callable<T> read) {
+    FutureTask<T> task = new FutureTask<>(read);
+    Thread thread = Thread.startVirtualThread(task);
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .pollInterval(Duration.ofMillis(1))
+        .until(() -> thread.getState() == Thread.State.TIMED_WAITING);
+    return task;
+  }
+
+  private FutureTask<?> queue(String user, String address, long bytes, Runnable served) {
+    Reader reader = new Reader(List.of(user, address), () -> true);
+    return waiting(
+        () -> {
+          try (Held<Long> held = read(false, reader, bytes)) {
+            served.run();
+            return held.value();
+          }
+        });
+  }
+
+  @ParameterizedTest
+  @CsvSource({"bob, here, 15728640", "alice, there, 15728640", "alice, here, 500000"})
+  void readOfAnotherUserAddressOrSize_waitsForOneOfMany(String user, String address, long bytes)
+      throws Exception {
+    List<String> served = new CopyOnWriteArrayList<>();
+    List<FutureTask<?>> reads = new ArrayList<>();
+    Held<Long> first = read(false, LARGE);
+    for (int i = 0; i < 4; i++) {
+      reads.add(queue("alice", "here", LARGE, () -> served.add("many")));
+    }
+    reads.add(queue(user, address, bytes, () -> served.add("one")));
+    first.close();
+    for (FutureTask<?> read : reads) {
+      read.get();
+    }
+    assertThat(served).containsExactly("many", "one", "many", "many", "many");
+  }
+
+  @Test
+  void readOfAClientThatHasGone_endsBeforeItsTurn_andKeepsNothing() throws Exception {
+    AtomicBoolean isThere = new AtomicBoolean(true);
+    Held<Long> first = read(false, LARGE);
+    FutureTask<?> left = waiting(() -> read(false, new Reader(List.of(), isThere::get), LARGE));
+    isThere.set(false);
+    assertThatThrownBy(left::get).hasMessageContaining("the client has gone");
+    first.close();
+    read(false, LARGE).close();
+  }
+
   @Test
   void largeRead_waitsForTheOneBefore_butHoldsUpNoSmallOne() throws Exception {
     Held<Long> first = read(false, LARGE);
-    FutureTask<Held<Long>> second = new FutureTask<>(() -> read(false, LARGE));
-    Thread waiting = Thread.startVirtualThread(second);
-    await().until(() -> waiting.getState() == Thread.State.WAITING);
+    FutureTask<Held<Long>> second = waiting(() -> read(false, LARGE));
     read(false, 100).close();
     first.close();
     assertThat(second.get().value()).isEqualTo(LARGE);

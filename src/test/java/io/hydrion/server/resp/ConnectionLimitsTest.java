@@ -9,8 +9,10 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.RawSocket;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.WireClient;
+import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.net.SocketException;
 import java.net.StandardProtocolFamily;
@@ -27,11 +29,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 
 /** What ends a connection, or keeps it from beginning. */
@@ -419,6 +425,45 @@ class ConnectionLimitsTest {
       int commands = 300_000;
       wire.send("PING\r\n".repeat(commands));
       assertThat(wire.bytes(commands * 7)).isEqualTo("+PONG\r\n".repeat(commands));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"SET, +OK", "EVENT.APPEND, *2"})
+  void largeRequestsBeyondTheAllowance_waitInsteadOfBeingClosed(
+      String command, String reply, @TempDir Path directory) throws Exception {
+    start("dir " + directory, "io-threads 1");
+    TestServers.backend(server).context().clientMemory().setAvailable(3L * 32 * VALUE);
+    int bytes = 4 * VALUE;
+    String head =
+        "*3\r\n$%d\r\n%s\r\n$1\r\na\r\n$%d\r\n".formatted(command.length(), command, bytes);
+    String request = head + "x".repeat(bytes) + "\r\n";
+    CountDownLatch mayEnd = new CountDownLatch(1);
+    List<FutureTask<String>> clients = new ArrayList<>();
+    for (int i = 0; i < 12; i++) {
+      clients.add(
+          new FutureTask<>(
+              () -> {
+                try (RawSocket socket = new RawSocket(server.port())) {
+                  socket.send(Bytes.of(request.substring(0, bytes)));
+                  mayEnd.await();
+                  socket.send(Bytes.of(request.substring(bytes) + request));
+                  return socket.reply(60_000) + socket.reply(60_000);
+                }
+              }));
+      Thread.ofPlatform().daemon().start(clients.getLast());
+    }
+    await()
+        .atMost(Duration.ofSeconds(60))
+        .until(
+            () ->
+                TestServers.backend(server).context().sessions().all().stream()
+                        .filter(session -> session.buffers().queryBytes > 0)
+                        .count()
+                    == clients.size());
+    mayEnd.countDown();
+    for (FutureTask<String> client : clients) {
+      assertThat(client.get().lines().filter(reply::equals)).hasSize(2);
     }
   }
 }

@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.table.RandomTables;
 import io.hydrion.table.RowGroup;
+import io.hydrion.table.Rows;
+import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.TableTest;
+import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.TableException;
 import io.hydrion.table.data.Type;
 import java.io.ByteArrayInputStream;
@@ -17,6 +20,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class TableCodecTest {
   private static byte[] write(Table table) throws IOException {
@@ -74,6 +79,28 @@ class TableCodecTest {
       }
     }
     assertThat(read).isPositive();
+  }
+
+  /** The server must not take from a client what it would refuse in its own snapshot. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, RowGroup.ROWS})
+  void nullInAColumnThatIsNotNull_isRefused(int size) throws IOException {
+    Schema loose = Schema.builder().nullable("a", Type.I64).build();
+    Schema strict = Schema.builder().add("a", Type.I64, false).build();
+    Rows rows = new Rows(loose, MemoryTracker.unlimited());
+    for (int i = 0; i < size; i++) {
+      rows.column(0).appendNull();
+    }
+    byte[] head = TableLog.definition(new TableLog.Definition(strict));
+    List<byte[]> log = List.of(head, TableLog.insertion(rows));
+    assertThatThrownBy(() -> TableLog.read(log, () -> {})).hasMessageContaining("NOT NULL");
+
+    Table table = Table.empty(loose).with(rows);
+    byte[] saved = write(table);
+    System.arraycopy(head, 0, saved, 0, head.length);
+    assertThatThrownBy(() -> read(saved)).hasMessageContaining("NOT NULL");
+    assertThatThrownBy(() -> TableTest.define(table, strict.rename("a", "b")))
+        .hasMessageContaining("does not follow");
   }
 
   @Test

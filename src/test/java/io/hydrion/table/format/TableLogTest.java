@@ -3,11 +3,13 @@ package io.hydrion.table.format;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.table.Column;
 import io.hydrion.table.RowGroup;
 import io.hydrion.table.Rows;
 import io.hydrion.table.Schema;
 import io.hydrion.table.Table;
 import io.hydrion.table.TableSnapshot;
+import io.hydrion.table.data.ColumnBuilder;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
@@ -21,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class TableLogTest {
@@ -54,9 +57,9 @@ class TableLogTest {
         if (group.isDeleted(row)) {
           continue;
         }
-        byte[] name = (byte[]) group.get(table.schema().column("name"), row, scratch);
+        byte[] name = (byte[]) value(group, table.schema().column("name"), row, scratch);
         all.add(
-            group.get(table.schema().column("id"), row, scratch)
+            value(group, table.schema().column("id"), row, scratch)
                 + (name == null ? "" : new String(name)));
       }
     }
@@ -159,5 +162,11 @@ class TableLogTest {
       InputStream cut = new ByteArrayInputStream(saved, 0, end);
       assertThatThrownBy(() -> TableCodec.load(cut, size -> {})).isInstanceOf(TableException.class);
     }
+  }
+
+  private static @Nullable Object value(RowGroup group, Column column, int row, Scratch scratch) {
+    ColumnBuilder one = new ColumnBuilder(column.type(), MemoryTracker.unlimited());
+    group.copy(column, row, scratch, one);
+    return one.view().get(0);
   }
 }

@@ -53,6 +53,7 @@ public final class TransactionRoutes implements Routes {
   private void execute(RoutingContext context) {
     Exchange exchange = Exchange.begin(context, gateway);
     exchange.json(
+        JsonBody.TEXTS,
         body -> {
           List<Operation> operations = operations(body);
           if (operations.isEmpty()) {

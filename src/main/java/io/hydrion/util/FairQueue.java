@@ -1,0 +1,67 @@
+package io.hydrion.util;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A queue whose flows take turns (hierarchical round robin). A flow is a path, such as a user and
+ * an address: users take turns, and so do the addresses of each. Not thread-safe.
+ */
+public final class FairQueue<T> {
+  /** The one whose turn it is comes first. An element is a flow of its own, and its key. */
+  private final SequencedMap<Object, FairQueue<T>> flows = new LinkedHashMap<>();
+
+  private final @Nullable T element;
+
+  public FairQueue() {
+    this(null);
+  }
+
+  private FairQueue(@Nullable T element) {
+    this.element = element;
+  }
+
+  public void add(List<?> flow, T added) {
+    FairQueue<T> queue = this;
+    for (Object key : flow) {
+      queue = queue.flows.computeIfAbsent(key, any -> new FairQueue<>());
+    }
+    queue.flows.put(added, new FairQueue<>(added));
+  }
+
+  /** The element whose turn it is; null when there is none. */
+  public @Nullable T peek() {
+    return flows.isEmpty() ? element : flows.firstEntry().getValue().peek();
+  }
+
+  /** As {@link #peek}, but removes the element, which ends the turn of its flow. */
+  public @Nullable T poll() {
+    Map.Entry<Object, FairQueue<T>> first = flows.pollFirstEntry();
+    if (first == null) {
+      return element;
+    }
+    T polled = first.getValue().poll();
+    if (!first.getValue().flows.isEmpty()) {
+      flows.put(first.getKey(), first.getValue());
+    }
+    return polled;
+  }
+
+  /** Removes an element, if it is there. Its flow keeps its place. */
+  public void remove(List<?> flow, T removed) {
+    if (flow.isEmpty()) {
+      flows.remove(removed);
+      return;
+    }
+    FairQueue<T> queue = flows.get(flow.getFirst());
+    if (queue != null) {
+      queue.remove(flow.subList(1, flow.size()), removed);
+      if (queue.flows.isEmpty()) {
+        flows.remove(flow.getFirst());
+      }
+    }
+  }
+}

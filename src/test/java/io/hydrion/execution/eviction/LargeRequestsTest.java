@@ -1,0 +1,117 @@
+package io.hydrion.execution.eviction;
+
+import static io.hydrion.execution.eviction.LargeRequests.PATIENCE_MILLIS;
+import static io.hydrion.execution.eviction.LargeRequests.PROGRESS_BYTES;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.engine.Engine;
+import io.hydrion.memory.MemoryBudget;
+import io.hydrion.memory.MemoryBudget.Part;
+import io.hydrion.session.Session;
+import io.hydrion.testing.ManualClock;
+import io.hydrion.testing.TestClient;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class LargeRequestsTest {
+  private static final int BYTES = 15 << 20;
+
+  private final ManualClock clock = new ManualClock();
+  private final Engine engine = TestClient.newEngine(clock);
+  private final MemoryBudget budget = engine.context().budget();
+  private final LargeRequests requests =
+      new LargeRequests(budget, engine.context().clientMemory(), clock);
+  private final Session first = new TestClient(engine).session;
+  private final Session second = new TestClient(engine).session;
+  private final Session third = new TestClient(engine).session;
+  private final List<Session> resumed = new ArrayList<>();
+
+  @AfterEach
+  void stop() {
+    engine.close();
+  }
+
+  private boolean admits(Session session) {
+    return requests.admits(session, BYTES, () -> resumed.add(session));
+  }
+
+  private void contend() {
+    budget.register(Part.QUERIES, budget::spare);
+    assertThat(admits(first)).as("one is always admitted").isTrue();
+    assertThat(admits(second)).isFalse();
+    assertThat(admits(third)).isFalse();
+  }
+
+  /** Lets the first client hold more than may displace keys. */
+  private void holdMuch() {
+    new TestClient(engine).call("CONFIG", "SET", "maxmemory", "100mb");
+    first.buffers().queryCapacity = BYTES;
+    engine.context().clientMemory().update(first);
+  }
+
+  private void pass(long millis) {
+    clock.advanceMillis(millis);
+    requests.tick();
+  }
+
+  @Test
+  void requestsThatFit_doNotWait() {
+    assertThat(List.of(first, second, third)).allMatch(this::admits);
+  }
+
+  @Test
+  void requestsThatDoNotFit_takeTurns() {
+    contend();
+    assertThat(admits(first)).isTrue();
+    requests.leave(first);
+    assertThat(resumed).containsExactly(second);
+    assertThat(admits(first)).isFalse();
+    assertThat(admits(second)).isTrue();
+    requests.leave(third);
+    requests.leave(second);
+    assertThat(admits(first)).as("the third has gone").isTrue();
+    assertThat(requests.leave(first)).isFalse();
+  }
+
+  @Test
+  void waiters_resumeWhenThereIsRoomAgain() {
+    contend();
+    budget.register(Part.QUERIES, () -> 0);
+    pass(0);
+    assertThat(resumed).containsExactlyInAnyOrder(second, third);
+  }
+
+  @Test
+  void senderThatStalls_isClosed_butNotWhileItMakesProgress() {
+    holdMuch();
+    contend();
+    first.buffers().queryBytes = PROGRESS_BYTES;
+    pass(PATIENCE_MILLIS);
+    first.buffers().queryBytes += PROGRESS_BYTES - 1;
+    pass(PATIENCE_MILLIS - 1);
+    assertThat(resumed).isEmpty();
+    pass(1);
+    assertThat(first.isCutOff()).isTrue();
+    assertThat(resumed).containsExactly(second);
+  }
+
+  @Test
+  void slowSenderThatHoldsLittle_onlyLosesItsTurn() {
+    contend();
+    pass(PATIENCE_MILLIS);
+    assertThat(first.isCutOff()).isFalse();
+    assertThat(resumed).containsExactly(second);
+  }
+
+  @Test
+  void commandThatRunsForLong_onlyLosesItsTurn() {
+    holdMuch();
+    contend();
+    first.setHalt(Session.Halt.BLOCKED);
+    pass(PATIENCE_MILLIS);
+    assertThat(first.isCutOff()).isFalse();
+    assertThat(resumed).containsExactly(second);
+  }
+}
