@@ -302,9 +302,15 @@ public final class Exchange {
           if (replies == null) {
             throw closed(failure);
           }
-          holdInput(replies.length > PROGRESS_BYTES ? replies.length : 0);
-          requireRoomForResponse(replies.length);
-          then.accept(replies);
+          // Counted while they are converted, unless sending has ended that already.
+          int counted = replies.length > PROGRESS_BYTES ? replies.length : 0;
+          holdInput(counted);
+          try {
+            requireRoomForResponse(replies.length);
+            then.accept(replies);
+          } finally {
+            holdInput(-Math.min(counted, inputBytes));
+          }
         });
   }
 
