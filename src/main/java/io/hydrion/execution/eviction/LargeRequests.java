@@ -76,11 +76,15 @@ public final class LargeRequests {
     }
   }
 
-  /** Whether all that is under way can be copied, and leaves half of the clients' allowance. */
+  /**
+   * Whether all that is under way can be copied, and takes a third of the clients' allowance at
+   * most: an array from the pool may be twice as long as is counted, and fills up before its client
+   * waits.
+   */
   private boolean fits(Session session, long bytes) {
     long own = session.buffers().queryCapacity;
     return COPIES * (budget.inTransit() - own + bytes) <= budget.spare()
-        && clients.total() - own + bytes <= clients.bound() / 2;
+        && clients.total() - own + bytes <= clients.bound() / 3;
   }
 
   /**
