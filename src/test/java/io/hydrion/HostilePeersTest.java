@@ -486,9 +486,7 @@ class HostilePeersTest {
     List<?> event = (List<?>) ((List<?>) command("EVENT.READ e")).getFirst();
     assertThat((byte[]) event.getLast()).hasSize(15 * MB);
     assertThat(http("GET /streams/e", Bytes.EMPTY).length()).isGreaterThan(19 * MB);
-    if (!request.endsWith("/event.readall")) { // keys make room to convert a reply to JSON
-      assertMostKeysAreLeft(keys);
-    }
+    assertMostKeysAreLeft(keys);
   }
 
   @ParameterizedTest
@@ -526,9 +524,11 @@ class HostilePeersTest {
   @Test
   void largeAppendsAtOnce_overResp() throws IOException {
     startFullCache();
+    long keys = client.dbSize();
     String head = "AUTH secret\r\n*3\r\n$12\r\nEVENT.APPEND\r\n$1\r\ne\r\n$" + 15 * MB + "\r\n";
     attack(port, 30, send(head + "x".repeat(15 * MB) + "\r\nQUIT\r\n"));
     awaitResponses();
+    assertThat(client.dbSize()).isGreaterThan(keys * 2 / 3); // one append at a time may evict
   }
 
   @Test
