@@ -5,6 +5,7 @@ import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -24,14 +26,20 @@ final class Forwarder implements ClusterState.Forwarding {
   /*
    * Commands on one slot must not overtake each other while the slot moves. Three rules ensure it:
    *
-   *   - All commands in flight were routed by the same topology, so those on one slot share a
-   *     connection. When the topology changes, the client's next command waits for their replies.
+   *   - All commands in flight were routed by the same topology, so those on one slot take the same
+   *     way. When the topology changes, the client's next command waits for their replies.
    *   - A node does not redirect a command before it knows that topology (see SlotInterceptor). So once it
    *     has redirected one, it also redirects the following ones on that slot.
    *   - Redirected commands are sent again together, when all others have their replies.
    */
   private static final int ATTEMPTS_MAX = 100;
   private static final long RETRY_MS = 20;
+
+  /** The client's next command waits while its earlier ones take this much memory. */
+  private static final long IN_FLIGHT_BYTES_MAX = 1 << 20;
+
+  /** What a call takes besides its commands. */
+  private static final int CALL_BYTES = 256;
 
   private static final byte[] ASKING = RespWriter.command("ASKING");
   private static final byte[] UNWATCH = RespWriter.command("UNWATCH");
@@ -41,12 +49,18 @@ final class Forwarder implements ClusterState.Forwarding {
 
   /** What a command needs from its connection. */
   enum Kind {
-    /** Nothing: it shares one with other clients. */
+    /** Nothing: it takes constant time. */
     BRIEF,
+    /** No other client must wait behind it. */
+    LONG,
     /** It may block the connection. */
     BLOCKING,
     /** EXEC must use the same connection. */
-    WATCH
+    WATCH;
+
+    boolean isPooled() {
+      return this == BRIEF || this == LONG;
+    }
   }
 
   /**
@@ -65,6 +79,10 @@ final class Forwarder implements ClusterState.Forwarding {
     Call by(ForwardedClient other) {
       return new Call(other, kind, slot, commands, count, then);
     }
+
+    long bytes() {
+      return (long) CALL_BYTES + commands.length;
+    }
   }
 
   private record Redirect(Call call, boolean asks) {}
@@ -75,6 +93,8 @@ final class Forwarder implements ClusterState.Forwarding {
   private final ForwardingTransport transport;
   private final Supplier<Topology> newest;
   private final Scheduler timers;
+  private final ClientMemory memory;
+  private final AtomicLong heldBytes = new AtomicLong();
   private volatile @Nullable Watch watch;
 
   /** The connections on which the client is blocked. */
@@ -94,7 +114,12 @@ final class Forwarder implements ClusterState.Forwarding {
   private boolean isPostponed;
 
   Forwarder(
-      Session session, ForwardingTransport transport, Supplier<Topology> newest, Scheduler timers) {
+      Session session,
+      ForwardingTransport transport,
+      Supplier<Topology> newest,
+      Scheduler timers,
+      ClientMemory memory) {
+    this.memory = memory;
     this.session = session;
     this.transport = transport;
     this.newest = newest;
@@ -113,6 +138,30 @@ final class Forwarder implements ClusterState.Forwarding {
   /** The newest topology that this node knows. */
   Topology newest() {
     return newest.get();
+  }
+
+  // ---- memory
+
+  @Override
+  public long heldBytes() {
+    return heldBytes.get();
+  }
+
+  /** Whether no further command should be sent before the earlier ones have their replies. */
+  boolean isFull() {
+    return heldBytes.get() >= IN_FLIGHT_BYTES_MAX;
+  }
+
+  /** Counts part of a reply until {@link #release}; false if the client will never get it. */
+  boolean hold(long bytes) {
+    if (heldBytes.addAndGet(bytes) >= IN_FLIGHT_BYTES_MAX) {
+      memory.update(session);
+    }
+    return !isClosed && !session.isCutOff();
+  }
+
+  void release(long bytes) {
+    heldBytes.addAndGet(-bytes);
   }
 
   // ---- order
@@ -151,6 +200,7 @@ final class Forwarder implements ClusterState.Forwarding {
       epoch = topology.epoch();
       inFlight++;
     }
+    boolean unused = hold(call.bytes());
     transmit(call, topology, asks);
   }
 
@@ -161,7 +211,18 @@ final class Forwarder implements ClusterState.Forwarding {
       take(call, null);
       return;
     }
-    ForwardingTransport.Link link = transport.link(call.caller, to.info(), call.kind != Kind.BRIEF);
+    byte[] commands = target == null ? call.commands : Bytes.concat(ASKING, call.commands);
+    int count = target == null ? call.count : call.count + 1;
+    if (call.kind.isPooled()) {
+      transport
+          .pooled(call.caller, to.info(), call.kind == Kind.BRIEF)
+          .send(call.caller, topology.epoch(), commands, count, reply -> take(call, reply));
+      if (isClosed) {
+        close();
+      }
+      return;
+    }
+    ForwardingTransport.Link link = transport.dedicated(call.caller, to.info());
     if (call.kind == Kind.BLOCKING) {
       waits.put(link, to.info());
       blocked = call;
@@ -173,8 +234,8 @@ final class Forwarder implements ClusterState.Forwarding {
     link.send(
         call.caller,
         topology.epoch(),
-        target == null ? call.commands : Bytes.concat(ASKING, call.commands),
-        target == null ? call.count : call.count + 1,
+        commands,
+        count,
         reply -> {
           if (call.kind == Kind.WATCH && reply != null && reply[0] == '+') {
             watched(new Watch(link, call.slot));
@@ -219,6 +280,7 @@ final class Forwarder implements ClusterState.Forwarding {
       }
     }
     if (isFinal) {
+      release(call.bytes());
       call.then.accept(unescape(reply));
     }
     if (resumes) {
@@ -244,10 +306,13 @@ final class Forwarder implements ClusterState.Forwarding {
       boolean mayBlock,
       byte[] command,
       Consumer<byte[]> then) {
-    ForwardingTransport.Link link = transport.link(caller, node, mayBlock);
-    if (mayBlock) {
-      waits.put(link, node);
+    Consumer<byte @Nullable []> answer = reply -> then.accept(reply == null ? UNREACHABLE : reply);
+    if (!mayBlock) {
+      transport.pooled(caller, node, false).send(caller, 0, command, 1, answer);
+      return;
     }
+    ForwardingTransport.Link link = transport.dedicated(caller, node);
+    waits.put(link, node);
     link.send(
         caller,
         0,
@@ -255,8 +320,13 @@ final class Forwarder implements ClusterState.Forwarding {
         1,
         reply -> {
           waits.remove(link);
-          then.accept(reply == null ? UNREACHABLE : reply);
+          answer.accept(reply);
         });
+  }
+
+  @Override
+  public boolean isBlocked() {
+    return !waits.isEmpty();
   }
 
   // ---- watched keys

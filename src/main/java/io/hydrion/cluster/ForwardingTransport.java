@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Sends commands to other nodes, and returns their replies. Thread-safe. */
 public interface ForwardingTransport {
-  /** A connection to another node; it does not reconnect. */
-  interface Link {
+  /** A way to another node. */
+  interface Sender {
     /**
-     * Sends commands, after those that were sent before.
+     * Sends commands, after those that their client has sent this way.
      *
      * @param caller the client on whose behalf they run
      * @param epoch that of the topology which has routed them; 0: none has
@@ -24,7 +24,10 @@ public interface ForwardingTransport {
         byte[] commands,
         int count,
         Consumer<byte @Nullable []> then);
+  }
 
+  /** A connection to another node; it does not reconnect. */
+  interface Link extends Sender {
     /** The connection's CLIENT ID on the other node; 0 until it is established. */
     long clientId();
 
@@ -32,14 +35,20 @@ public interface ForwardingTransport {
   }
 
   /**
-   * The connection that carries a client's commands to a node.
+   * The way for a client's commands that leave no state in their connection. Other clients never
+   * wait behind more than a few of them.
    *
-   * @param isDedicated whether no other client may use it; it is then closed when the client
-   *     disconnects
+   * @param isBrief whether they take constant time; otherwise nobody else waits behind them
    */
-  Link link(ForwardedClient caller, NodeInfo to, boolean isDedicated);
+  Sender pooled(ForwardedClient caller, NodeInfo to, boolean isBrief);
 
-  /** Called when a client disconnects. */
+  /** A connection that no other client uses. */
+  Link dedicated(ForwardedClient caller, NodeInfo to);
+
+  /** The way for published messages, which keeps those of all clients in order. */
+  Sender forMessages(NodeInfo to);
+
+  /** Closes the connections on which only this client waits; it has disconnected. */
   void forget(ClientOutput output);
 
   /** Closes the connections to a node; commands that wait on them get no reply. */

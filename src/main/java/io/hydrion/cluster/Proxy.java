@@ -9,7 +9,10 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.session.QueuedCommand;
 import io.hydrion.session.Session;
@@ -31,8 +34,11 @@ final class Proxy {
    */
   private static final byte[] CROSS_SLOT = Bytes.of("-" + SlotInterceptor.CROSS_SLOT + "\r\n");
 
+  /** With more arguments, even MGET is not brief. */
+  private static final int BRIEF_ARGUMENTS_MAX = 8;
+
   /**
-   * Commands that change connection state. Proxy connections are shared, so the client must send
+   * Commands that change connection state. Proxy connections are pooled, so the client must send
    * these to the right node itself.
    */
   private static final Set<String> STAYING =
@@ -56,11 +62,17 @@ final class Proxy {
 
   private final Cluster cluster;
   private final Scheduler timers;
+  private final ClientMemory memory;
   private volatile boolean maySplit;
 
   private final @Nullable ForwardingTransport transport;
 
-  Proxy(Cluster cluster, Scheduler timers, @Nullable ForwardingTransport transport) {
+  Proxy(
+      Cluster cluster,
+      Scheduler timers,
+      ClientMemory memory,
+      @Nullable ForwardingTransport transport) {
+    this.memory = memory;
     this.transport = transport;
     this.cluster = cluster;
     this.timers = timers;
@@ -97,7 +109,8 @@ final class Proxy {
       return known;
     }
     assert transport != null;
-    Forwarder made = new Forwarder(session, transport, () -> cluster.view().topology(), timers);
+    Forwarder made =
+        new Forwarder(session, transport, () -> cluster.view().topology(), timers, memory);
     session.cluster().setForwarding(made);
     return made;
   }
@@ -146,14 +159,11 @@ final class Proxy {
     int[] found = {0};
     request.route((each, i) -> found[0] = each.slot(i));
     int slot = found[0];
-    Kind kind =
-        request.command().name().equals("watch")
-            ? Kind.WATCH
-            : request.command().has(CommandFlags.BLOCKING) ? Kind.BLOCKING : Kind.BRIEF;
+    Kind kind = kind(request);
     // In these cases, the client's other commands on the slot may take another path.
     boolean isAlone =
-        kind != Kind.BRIEF || topology.target(slot) != null || view.isSelf(topology.owner(slot));
-    if (isAlone ? !forwarder.isIdle() : !forwarder.keepsOrder(topology)) {
+        !kind.isPooled() || topology.target(slot) != null || view.isSelf(topology.owner(slot));
+    if (isAlone ? !forwarder.isIdle() : forwarder.isFull() || !forwarder.keepsOrder(topology)) {
       forwarder.postpone();
     } else if (kind == Kind.WATCH
         && forwarder.watchedSlot() >= 0
@@ -162,6 +172,16 @@ final class Proxy {
     } else {
       forwarder.send(call(request, kind, slot, isAlone), topology, asks);
     }
+  }
+
+  private static Kind kind(Request request) {
+    CommandSpec command = request.command();
+    if (command.name().equals("watch")) {
+      return Kind.WATCH;
+    } else if (command.has(CommandFlags.BLOCKING)) {
+      return Kind.BLOCKING;
+    }
+    return command.isBrief() && request.argc() <= BRIEF_ARGUMENTS_MAX ? Kind.BRIEF : Kind.LONG;
   }
 
   /** Ends a transaction whose keys or watched keys are on another node. */
@@ -190,9 +210,18 @@ final class Proxy {
         ForwardedClient.of(request.session()),
         kind,
         slot,
-        commands.toBytes(),
+        copy(commands),
         count,
         delivery(request, suspends));
+  }
+
+  private static byte[] copy(RespWriter commands) {
+    byte[] copy = BufferPool.tryAllocate(commands.length());
+    if (copy == null) {
+      throw new ReplyTooLargeException(); // as if the writer had found no room
+    }
+    System.arraycopy(commands.bytes(), 0, copy, 0, copy.length);
+    return copy;
   }
 
   private static boolean stays(Request request) {
@@ -276,12 +305,12 @@ final class Proxy {
     }
     RespWriter command = new RespWriter();
     request.writeTo(command);
-    byte[] bytes = command.toBytes();
+    byte[] bytes = copy(command);
     ForwardedClient caller = ForwardedClient.of(request.session());
     TopologyView view = cluster.view();
     for (Node node : view.topology().nodes()) {
       if (!view.isSelf(node) && !node.hasFailed()) {
-        current.link(caller, node.info(), false).send(caller, 0, bytes, 1, reply -> {});
+        current.forMessages(node.info()).send(caller, 0, bytes, 1, reply -> {});
       }
     }
   }

@@ -7,17 +7,21 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyView;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.execution.Request;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.Replies;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -63,6 +67,8 @@ final class ScatterGather {
   private static final String MSET = "mset";
 
   private static final String SCAN = "scan";
+
+  private static final byte[] NO_MEMORY = Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n");
 
   /*
    * SCAN walks the slots in order, wherever they are, so it misses no slot that moves meanwhile. A
@@ -111,7 +117,7 @@ final class ScatterGather {
     } else if (byNode != null) {
       byte[] command = command(request, i -> request.copy(i));
       List<Node> nodes = CODE.containsKey(name) ? runningCode(view, request) : primaries(topology);
-      Gathering gathering = new Gathering(nodes.size(), List.of(), byNode, then);
+      Gathering gathering = new Gathering(forwarder, nodes.size(), List.of(), byNode, then);
       for (int i = 0; i < nodes.size(); i++) {
         forwarder.ask(
             caller, nodes.get(i).info(), WAITS.contains(name), command, gathering.part(i));
@@ -124,7 +130,7 @@ final class ScatterGather {
         bySlot.computeIfAbsent(request.slot(key), slot -> new ArrayList<>()).add(i);
       }
       List<List<Integer>> keys = List.copyOf(bySlot.values());
-      Gathering gathering = new Gathering(keys.size(), keys, byKey, then);
+      Gathering gathering = new Gathering(forwarder, keys.size(), keys, byKey, then);
       int part = 0;
       for (Map.Entry<Integer, List<Integer>> each : bySlot.entrySet()) {
         RespWriter out = new RespWriter();
@@ -132,7 +138,7 @@ final class ScatterGather {
         out.bulk(request.copy(0));
         each.getValue().forEach(i -> out.bulk(request.copy(i)));
         Call call =
-            new Call(caller, Kind.BRIEF, each.getKey(), out.toBytes(), 1, gathering.part(part++));
+            new Call(caller, Kind.LONG, each.getKey(), out.toBytes(), 1, gathering.part(part++));
         forwarder.send(call, topology, false);
       }
     }
@@ -179,7 +185,7 @@ final class ScatterGather {
     int end = endOfRange(topology, slot);
     Node owner = topology.owner(slot);
     if (owner == null) {
-      then.accept(page(end % Slots.COUNT, List.of()));
+      then.accept(page(end % Slots.COUNT, 0, List.of()));
       return;
     }
     long mark = (long) Math.floorMod(owner.id().hashCode(), NODE_HASHES) << CURSOR_BITS;
@@ -193,13 +199,13 @@ final class ScatterGather {
           if (reply[0] == '-') {
             then.accept(reply);
           } else if (forwarder.newest().epoch() != topology.epoch()) { // the range may have changed
-            then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, List.of()));
+            then.accept(page(cursor == 0 ? 1L << CURSOR_BITS : cursor, 0, List.of()));
           } else {
             then.accept(continued(reply, mark, end));
           }
         };
     forwarder.send(
-        new Call(ForwardedClient.of(request.session()), Kind.BRIEF, slot, command, 1, answer),
+        new Call(ForwardedClient.of(request.session()), Kind.LONG, slot, command, 1, answer),
         topology,
         false);
   }
@@ -229,24 +235,25 @@ final class ScatterGather {
     int digits = afterLine(reply, afterLine(reply, 0));
     int list = afterLine(reply, digits);
     long next = Bytes.parseLong(reply, digits, list - 2 - digits);
-    List<byte[]> keys = new ArrayList<>();
-    for (int at = afterLine(reply, list); at < reply.length; ) {
-      int from = afterLine(reply, at);
-      at = Replies.end(reply, at, reply.length);
-      if (Slots.of(reply, from, at - 2 - from) < endSlot) {
-        keys.add(Arrays.copyOfRange(reply, from, at - 2));
+    int first = afterLine(reply, list);
+    int end = first;
+    int count = 0;
+    for (int at = first, after; at < reply.length; at = after) {
+      int name = afterLine(reply, at);
+      after = Replies.end(reply, at, reply.length);
+      if (Slots.of(reply, name, after - 2 - name) < endSlot) {
+        System.arraycopy(reply, at, reply, end, after - at);
+        end += after - at;
+        count++;
       }
     }
-    return page(next != 0 && slotOf(next) < endSlot ? mark | next : endSlot % Slots.COUNT, keys);
+    long cursor = next != 0 && slotOf(next) < endSlot ? mark | next : endSlot % Slots.COUNT;
+    return page(cursor, count, List.of(new Range(reply, first, end)));
   }
 
-  private static byte[] page(long cursor, List<byte[]> keys) {
-    RespWriter out = new RespWriter();
-    out.array(2);
-    out.bulk(Long.toString(cursor));
-    out.array(keys.size());
-    keys.forEach(out::bulk);
-    return out.toBytes();
+  private static byte[] page(long cursor, int count, List<Range> keys) {
+    String digits = Long.toString(cursor);
+    return join("*2\r\n$" + digits.length() + "\r\n" + digits + "\r\n*" + count, keys);
   }
 
   // ---- merging
@@ -292,43 +299,61 @@ final class ScatterGather {
   }
 
   private static byte[] all(List<byte[]> replies, List<List<Integer>> keys) {
-    RespWriter out = new RespWriter();
-    out.array(replies.stream().mapToLong(ScatterGather::number).sum());
-    for (byte[] reply : replies) {
-      int from = afterLine(reply, 0);
-      out.raw(reply, from, reply.length - from);
-    }
-    return out.toBytes();
+    long count = replies.stream().mapToLong(ScatterGather::number).sum();
+    return join(
+        "*" + count,
+        replies.stream()
+            .map(reply -> new Range(reply, afterLine(reply, 0), reply.length))
+            .toList());
   }
 
   /** Elements in the order of their keys. */
   private static byte[] inPlace(List<byte[]> replies, List<List<Integer>> keys) {
-    record Element(byte[] reply, int from, int end) {}
-    Map<Integer, Element> elements = new TreeMap<>();
+    Map<Integer, Range> elements = new TreeMap<>();
     for (int part = 0; part < replies.size(); part++) {
       byte[] reply = replies.get(part);
       int at = afterLine(reply, 0);
       for (int key : keys.get(part)) {
         int end = Replies.end(reply, at, reply.length);
-        elements.put(key, new Element(reply, at, end));
+        elements.put(key, new Range(reply, at, end));
         at = end;
       }
     }
-    RespWriter out = new RespWriter();
-    out.array(elements.size());
-    elements.values().forEach(each -> out.raw(each.reply, each.from, each.end - each.from));
-    return out.toBytes();
+    return join("*" + elements.size(), elements.values());
   }
 
-  /** Waits for the replies to all parts. */
+  private record Range(byte[] reply, int from, int end) {}
+
+  /** A line, followed by parts of replies; an error if there is no memory for that. */
+  private static byte[] join(String line, Collection<Range> ranges) {
+    byte[] head = Bytes.of(line + "\r\n");
+    long length = head.length + ranges.stream().mapToLong(each -> each.end - each.from).sum();
+    byte[] all = length < Integer.MAX_VALUE - 16 ? BufferPool.tryAllocate((int) length) : null;
+    if (all == null) {
+      return NO_MEMORY;
+    }
+    System.arraycopy(head, 0, all, 0, head.length);
+    int at = head.length;
+    for (Range each : ranges) {
+      System.arraycopy(each.reply, each.from, all, at, each.end - each.from);
+      at += each.end - each.from;
+    }
+    return all;
+  }
+
+  /** Waits for the replies to all parts, which count as memory of the client. */
   private static final class Gathering {
+    private final Forwarder client;
     private final byte[][] replies;
     private final List<List<Integer>> keys;
     private final Merge merge;
     private final Consumer<byte[]> then;
     private final AtomicInteger missing;
+    private final AtomicLong heldBytes = new AtomicLong();
 
-    Gathering(int parts, List<List<Integer>> keys, Merge merge, Consumer<byte[]> then) {
+    Gathering(
+        Forwarder client, int parts, List<List<Integer>> keys, Merge merge, Consumer<byte[]> then) {
+      this.client = client;
       replies = new byte[parts][];
       missing = new AtomicInteger(parts);
       this.keys = keys;
@@ -338,9 +363,16 @@ final class ScatterGather {
 
     Consumer<byte[]> part(int i) {
       return reply -> {
-        replies[i] = reply;
+        heldBytes.addAndGet(reply.length);
+        if (client.hold(reply.length)) {
+          replies[i] = reply;
+        } else {
+          Arrays.fill(replies, NO_MEMORY);
+        }
         if (missing.decrementAndGet() == 0) {
-          then.accept(result());
+          byte[] result = result();
+          client.release(heldBytes.get());
+          then.accept(result);
         }
       };
     }

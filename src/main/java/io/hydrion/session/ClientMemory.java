@@ -194,6 +194,7 @@ public final class ClientMemory {
             + session.decoder().memory()
             + session.queuedBytes()
             + session.namesBytes()
+            + session.cluster().heldBytes()
             + session.output().pendingBytes();
     PendingLogins.Login login = session.pendingLogin();
     if (login != null) {

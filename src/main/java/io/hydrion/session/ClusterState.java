@@ -33,6 +33,12 @@ public final class ClusterState {
     /** Has a command that waits there checked again, if the client's permissions have changed. */
     void checkPermissions();
 
+    /** Whether it waits there for something that may never happen. */
+    boolean isBlocked();
+
+    /** The memory of its commands that have no replies yet, and of incomplete replies. */
+    long heldBytes();
+
     /** Ends its waits there, because it has disconnected. */
     void close();
   }
@@ -104,6 +110,11 @@ public final class ClusterState {
   /** Null until a command of the client is forwarded. */
   public @Nullable Forwarding forwarding() {
     return forwarding;
+  }
+
+  long heldBytes() {
+    Forwarding current = forwarding;
+    return current == null ? 0 : current.heldBytes();
   }
 
   public void setForwarding(Forwarding value) {

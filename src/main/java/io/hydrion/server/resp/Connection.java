@@ -16,6 +16,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.ReplicaAckTracker;
 import io.hydrion.server.Backend;
 import io.hydrion.session.ClientOutput;
+import io.hydrion.session.ClusterState;
 import io.hydrion.session.OutputBufferLimiter;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.session.Session;
@@ -179,7 +180,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   @Override
   public void channelInactive(ChannelHandlerContext ctx) {
-    while (unfinished && session.halt() == Session.Halt.NONE) {
+    // Another node closes its connection to stop large replies for a client that is gone.
+    boolean isNode = session.peer() == Session.Peer.NODE;
+    while (unfinished
+        && session.halt() == Session.Halt.NONE
+        && !(isNode && turnReplies >= TURN_REPLIES_MAX)) {
       runTurn(); // the input before the end has been processed
     }
     session.closeAfterReply();
@@ -239,10 +244,18 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private void closeIfEnded() {
     if (ended && !unfinished) {
       flush();
-      if (!isHeld() && !isExpecting()) {
+      if (!isHeld() && !isExpecting() && !awaitsOtherNode()) {
         channel.close();
       }
     }
+  }
+
+  /** Whether the rest of the input waits for forwarded commands that will end by themselves. */
+  private boolean awaitsOtherNode() {
+    return (session.halt() == Session.Halt.BLOCKED || session.halt() == Session.Halt.POSTPONED)
+        && session.waiter() == null
+        && session.cluster().forwarding() instanceof ClusterState.Forwarding forwarding
+        && !forwarding.isBlocked();
   }
 
   @Override
@@ -385,8 +398,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   /**
-   * Whether another node has yet to read its replies. It always does, and many clients share its
-   * connection: that must not be closed for what one of them asks.
+   * Whether another node has yet to read its replies. It always does, so its commands wait instead
+   * of filling this node's memory.
    */
   private boolean isBackedUp() {
     return session.peer() == Session.Peer.NODE && !channel.isWritable();
@@ -876,6 +889,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
             if (session.halt() == Session.Halt.NONE) {
               readOn();
             }
+            closeIfEnded();
           } else if (session.isClosing()) { // decided by a command on another thread
             finish();
           }

@@ -8,20 +8,28 @@ import io.hydrion.acl.Users;
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.config.Settings;
+import io.hydrion.execution.DirectReclaim;
+import io.hydrion.execution.Worker;
+import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.Replies;
+import io.hydrion.server.Backend;
 import io.hydrion.session.ClusterState;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOutboundBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -29,13 +37,16 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to another node: commands go out in order, and each reply goes to whoever sent the
- * command. What is sent before it is connected waits. Thread-safe.
+ * command. What is sent before it is connected waits. Its buffers count as those of a client, and
+ * it is closed when that is evicted. Thread-safe.
  */
 final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingTransport.Link {
   private static final int KEPT_MAX = 64 * 1024;
 
-  /** How many bytes of commands may wait for their replies before further ones are refused. */
-  private static final long WAITING_MAX = 256L << 20;
+  private static final int INPUT_MIN = 4096;
+
+  /** What a command that waits for its reply takes besides its bytes. */
+  static final int ENTRY_BYTES = 256;
 
   private static final Logger LOG = LogManager.getLogger(NodeLink.class);
 
@@ -44,16 +55,22 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   private final boolean isResp3;
   private final Settings settings;
+  private final DirectReclaim reclaimer;
+  private final Worker worker;
+  private final LinkMemory memory;
+  private final CompletableFuture<Boolean> accepted = new CompletableFuture<>();
+
+  /** What {@link #unsent} and {@link #expected} take. */
+  private final AtomicLong waitingBytes = new AtomicLong();
 
   /** Guards the order of commands, which is that of those who expect replies. */
   private final Object lock = new Object();
 
   private final Deque<Expected> expected = new ArrayDeque<>();
-  private final List<byte[]> unsent = new ArrayList<>();
-  private @Nullable Channel channel;
+  private List<byte[]> unsent = new ArrayList<>();
+  private volatile @Nullable Channel channel;
   private boolean isFlushing;
   private boolean isAccepted;
-  private long waitingBytes;
 
   // How the other node runs the next command.
   private @Nullable AclRules rules;
@@ -65,13 +82,32 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   // Belong to the event loop.
   private final Replies.Scanner scanner = new Replies.Scanner();
-  private byte[] input = new byte[4096];
+  private byte[] input = Bytes.EMPTY;
   private int end;
   private int skipped;
 
-  NodeLink(boolean isResp3, Settings settings) {
+  /**
+   * @param node its address
+   * @param worker that of the connection's event loop
+   */
+  NodeLink(Backend backend, Worker worker, String node, boolean isResp3) {
     this.isResp3 = isResp3;
-    this.settings = settings;
+    this.worker = worker;
+    settings = backend.settings();
+    reclaimer = backend.reclaimer();
+    memory = new LinkMemory(backend.context().clientMemory(), node, this::heldBytes, this::close);
+    memory.begin();
+  }
+
+  private long heldBytes() {
+    Channel open = channel;
+    ChannelOutboundBuffer buffer = open == null ? null : open.unsafe().outboundBuffer();
+    return waitingBytes.get() + (buffer == null ? 0 : buffer.totalPendingWriteBytes());
+  }
+
+  /** Completes with whether the other node has accepted the connection. */
+  CompletableFuture<Boolean> accepted() {
+    return accepted;
   }
 
   @Override
@@ -91,32 +127,47 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       byte[] commands,
       int count,
       Consumer<byte @Nullable []> then) {
-    synchronized (lock) {
-      if (!isClosed && waitingBytes < WAITING_MAX) {
-        if (caller.rules() != rules || caller.acks() != acks) {
-          rules = caller.rules();
-          acks = caller.acks();
-          add(
-              impersonate(caller.user(), rules == null ? "" : rules.permissions(), acks),
-              1,
-              this::checkAccepted);
-        }
-        if (epoch != 0 && epoch != sentEpoch) {
-          sentEpoch = epoch;
-          add(command("REPLCONF", "cluster-epoch", Long.toString(epoch)), 1, this::checkAccepted);
-        }
-        add(commands, count, then);
-        planFlush();
-        return;
-      }
+    if (!trySend(caller, epoch, commands, count, then)) {
+      then.accept(null);
     }
-    then.accept(null);
+  }
+
+  /** As {@link #send}, but returns false if the connection is closed. */
+  boolean trySend(
+      ForwardedClient caller,
+      long epoch,
+      byte[] commands,
+      int count,
+      Consumer<byte @Nullable []> then) {
+    synchronized (lock) {
+      if (isClosed) {
+        return false;
+      }
+      if (caller.rules() != rules || caller.acks() != acks) {
+        rules = caller.rules();
+        acks = caller.acks();
+        add(
+            impersonate(caller.user(), rules == null ? "" : rules.permissions(), acks),
+            1,
+            this::checkAccepted);
+      }
+      if (epoch != 0 && epoch != sentEpoch) {
+        sentEpoch = epoch;
+        add(command("REPLCONF", "cluster-epoch", Long.toString(epoch)), 1, this::checkAccepted);
+      }
+      add(commands, count, then);
+      planFlush();
+    }
+    if (heldBytes() > KEPT_MAX) { // less is left to the periodic check of all clients
+      memory.update();
+    }
+    return true;
   }
 
   private void add(byte[] commands, int count, Consumer<byte @Nullable []> then) {
-    expected.add(new Expected(count - 1, commands.length, then));
+    expected.add(new Expected(count - 1, ENTRY_BYTES, then));
     unsent.add(commands);
-    waitingBytes += commands.length;
+    waitingBytes.addAndGet((long) ENTRY_BYTES + commands.length);
   }
 
   private static byte[] impersonate(String user, String permissions, ClusterState.Acks acks) {
@@ -133,13 +184,24 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   }
 
   private void flush(Channel open) {
-    ByteBuf out = open.alloc().ioBuffer();
+    List<byte[]> commands;
     synchronized (lock) {
       isFlushing = false;
-      unsent.forEach(out::writeBytes);
-      unsent.clear();
+      commands = unsent;
+      unsent = new ArrayList<>();
     }
-    open.writeAndFlush(out, open.voidPromise());
+    ByteBuf out = null;
+    for (byte[] next : commands) {
+      waitingBytes.addAndGet(-next.length);
+      if (out != null && out.readableBytes() + (long) next.length > KEPT_MAX) {
+        open.write(out, open.voidPromise());
+        out = null;
+      }
+      out = (out == null ? open.alloc().ioBuffer() : out).writeBytes(next);
+    }
+    if (out != null) {
+      open.writeAndFlush(out, open.voidPromise());
+    }
   }
 
   @Override
@@ -184,6 +246,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         isAccepted = true;
         planFlush();
       }
+      accepted.complete(true);
     } else if (reply != null) {
       LOG.warn("Another node refuses this node's commands: {}", Bytes.string(reply).strip());
       close();
@@ -194,40 +257,80 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   public void channelRead(ChannelHandlerContext ctx, Object message) {
     ByteBuf in = (ByteBuf) message;
     int n = in.readableBytes();
-    if (input.length - end < n) {
-      input = Arrays.copyOf(input, Math.max(end + n, 2 * input.length));
+    try {
+      if (input.length - end < n && !grow((long) end + n)) {
+        ctx.close();
+        return;
+      }
+      in.readBytes(input, end, n);
+    } finally {
+      in.release();
     }
-    in.readBytes(input, end, n);
-    in.release();
     end += n;
     int at = 0;
     for (int next; at < end && (next = scanner.end(input, at, end)) > 0; at = next) {
-      take(at, next);
+      if (!take(at, next)) {
+        end = 0;
+        ctx.close();
+        return;
+      }
     }
-    System.arraycopy(input, at, input, 0, end - at);
-    end -= at;
+    if (at > 0) {
+      System.arraycopy(input, at, input, 0, end - at);
+      end -= at;
+    }
     if (end == 0 && input.length > KEPT_MAX) {
-      input = new byte[4096];
+      input = BufferPool.release(input);
+      boolean unused = memory.holdInput(0);
     }
   }
 
-  private void take(int from, int to) {
+  /** Makes the input's array larger; false when there is no memory. */
+  private boolean grow(long needed) {
+    int size = Math.clamp(Math.max(needed, 2L * input.length), INPUT_MIN, Integer.MAX_VALUE - 128);
+    if (size < needed || !memory.holdInput(size)) {
+      return false;
+    }
+    byte[] idle = BufferPool.reuse(size);
+    byte[] larger = idle == null ? allocate(size) : idle;
+    if (larger == null) {
+      return false;
+    }
+    System.arraycopy(input, 0, larger, 0, end);
+    BufferPool.release(input);
+    input = larger;
+    return true;
+  }
+
+  private byte @Nullable [] allocate(int bytes) {
+    if (bytes > KEPT_MAX) {
+      boolean unused = reclaimer.makeRoomOnHeap(worker, bytes); // the reserve may still do
+    }
+    return BufferPool.tryAllocate(bytes);
+  }
+
+  /** Passes a reply on; false if nobody has asked, or there is no memory. */
+  private boolean take(int from, int to) {
     Expected next;
     synchronized (lock) {
       next = expected.peek();
-      if (next != null && skipped == next.skipped) {
-        expected.remove();
-        waitingBytes -= next.bytes;
-      }
     }
-    if (next == null) {
-      close(); // nobody has asked
-    } else if (skipped < next.skipped) {
+    if (next != null && skipped < next.skipped) {
       skipped++;
-    } else {
-      skipped = 0;
-      next.then.accept(Arrays.copyOfRange(input, from, to));
+      return true;
     }
+    byte[] reply = next == null ? null : allocate(to - from);
+    if (next == null || reply == null) {
+      return false;
+    }
+    synchronized (lock) {
+      expected.poll();
+    }
+    waitingBytes.addAndGet(-next.bytes);
+    skipped = 0;
+    System.arraycopy(input, from, reply, 0, reply.length);
+    next.then.accept(reply);
+    return true;
   }
 
   @Override
@@ -249,7 +352,19 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       expected.clear();
       unsent.clear();
     }
+    memory.end();
+    accepted.complete(false);
     waiting.forEach(each -> each.then.accept(null));
+  }
+
+  /** Closes an accepted connection once its commands have left, without waiting for replies. */
+  void closeWhenSent() {
+    Channel open = Objects.requireNonNull(channel);
+    if (!isClosed) {
+      isClosed = true;
+      flush(open);
+      open.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
+    }
   }
 
   void close() {

@@ -3,7 +3,8 @@ package io.hydrion.server.resp;
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
 import io.hydrion.cluster.topology.NodeInfo;
-import io.hydrion.config.Settings;
+import io.hydrion.execution.Worker;
+import io.hydrion.server.Backend;
 import io.hydrion.session.ClientOutput;
 import io.hydrion.tls.Tls;
 import io.netty.bootstrap.Bootstrap;
@@ -12,14 +13,15 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
-import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.RejectedExecutionException;
 
 /**
- * Connections to the RESP ports of other nodes, made when first needed. The clients of an event
- * loop share one to each node, so that replies come on the thread that needs them. Thread-safe.
+ * Connections to the RESP ports of other nodes, made when first needed. They are on the event loops
+ * of their clients, so that replies come on the thread that needs them. Thread-safe.
  */
 final class NodeLinks implements ForwardingTransport {
   private static final int CONNECT_MILLIS_MAX = 2000;
@@ -27,32 +29,86 @@ final class NodeLinks implements ForwardingTransport {
   /** Serves scripts and clients without a socket: a single loop keeps their commands in order. */
   private final EventLoop otherClientsLoop;
 
+  private final Backend backend;
+  private final Map<EventLoop, LoopContext> loops;
   private final Transports transport;
-  private final Settings settings;
-  private final Tls tls;
-  private final Map<Key, NodeLink> shared = new ConcurrentHashMap<>();
+  private final Map<Key, LinkPool> pools = new ConcurrentHashMap<>();
+
+  /** One to each node, so that it gets all messages in their order. */
+  private final Map<Key, NodeLink> forMessages = new ConcurrentHashMap<>();
 
   /** The connections of clients that block or watch keys. */
   private final Map<ClientOutput, Map<Key, NodeLink>> dedicated = new ConcurrentHashMap<>();
 
   private final Map<NodeLink, Key> open = new ConcurrentHashMap<>();
 
-  private record Key(EventLoop loop, String host, int port, boolean isResp3) {}
+  private record Key(EventLoop loop, String host, int port, boolean isResp3) {
+    boolean leadsTo(NodeInfo node) {
+      return port == node.port() && host.equals(node.host());
+    }
 
-  NodeLinks(EventLoopGroup loops, Transports transport, Settings settings, Tls tls) {
-    this.tls = tls;
-    otherClientsLoop = (EventLoop) loops.iterator().next();
+    String address() {
+      return host + ':' + port;
+    }
+  }
+
+  NodeLinks(Backend backend, Map<EventLoop, LoopContext> loops, Transports transport) {
+    this.backend = backend;
+    this.loops = loops;
     this.transport = transport;
-    this.settings = settings;
+    otherClientsLoop = loops.keySet().iterator().next();
+  }
+
+  private EventLoop loop(ClientOutput output) {
+    return output instanceof Connection client ? client.eventLoop() : otherClientsLoop;
+  }
+
+  private Key key(ForwardedClient caller, NodeInfo to) {
+    return new Key(loop(caller.output()), to.host(), to.port(), caller.isResp3());
+  }
+
+  /** Runs a task on a loop; false if that has shut down with the server. */
+  private static boolean runLater(EventLoop loop, Runnable task) {
+    try {
+      loop.execute(task);
+      return true;
+    } catch (RejectedExecutionException e) {
+      return false;
+    }
   }
 
   @Override
-  public Link link(ForwardedClient caller, NodeInfo to, boolean isDedicated) {
-    ClientOutput output = caller.output();
-    EventLoop loop = output instanceof Connection client ? client.eventLoop() : otherClientsLoop;
-    Key key = new Key(loop, to.host(), to.port(), caller.isResp3());
-    Map<Key, NodeLink> links =
-        isDedicated ? dedicated.computeIfAbsent(output, o -> new ConcurrentHashMap<>()) : shared;
+  public Sender pooled(ForwardedClient client, NodeInfo to, boolean isBrief) {
+    Key key = key(client, to);
+    LinkPool pool = pools.computeIfAbsent(key, this::newPool);
+    return (caller, epoch, bytes, count, then) -> {
+      var commands = new LinkPool.Commands(caller, epoch, bytes, count, isBrief, then);
+      if (key.loop.inEventLoop()) {
+        pool.send(commands);
+      } else if (!runLater(key.loop, () -> pool.send(commands))) {
+        then.accept(null);
+      }
+    };
+  }
+
+  private LinkPool newPool(Key key) {
+    return new LinkPool(
+        key.loop, key.address(), () -> connect(key), backend.context().clientMemory());
+  }
+
+  @Override
+  public Link dedicated(ForwardedClient caller, NodeInfo to) {
+    return link(
+        dedicated.computeIfAbsent(caller.output(), any -> new ConcurrentHashMap<>()),
+        key(caller, to));
+  }
+
+  @Override
+  public Sender forMessages(NodeInfo to) {
+    return link(forMessages, new Key(otherClientsLoop, to.host(), to.port(), false));
+  }
+
+  private NodeLink link(Map<Key, NodeLink> links, Key key) {
     NodeLink link = links.get(key);
     if (link == null || link.isClosed()) {
       links.values().removeIf(NodeLink::isClosed);
@@ -62,7 +118,8 @@ final class NodeLinks implements ForwardingTransport {
   }
 
   private NodeLink connect(Key key) {
-    NodeLink link = new NodeLink(key.isResp3, settings);
+    Worker worker = Objects.requireNonNull(loops.get(key.loop)).worker;
+    NodeLink link = new NodeLink(backend, worker, key.address(), key.isResp3);
     open.put(link, key);
     new Bootstrap()
         .group(key.loop)
@@ -73,8 +130,8 @@ final class NodeLinks implements ForwardingTransport {
             new ChannelInitializer<Channel>() {
               @Override
               protected void initChannel(Channel channel) throws IOException {
-                if (Tls.encryptsPeers(settings)) {
-                  tls.secure(channel, Tls.Role.NODE_CLIENT);
+                if (Tls.encryptsPeers(backend.settings())) {
+                  backend.tls().secure(channel, Tls.Role.NODE_CLIENT);
                 }
                 channel.pipeline().addLast(link);
               }
@@ -96,20 +153,31 @@ final class NodeLinks implements ForwardingTransport {
     return link;
   }
 
-  /** Closes the connections on which commands of a client wait. */
   @Override
   public void forget(ClientOutput output) {
     Map<Key, NodeLink> own = dedicated.remove(output);
     if (own != null) {
       own.values().forEach(NodeLink::close);
     }
+    EventLoop loop = loop(output);
+    boolean unused = runLater(loop, () -> forget(loop, output));
+  }
+
+  private void forget(EventLoop loop, ClientOutput output) {
+    pools.forEach(
+        (key, pool) -> {
+          if (key.loop == loop) {
+            pool.forget(output);
+          }
+        });
   }
 
   @Override
   public void disconnect(NodeInfo node) {
+    pools.keySet().removeIf(key -> key.leadsTo(node));
     open.forEach(
         (link, key) -> {
-          if (key.port == node.port() && key.host.equals(node.host())) {
+          if (key.leadsTo(node)) {
             link.close();
           }
         });

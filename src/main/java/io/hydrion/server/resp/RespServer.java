@@ -417,6 +417,6 @@ public final class RespServer implements AutoCloseable {
 
   /** Connections to the RESP ports of other nodes, on the same event loops. */
   public ForwardingTransport nodeLinks() {
-    return new NodeLinks(loops, transport, settings, backend.tls());
+    return new NodeLinks(backend, contexts, transport);
   }
 }

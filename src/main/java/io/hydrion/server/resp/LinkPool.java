@@ -1,0 +1,314 @@
+package io.hydrion.server.resp;
+
+import io.hydrion.cluster.ForwardedClient;
+import io.hydrion.session.ClientMemory;
+import io.hydrion.session.ClientOutput;
+import io.hydrion.session.ClusterState;
+import io.netty.channel.EventLoop;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The connections that the clients of an event loop use for one node. Belongs to that loop. */
+final class LinkPool {
+  /*
+   * A connection answers in order, and nobody knows beforehand how long a command takes or how large
+   * its reply is. So a connection is lent to one batch at a time: the commands that clients of one
+   * user have sent in one round of the loop. A client joins a batch only behind a few brief commands,
+   * and only the last client of a batch may add to it. Everybody else takes another connection.
+   *
+   * A client's commands stay in order, because it changes the connection only when it has all replies.
+   */
+
+  /** How many commands of others a client may find ahead of its own. */
+  private static final int AHEAD_MAX = 32;
+
+  private static final int OPENING_MAX = 8;
+  private static final long REFUSED_MILLIS = 1000;
+  private static final long IDLE_NANOS_MAX = 10_000_000_000L;
+
+  /** The arguments of {@link NodeLink#send}, and whether the commands take constant time. */
+  record Commands(
+      ForwardedClient caller,
+      long epoch,
+      byte[] bytes,
+      int count,
+      boolean isBrief,
+      Consumer<byte @Nullable []> then) {}
+
+  /** Clients that may share a batch. */
+  private record Group(String user, ClusterState.Acks acks) {}
+
+  private record Idle(NodeLink link, long sinceNanos) {}
+
+  /** A client that has commands without replies. */
+  private static final class Borrower {
+    final ClientOutput output;
+    final Deque<Commands> unsent = new ArrayDeque<>(2);
+    int unanswered;
+    boolean isGone;
+
+    /** Null while nothing is unanswered. */
+    @Nullable Batch batch;
+
+    /** Counts the unsent commands once the client is gone. */
+    @Nullable LinkMemory leftovers;
+
+    Borrower(ClientOutput output) {
+      this.output = output;
+    }
+
+    void endLeftovers() {
+      if (leftovers != null) {
+        leftovers.end();
+        leftovers = null;
+      }
+    }
+  }
+
+  private static final class Batch {
+    final NodeLink link;
+
+    /** Those with unanswered commands, in their order. */
+    final Deque<Borrower> borrowers = new ArrayDeque<>();
+
+    int room = AHEAD_MAX;
+
+    Batch(NodeLink link) {
+      this.link = link;
+    }
+  }
+
+  private final EventLoop loop;
+  private final Supplier<NodeLink> connect;
+  private final ClientMemory memory;
+  private final String node;
+  private final Map<ClientOutput, Borrower> borrowers = new HashMap<>();
+
+  /** Those that need a connection; the groups take turns. */
+  private final SequencedMap<Group, Deque<Borrower>> waiting = new LinkedHashMap<>();
+
+  /** The most recently used is the last. */
+  private final Deque<Idle> idle = new ArrayDeque<>();
+
+  private int lent;
+  private int opening;
+
+  /** Whether a connection could not be opened; clients take turns on the others for a while. */
+  private boolean isRefused;
+
+  private boolean isLendingPlanned;
+  private boolean isRetryPlanned;
+  private boolean isTrimPlanned;
+
+  LinkPool(EventLoop loop, String node, Supplier<NodeLink> connect, ClientMemory memory) {
+    this.node = node;
+    this.loop = loop;
+    this.connect = connect;
+    this.memory = memory;
+  }
+
+  /** Sends commands after the earlier ones of their client. */
+  void send(Commands commands) {
+    Borrower client = borrowers.computeIfAbsent(commands.caller.output(), Borrower::new);
+    client.unsent.add(commands);
+    Batch batch = client.batch;
+    if (batch != null && batch.borrowers.peekLast() == client) {
+      transmit(client, batch);
+    } else if (batch == null && client.unsent.size() == 1) {
+      enqueue(client);
+    }
+  }
+
+  private void enqueue(Borrower client) {
+    ForwardedClient caller = client.unsent.element().caller;
+    waiting
+        .computeIfAbsent(new Group(caller.user(), caller.acks()), group -> new ArrayDeque<>())
+        .add(client);
+    planLending();
+  }
+
+  private void planLending() {
+    if (!isLendingPlanned && !loop.isShuttingDown()) {
+      isLendingPlanned = true;
+      loop.execute(this::lend);
+    }
+  }
+
+  private void lend() {
+    isLendingPlanned = false;
+    while (!waiting.isEmpty() && !idle.isEmpty()) {
+      NodeLink link = idle.removeLast().link;
+      if (!link.isClosed()) {
+        lend(link);
+      }
+    }
+    if (!isRefused) {
+      int wanted = waiting.values().stream().mapToInt(Deque::size).sum();
+      for (int i = Math.min(wanted, OPENING_MAX) - opening; i > 0; i--) {
+        open();
+      }
+    } else if (opening == 0 && lent == 0) {
+      isRefused = false;
+      List<Borrower> all = new ArrayList<>();
+      waiting.values().forEach(all::addAll);
+      waiting.clear();
+      all.forEach(this::fail);
+    } else if (opening == 0 && !isRetryPlanned) {
+      isRetryPlanned = true;
+      var unused = loop.schedule(this::retry, REFUSED_MILLIS, TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void lend(NodeLink link) {
+    Map.Entry<Group, Deque<Borrower>> group = waiting.pollFirstEntry();
+    Deque<Borrower> clients = group.getValue();
+    Batch batch = new Batch(link);
+    lent++;
+    while (batch.room > 0 && !clients.isEmpty()) {
+      Borrower client = clients.remove();
+      if (!client.unsent.isEmpty()) { // unless they have been evicted
+        client.batch = batch;
+        batch.borrowers.add(client);
+        transmit(client, batch);
+      }
+    }
+    if (!clients.isEmpty()) {
+      waiting.put(group.getKey(), clients);
+    }
+    settle(batch);
+  }
+
+  private void transmit(Borrower client, Batch batch) {
+    client.endLeftovers();
+    for (Commands next; (next = client.unsent.poll()) != null; ) {
+      Consumer<byte @Nullable []> then = next.then;
+      Consumer<byte @Nullable []> answered = reply -> answer(client, batch, then, reply);
+      client.unanswered++;
+      batch.room = next.isBrief ? Math.max(0, batch.room - 1) : 0;
+      if (!batch.link.trySend(next.caller, next.epoch, next.bytes, next.count, answered)) {
+        loop.execute(() -> answered.accept(null));
+      }
+    }
+  }
+
+  private void answer(
+      Borrower client, Batch batch, Consumer<byte @Nullable []> then, byte @Nullable [] reply) {
+    List<Commands> failed = List.of();
+    if (--client.unanswered == 0) {
+      client.batch = null;
+      batch.borrowers.remove(client);
+      settle(batch);
+      if (reply != null && !client.unsent.isEmpty()) {
+        enqueue(client);
+      } else {
+        failed = remove(client);
+      }
+    }
+    then.accept(reply);
+    failed.forEach(each -> each.then.accept(null));
+  }
+
+  /** Takes a connection back, or closes it if nobody is left to read its replies. */
+  private void settle(Batch batch) {
+    if (batch.borrowers.isEmpty()) {
+      lent--;
+      release(batch.link);
+      return;
+    }
+    for (Borrower client : batch.borrowers) {
+      if (!client.isGone) {
+        return;
+      }
+    }
+    batch.link.closeWhenSent();
+  }
+
+  private void release(NodeLink link) {
+    if (!link.isClosed()) {
+      idle.add(new Idle(link, System.nanoTime()));
+      planTrim();
+    }
+    if (!waiting.isEmpty() || isRefused) {
+      planLending();
+    }
+  }
+
+  private void open() {
+    opening++;
+    NodeLink link = connect.get();
+    var unused =
+        link.accepted()
+            .thenAcceptAsync(
+                isAccepted -> {
+                  opening--;
+                  isRefused |= !isAccepted;
+                  release(link);
+                },
+                loop);
+  }
+
+  private void retry() {
+    isRetryPlanned = false;
+    isRefused = false;
+    lend();
+  }
+
+  private void planTrim() {
+    if (idle.size() > 1 && !isTrimPlanned) {
+      isTrimPlanned = true;
+      var unused = loop.schedule(this::trim, IDLE_NANOS_MAX, TimeUnit.NANOSECONDS);
+    }
+  }
+
+  private void trim() {
+    isTrimPlanned = false;
+    while (idle.size() > 1 && System.nanoTime() - idle.element().sinceNanos >= IDLE_NANOS_MAX) {
+      idle.remove().link.close();
+    }
+    planTrim();
+  }
+
+  /** Forgets a client that has nothing unanswered, and returns what it has not sent. */
+  private List<Commands> remove(Borrower client) {
+    borrowers.remove(client.output, client);
+    client.endLeftovers();
+    List<Commands> unsent = client.unsent.isEmpty() ? List.of() : List.copyOf(client.unsent);
+    client.unsent.clear();
+    return unsent;
+  }
+
+  private void fail(Borrower client) {
+    remove(client).forEach(each -> each.then.accept(null));
+  }
+
+  /** Still sends the commands of a client that is gone, but does not wait for their replies. */
+  void forget(ClientOutput output) {
+    Borrower client = borrowers.remove(output);
+    if (client == null) {
+      return;
+    }
+    client.isGone = true;
+    if (!client.unsent.isEmpty()) {
+      long bytes =
+          client.unsent.stream().mapToLong(each -> each.bytes.length + NodeLink.ENTRY_BYTES).sum();
+      LinkMemory leftovers =
+          new LinkMemory(memory, node, () -> bytes, () -> loop.execute(() -> fail(client)));
+      client.leftovers = leftovers;
+      leftovers.begin();
+      leftovers.update();
+    }
+    if (client.batch != null) {
+      settle(client.batch);
+    }
+  }
+}
