@@ -132,7 +132,7 @@ public final class Cluster implements AutoCloseable {
     this.pause = pause;
     settings = context.settings();
     pubSub = context.pubSub();
-    proxy = new Proxy(this, timers, context.clientMemory(), transport);
+    proxy = new Proxy(this, context, timers, transport);
     interceptor = new SlotInterceptor(this, proxy, settings);
     file = new SharedFile(settings);
     shared = new SharedState(this, context.users(), settings, context.audit());
@@ -539,7 +539,7 @@ public final class Cluster implements AutoCloseable {
     }
     file.adopt(next.file());
     shared.adopt();
-    proxy.disconnectFailed(old, next);
+    proxy.adopt(old, next);
     synchronized (roleLock) {
       takeRole();
     }

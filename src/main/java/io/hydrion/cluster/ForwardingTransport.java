@@ -32,6 +32,8 @@ public interface ForwardingTransport {
     long clientId();
 
     boolean isClosed();
+
+    void close();
   }
 
   /**
@@ -47,6 +49,9 @@ public interface ForwardingTransport {
 
   /** The way for published messages, which keeps those of all clients in order. */
   Sender forMessages(NodeInfo to);
+
+  /** A new connection in RESP3, whose push messages go to a consumer on an event loop. */
+  Link listen(NodeInfo to, Consumer<byte[]> pushes);
 
   /** Closes the connections on which only this client waits; it has disconnected. */
   void forget(ClientOutput output);

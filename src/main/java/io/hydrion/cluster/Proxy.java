@@ -9,6 +9,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
+import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
@@ -66,16 +67,19 @@ final class Proxy {
   private volatile boolean maySplit;
 
   private final @Nullable ForwardingTransport transport;
+  private final @Nullable NotificationRelay notifications;
 
   Proxy(
       Cluster cluster,
+      ServerContext context,
       Scheduler timers,
-      ClientMemory memory,
       @Nullable ForwardingTransport transport) {
-    this.memory = memory;
     this.transport = transport;
     this.cluster = cluster;
     this.timers = timers;
+    memory = context.clientMemory();
+    notifications =
+        transport == null ? null : new NotificationRelay(context, transport, cluster::view, timers);
   }
 
   void setMaySplit(boolean value) {
@@ -113,6 +117,15 @@ final class Proxy {
         new Forwarder(session, transport, () -> cluster.view().topology(), timers, memory);
     session.cluster().setForwarding(made);
     return made;
+  }
+
+  /** Whether a command of pub/sub has to wait until other nodes send their notifications. */
+  boolean awaitsNotifications(Request request) {
+    return notifications != null
+        && serves(request.session())
+        && !notifications.prepare(request)
+        && request.mayOffload()
+        && !request.session().isInTransaction();
   }
 
   /** Runs a client's current command again in a moment. */
@@ -236,8 +249,16 @@ final class Proxy {
     return STAYING.contains((parent == null ? command : parent).name());
   }
 
+  /** Follows a change of the topology. */
+  void adopt(Topology before, Topology next) {
+    disconnectFailed(before, next);
+    if (notifications != null) {
+      notifications.refresh();
+    }
+  }
+
   /** Ends the wait for replies from nodes that have failed, or have another address now. */
-  void disconnectFailed(Topology before, Topology next) {
+  private void disconnectFailed(Topology before, Topology next) {
     for (Node old : before.nodes()) {
       Node node = next.node(old.id());
       if (transport != null

@@ -10,6 +10,7 @@ import io.hydrion.audit.AuditLog;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
+import io.hydrion.session.Session;
 import io.hydrion.util.text.Printable;
 import java.util.HashMap;
 import java.util.List;
@@ -44,6 +45,9 @@ public final class SharedState {
           "cluster-require-full-coverage",
           "cluster-split-commands",
           "min-replicas-sync");
+
+  /** Shared only by clients of the proxy: on the port of the slot map, it is one node's. */
+  private static final String NOTIFICATIONS = "notify-keyspace-events";
 
   private final Cluster cluster;
   private final Users users;
@@ -81,7 +85,7 @@ public final class SharedState {
 
   private void apply(String key, String value) {
     String error = null;
-    if (SETTINGS.contains(key)) {
+    if (SETTINGS.contains(key) || key.equals(NOTIFICATIONS)) {
       error = settings.set(key, value);
       if (error == null) {
         audit.changed("config-changed", key);
@@ -149,11 +153,11 @@ public final class SharedState {
   }
 
   /** The entries among the names and values that CONFIG SET has just set on this node. */
-  public Map<String, String> entries(List<String> pairs) {
+  public Map<String, String> entries(List<String> pairs, Session author) {
     Map<String, String> values = new HashMap<>();
     for (int i = 0; i < pairs.size(); i += 2) {
       String name = pairs.get(i).toLowerCase(Locale.ROOT);
-      if (SETTINGS.contains(name)) {
+      if (SETTINGS.contains(name) || (name.equals(NOTIFICATIONS) && !author.cluster().isDirect())) {
         values.put(name, pairs.get(i + 1));
       } else if (name.equals("requirepass")) {
         User user = users.defaultUser();

@@ -29,6 +29,7 @@ final class SlotInterceptor implements CommandInterceptor {
   // Reasons to postpone a command; see Forwarder.
   private static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
   private static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
+  private static final String NOT_LISTENING = "TRYAGAIN Other nodes do not send notifications yet";
 
   /** How long forwarded commands wait for the topology that has routed them. */
   private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
@@ -51,7 +52,7 @@ final class SlotInterceptor implements CommandInterceptor {
     switch (refusal) {
       case HELD -> cluster.postpone(request.session());
       case OUT_OF_ORDER -> proxy.forwarder(request.session()).postpone();
-      case OUTDATED -> proxy.postponeBriefly(request.session());
+      case OUTDATED, NOT_LISTENING -> proxy.postponeBriefly(request.session());
       default -> {
         return proxy.forward(request, refusal);
       }
@@ -110,6 +111,9 @@ final class SlotInterceptor implements CommandInterceptor {
     }
     if (request.isRetry() && request.command().fullName().startsWith("event.")) {
       return null; // the event store has done it; after MOVED, the client would do it again
+    }
+    if (request.command().has(CommandFlags.PUBSUB) && proxy.awaitsNotifications(request)) {
+      return NOT_LISTENING;
     }
     boolean isCalledByScript = request.isCalledByScript();
     if (request.session().isPrimary() || (request.isNested() && !isCalledByScript)) {

@@ -1,8 +1,8 @@
 package io.hydrion.execution;
 
 import io.hydrion.config.value.KeyspaceEvents;
-import io.hydrion.session.MessageSender;
 import io.hydrion.session.PubSub;
+import io.hydrion.session.Session;
 import io.hydrion.util.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
@@ -18,59 +18,59 @@ final class KeyspaceNotifier {
   }
 
   /** Publishes notices in order; no shard's lock is held. */
-  void publish(MessageSender messenger, List<PostCommandTasks.Notice> notices) {
+  void publish(Worker worker, List<PostCommandTasks.Notice> notices) {
     for (PostCommandTasks.Notice notice : notices) {
       switch (notice) {
-        case PostCommandTasks.Event event -> publish(messenger, event);
+        case PostCommandTasks.Event event -> publish(worker, event);
         case PostCommandTasks.AfterReplyTask sequel -> sequel.task().run();
         case PostCommandTasks.Message message -> {
-          int unused =
-              pubSub.publish(messenger, message.kind(), message.channel(), message.payload());
+          int unused = pubSub.publish(worker, message.kind(), message.channel(), message.payload());
         }
       }
     }
   }
 
-  private void publish(MessageSender messenger, PostCommandTasks.Event event) {
+  private void publish(Worker worker, PostCommandTasks.Event event) {
     int classes = flags.notifiedClasses();
     String database = "@" + event.database() + "__:";
     if ((classes & KeyspaceEvents.KEYSPACE) != 0) {
-      publish(messenger, join("__keyspace" + database, event.key()), Bytes.of(event.name()));
+      publish(worker, join("__keyspace" + database, event.key()), Bytes.of(event.name()));
     }
     if ((classes & KeyspaceEvents.KEYEVENT) != 0) {
-      publish(messenger, Bytes.of("__keyevent" + database + event.name()), event.key());
+      publish(worker, Bytes.of("__keyevent" + database + event.name()), event.key());
     }
     if ((classes & KeyspaceEvents.SUBKEYS) != 0 && !event.fields().isEmpty()) {
-      publishFields(messenger, event, classes, database);
+      publishFields(worker, event, classes, database);
     }
   }
 
   /** Publishes an event with the names of the fields that have changed. */
   private void publishFields(
-      MessageSender messenger, PostCommandTasks.Event event, int classes, String database) {
+      Worker worker, PostCommandTasks.Event event, int classes, String database) {
     byte[] name = Bytes.of(event.name());
     byte[] key = event.key();
     byte[] names = names(event.fields());
     if ((classes & KeyspaceEvents.SUBKEYSPACE) != 0) {
-      publish(messenger, join("__subkeyspace" + database, key), join(event.name() + "|", names));
+      publish(worker, join("__subkeyspace" + database, key), join(event.name() + "|", names));
     }
     if ((classes & KeyspaceEvents.SUBKEYEVENT) != 0) {
       byte[] payload = join(key.length + ":", key, Bytes.of("|"), names);
-      publish(messenger, join("__subkeyevent" + database, name), payload);
+      publish(worker, join("__subkeyevent" + database, name), payload);
     }
     if ((classes & KeyspaceEvents.SUBKEYSPACEITEM) != 0
         && Bytes.indexOf(key, 0, key.length, '\n') < 0) {
       for (byte[] field : event.fields()) {
-        publish(messenger, join("__subkeyspaceitem" + database, key, Bytes.of("\n"), field), name);
+        publish(worker, join("__subkeyspaceitem" + database, key, Bytes.of("\n"), field), name);
       }
     }
     if ((classes & KeyspaceEvents.SUBKEYSPACEEVENT) != 0) {
-      publish(messenger, join("__subkeyspaceevent" + database + event.name() + "|", key), names);
+      publish(worker, join("__subkeyspaceevent" + database + event.name() + "|", key), names);
     }
   }
 
-  private void publish(MessageSender messenger, byte[] channel, byte[] payload) {
-    pubSub.publish(messenger, PubSub.Kind.CHANNEL, channel, payload);
+  private void publish(Worker worker, byte[] channel, byte[] payload) {
+    boolean isReplayed = worker.current() instanceof Session session && session.isPrimary();
+    pubSub.notify(worker, channel, payload, isReplayed);
   }
 
   /** Names with their lengths: {@code 1:a,2:bc}. */

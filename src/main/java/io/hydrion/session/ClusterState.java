@@ -50,6 +50,8 @@ public final class ClusterState {
 
   private volatile boolean isDirect;
 
+  private volatile boolean hearsAllNodes;
+
   private volatile boolean followsRedirects;
 
   private volatile Acks acks = Acks.DEFAULT;
@@ -87,6 +89,15 @@ public final class ClusterState {
 
   public void setDirect(boolean value) {
     isDirect = value;
+  }
+
+  /** Whether the client gets the keyspace notifications of all nodes, instead of this one's. */
+  public boolean hearsAllNodes() {
+    return hearsAllNodes;
+  }
+
+  public void setHearsAllNodes() {
+    hearsAllNodes = true;
   }
 
   /** Who must have a change before the client is told of it. */

@@ -6,7 +6,9 @@ import io.hydrion.util.text.Glob;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -45,6 +47,10 @@ public final class PubSub {
   private final Map<ByteKey, Map<Session, Subscription>> channels = new ConcurrentHashMap<>();
   private final Map<ByteKey, Map<Session, Subscription>> patterns = new ConcurrentHashMap<>();
   private final Map<ByteKey, Map<Session, Subscription>> shardChannels = new ConcurrentHashMap<>();
+
+  /** The connections of other nodes of a cluster that want keyspace notifications. */
+  private final Set<Session> relays = new CopyOnWriteArraySet<>();
+
   private final AtomicInteger subscribers = new AtomicInteger();
   private final Object[] locks = new Object[LOCKS];
 
@@ -163,6 +169,7 @@ public final class PubSub {
 
   /** Unsubscribes a client from everything, silently. */
   public void forget(Session session) {
+    relays.remove(session);
     for (Kind kind : Kind.values()) {
       for (ByteKey key : all(session, kind)) {
         remove(session, kind, key);
@@ -205,6 +212,44 @@ public final class PubSub {
    * @return how many clients it was sent to
    */
   public int publish(MessageSender messenger, Kind kind, byte[] channel, byte[] message) {
+    return publish(messenger, kind, channel, message, session -> true);
+  }
+
+  /** Sends another node the notifications of changes that begin here, until it disconnects. */
+  public void addRelay(Session node) {
+    relays.add(node);
+  }
+
+  /**
+   * Publishes a keyspace notification.
+   *
+   * @param isReplayed whether the change has begun on another server, which then tells the clients
+   *     that hear all nodes
+   */
+  public void notify(MessageSender messenger, byte[] channel, byte[] message, boolean isReplayed) {
+    if (isReplayed) {
+      publish(messenger, Kind.CHANNEL, channel, message, to -> !to.cluster().hearsAllNodes());
+      return;
+    }
+    publish(messenger, Kind.CHANNEL, channel, message);
+    if (!relays.isEmpty()) {
+      byte[] push = new Encoded(Kind.CHANNEL, null, channel, message).bytes(true);
+      relays.forEach(node -> node.output().send(push));
+    }
+  }
+
+  /** Publishes a keyspace notification of another node, to the clients that hear all nodes. */
+  public void notifyFromOtherNode(byte[] channel, byte[] message) {
+    MessageSender sender = (to, bytes, wanted) -> to.output().send(bytes, wanted);
+    publish(sender, Kind.CHANNEL, channel, message, to -> to.cluster().hearsAllNodes());
+  }
+
+  private int publish(
+      MessageSender messenger,
+      Kind kind,
+      byte[] channel,
+      byte[] message,
+      Predicate<Session> audience) {
     ByteKey key = new ByteKey(channel);
     boolean matchesPatterns = kind == Kind.CHANNEL && !patterns.isEmpty();
     if (!matchesPatterns && !map(kind).containsKey(key)) {
@@ -213,13 +258,14 @@ public final class PubSub {
     int hash = key.hashCode();
     synchronized (locks[(hash ^ hash >>> 16) & LOCKS - 1]) {
       int receivers =
-          deliver(messenger, map(kind).get(key), new Encoded(kind, null, channel, message));
+          deliver(
+              messenger, map(kind).get(key), new Encoded(kind, null, channel, message), audience);
       if (matchesPatterns) {
         for (Map.Entry<ByteKey, Map<Session, Subscription>> entry : patterns.entrySet()) {
           byte[] pattern = entry.getKey().bytes();
           if (Glob.matches(pattern, channel)) {
             Encoded encoded = new Encoded(Kind.PATTERN, pattern, channel, message);
-            receivers += deliver(messenger, entry.getValue(), encoded);
+            receivers += deliver(messenger, entry.getValue(), encoded, audience);
           }
         }
       }
@@ -228,15 +274,20 @@ public final class PubSub {
   }
 
   private static int deliver(
-      MessageSender messenger, @Nullable Map<Session, Subscription> to, Encoded message) {
+      MessageSender messenger,
+      @Nullable Map<Session, Subscription> to,
+      Encoded message,
+      Predicate<Session> audience) {
     if (to == null) {
       return 0;
     }
     int receivers = 0;
     for (Map.Entry<Session, Subscription> entry : to.entrySet()) {
       Session session = entry.getKey();
-      messenger.deliver(session, message.bytes(session.isResp3()), entry.getValue());
-      receivers++;
+      if (audience.test(session)) {
+        messenger.deliver(session, message.bytes(session.isResp3()), entry.getValue());
+        receivers++;
+      }
     }
     return receivers;
   }

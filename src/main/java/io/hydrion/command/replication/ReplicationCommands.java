@@ -167,6 +167,12 @@ public final class ReplicationCommands {
           .setPeerEpoch(new ClusterState.Epoch(request.longAt(2), context.clock().nanos()));
       out.ok();
       return;
+    } else if (request.argc() == 3
+        && request.is(1, "cluster-notifications")
+        && request.session().peer() == Session.Peer.NODE) {
+      context.pubSub().addRelay(request.session());
+      out.ok();
+      return;
     }
     for (int i = 1; i < request.argc(); i += 2) {
       if (request.is(i, "ack")) {

@@ -136,7 +136,7 @@ public final class ConfigCommands {
     }
     SharedState shared = sharedState.get();
     Map<String, String> entries =
-        shared == null || error != null ? Map.of() : shared.entries(pairs);
+        shared == null || error != null ? Map.of() : shared.entries(pairs, request.session());
     if (shared != null && !entries.isEmpty()) {
       Offload.replyOk(request, out, () -> shared.publish(entries));
     } else if (error == null

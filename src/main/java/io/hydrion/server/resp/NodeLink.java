@@ -79,6 +79,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   private volatile boolean isClosed;
   private volatile long clientId;
+  private volatile @Nullable Consumer<byte[]> pushes;
 
   // Belong to the event loop.
   private final Replies.Scanner scanner = new Replies.Scanner();
@@ -103,6 +104,11 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     Channel open = channel;
     ChannelOutboundBuffer buffer = open == null ? null : open.unsafe().outboundBuffer();
     return waitingBytes.get() + (buffer == null ? 0 : buffer.totalPendingWriteBytes());
+  }
+
+  /** Sets who gets the push messages that later commands ask for. */
+  void setPushes(Consumer<byte[]> consumer) {
+    pushes = consumer;
   }
 
   /** Completes with whether the other node has accepted the connection. */
@@ -311,6 +317,13 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   /** Passes a reply on; false if nobody has asked, or there is no memory. */
   private boolean take(int from, int to) {
+    if (input[from] == '>' && pushes instanceof Consumer<byte[]> consumer) {
+      byte[] push = isClosed ? null : copy(from, to); // its successor may get the same
+      if (push != null) {
+        consumer.accept(push);
+      }
+      return push != null;
+    }
     Expected next;
     synchronized (lock) {
       next = expected.peek();
@@ -319,7 +332,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       skipped++;
       return true;
     }
-    byte[] reply = next == null ? null : allocate(to - from);
+    byte[] reply = next == null ? null : copy(from, to);
     if (next == null || reply == null) {
       return false;
     }
@@ -328,9 +341,16 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     }
     waitingBytes.addAndGet(-next.bytes);
     skipped = 0;
-    System.arraycopy(input, from, reply, 0, reply.length);
     next.then.accept(reply);
     return true;
+  }
+
+  private byte @Nullable [] copy(int from, int to) {
+    byte[] copy = allocate(to - from);
+    if (copy != null) {
+      System.arraycopy(input, from, copy, 0, copy.length);
+    }
+    return copy;
   }
 
   @Override
@@ -367,7 +387,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
     }
   }
 
-  void close() {
+  @Override
+  public void close() {
     Channel open;
     synchronized (lock) {
       isClosed = true;

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 
 /**
  * Connections to the RESP ports of other nodes, made when first needed. They are on the event loops
@@ -106,6 +107,13 @@ final class NodeLinks implements ForwardingTransport {
   @Override
   public Sender forMessages(NodeInfo to) {
     return link(forMessages, new Key(otherClientsLoop, to.host(), to.port(), false));
+  }
+
+  @Override
+  public Link listen(NodeInfo to, Consumer<byte[]> pushes) {
+    NodeLink link = connect(new Key(otherClientsLoop, to.host(), to.port(), true));
+    link.setPushes(pushes);
+    return link;
   }
 
   private NodeLink link(Map<Key, NodeLink> links, Key key) {
