@@ -69,15 +69,19 @@ final class SlotInterceptor implements CommandInterceptor {
   /** A script's own MOVED must not look like a redirection, or it would be run again. */
   @Override
   public void replied(Request request, RespWriter out, int from) {
-    String name = request.command().name();
     if (out.length() > from
         && out.bytes()[from] == '-'
         && !request.isNested()
-        && (name.startsWith("eval") || name.startsWith("fcall"))) {
+        && runsScript(request)) {
       byte[] error = Arrays.copyOfRange(out.bytes(), from, out.length());
       out.truncate(from + 1);
       out.raw(error); // see Forwarder.unescape
     }
+  }
+
+  private static boolean runsScript(Request request) {
+    return request.command().has(CommandFlags.UNDECLARED_KEYS)
+        && request.command().has(CommandFlags.NO_MANDATORY_KEYS);
   }
 
   @Override
@@ -148,7 +152,9 @@ final class SlotInterceptor implements CommandInterceptor {
     request.route(routing);
     boolean isUp = view.isUp() && cluster.hasMajority();
     Routing.Verdict verdict = decide(request, routing, isUp);
-    request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
+    if (runsScript(request) || request.command().has(CommandFlags.LOCKS_QUEUED)) {
+      request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
+    }
     if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
     } else if (verdict != Routing.Verdict.RUN && isOutdated(request, view)) {

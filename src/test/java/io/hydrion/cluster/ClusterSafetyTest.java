@@ -14,10 +14,11 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Protocol;
 
@@ -253,9 +254,16 @@ class ClusterSafetyTest extends TwoNodes {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void script_runsToItsEnd_whenTheClusterGoesDownOrTheNodeIsDeposed(boolean isDeposed)
-      throws Exception {
+  @CsvSource({
+    "EVAL, false",
+    "EVAL, true",
+    "FCALL, false",
+    "FCALL, true",
+    "EXEC, false",
+    "EXEC, true"
+  })
+  void scriptOrTransaction_runsToItsEnd_whenTheClusterGoesDownOrTheNodeIsDeposed(
+      String how, boolean isDeposed) throws Exception {
     addSilentReplica(first);
     TopologyChange change =
         isDeposed
@@ -267,10 +275,24 @@ class ClusterSafetyTest extends TwoNodes {
             + " return redis.call('incr', KEYS[2])";
     String epoch = "cluster_current_epoch:" + (authority.topology().epoch() + 1);
     try (Jedis client = connect(first)) {
+      client.functionLoad(
+          "#!lua name=lib\nredis.register_function('f', function(KEYS, ARGV) " + script + " end)");
+      List<String> keys = List.of("{b}x", "{b}y");
+      Supplier<Object> transfer =
+          switch (how) {
+            case "EVAL" -> () -> client.eval(script, keys, List.of(epoch));
+            case "FCALL" -> () -> client.fcall("f", keys, List.of(epoch));
+            default ->
+                () -> {
+                  var transaction = client.multi();
+                  transaction.eval(script, keys, List.of(epoch));
+                  transaction.eval("return redis.call('incr', KEYS[2])", keys, List.of());
+                  transaction.decr("{b}y");
+                  return transaction.exec().getLast();
+                };
+          };
       CompletableFuture<Object> reply =
-          CompletableFuture.supplyAsync(
-              () -> client.eval(script, List.of("{b}x", "{b}y"), List.of(epoch)),
-              Thread::startVirtualThread);
+          CompletableFuture.supplyAsync(transfer, Thread::startVirtualThread);
       await()
           .atMost(PATIENCE)
           .until(() -> call(first, "INFO commandstats").contains("cmdstat_decr"));

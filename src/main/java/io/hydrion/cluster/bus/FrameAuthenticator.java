@@ -40,15 +40,16 @@ final class FrameAuthenticator extends ChannelDuplexHandler {
     context.write(frame.writeBytes(tag), promise);
   }
 
-  /** Takes a whole frame, without its length. */
+  /**
+   * Takes a whole frame, without its length; the decoder has checked that it has room for a tag.
+   */
   @Override
   public void channelRead(ChannelHandlerContext context, Object message) {
     ByteBuf frame = (ByteBuf) message;
     int end = frame.writerIndex() - TAG_BYTES;
-    if (end < frame.readerIndex()
-        || !MessageDigest.isEqual(
-            ByteBufUtil.getBytes(frame, end, TAG_BYTES),
-            tag(receiving, received++, frame.writerIndex(end)))) {
+    if (!MessageDigest.isEqual(
+        ByteBufUtil.getBytes(frame, end, TAG_BYTES),
+        tag(receiving, received++, frame.writerIndex(end)))) {
       frame.release();
       throw new CorruptedFrameException("a message with a wrong tag");
     }
