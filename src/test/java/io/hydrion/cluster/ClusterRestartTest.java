@@ -13,8 +13,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -208,8 +211,12 @@ class ClusterRestartTest {
         CompletableFuture.supplyAsync(() -> count(isOver), Thread::startVirtualThread);
     try {
       for (Server server : List.of(primary, replica)) {
-        server.stop();
-        server.start();
+        if (server == replica && RealRedis.isInstalled("redis-cli")) {
+          upgradeAsDocumented(server);
+        } else {
+          server.stop();
+          server.start();
+        }
         server.awaitReply("INFO replication", "master_link_status:up");
         awaitInfo("cluster_quorum_tolerance:2", "cluster_shard_tolerance:1");
       }
@@ -217,6 +224,41 @@ class ClusterRestartTest {
       isOver.set(true);
     }
     assertThat(counted.join()).isPositive();
+  }
+
+  private void upgradeAsDocumented(Server server) throws Exception {
+    List<String> steps =
+        Pattern.compile("(?s)```sh\n(.*?)```")
+            .matcher(Files.readString(Path.of("docs/operations-upgrade.md")))
+            .results()
+            .map(block -> block.group(1))
+            .toList();
+    shell(steps.get(0), server);
+    assertThat(server.process.waitFor()).isZero();
+    server.launch();
+    shell(steps.get(1), server);
+    assertThat(shell(steps.get(2), server)).contains("cluster_version:1");
+  }
+
+  private String shell(String commands, Server on) throws Exception {
+    Path output = directory.resolve("shell.out");
+    ProcessBuilder shell =
+        new ProcessBuilder("sh", "-c", commands)
+            .directory(directory.toFile())
+            .redirectErrorStream(true)
+            .redirectOutput(output.toFile());
+    shell.environment().putAll(Map.of("HOST", "127.0.0.1", "PORT", "" + on.port));
+    shell
+        .environment()
+        .merge("PATH", RealRedis.referenceFolder() + "/bin", (old, own) -> own + ":" + old);
+    Process process = shell.start();
+    try {
+      assertThat(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)).as(commands).isTrue();
+      assertThat(process.exitValue()).as(Files.readString(output)).isZero();
+      return Files.readString(output);
+    } finally {
+      process.destroyForcibly();
+    }
   }
 
   /** Increments a key as a cluster client does: it follows redirections. */

@@ -144,6 +144,7 @@ public final class ClusterAgent implements AutoCloseable {
   private final @Nullable ClusterFile file;
 
   private final String id;
+  private final VersionGuard versions;
   private final ClusterBus bus;
   private final boolean hasAnyPort;
   private final boolean isNew;
@@ -231,11 +232,13 @@ public final class ClusterAgent implements AutoCloseable {
     this.progress = progress;
     String path = settings.get(CLUSTER_FILE);
     file = path.isEmpty() ? null : ClusterFile.load(Path.of(path));
+    versions = new VersionGuard(directory, info.versions());
     NodeIdentity identity = NodeIdentity.loadOrCreate(disk, directory, random);
     id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
     isNew = identity.cluster() == null;
     bus = new ClusterBus(id, authenticator, tls, clock);
+    bus.setVersions(info.versions());
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);
@@ -394,6 +397,7 @@ public final class ClusterAgent implements AutoCloseable {
   /** Adopts a topology unless a newer one is known, and tells the listeners. */
   private synchronized void accept(Topology next) {
     if (next.epoch() > topology.epoch()) {
+      bus.setVersions(versions.adopt(next.version()));
       topology = next;
       if (next.node(id) != null) {
         membership.arrive();
@@ -452,7 +456,9 @@ public final class ClusterAgent implements AutoCloseable {
 
   ClusterHealth health() {
     boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
-    return isFresh ? health : ClusterHealth.NO_LEADER;
+    String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
+    ClusterHealth known = isFresh ? health : ClusterHealth.NO_LEADER;
+    return refusal == null ? known : known.with(refusal);
   }
 
   List<MetadataQuorum.Link> links() {
@@ -674,7 +680,15 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   private void report(long now) {
-    heartbeats.send(this::report, now, leaseMillis() / 3, verdict -> applyVerdict(now, verdict));
+    heartbeats.send(
+        this::report,
+        now,
+        leaseMillis() / 3,
+        verdict -> {
+          if (verdict.topology() == null || versions.admits(verdict.topology().version())) {
+            applyVerdict(now, verdict);
+          }
+        });
   }
 
   /** The address of any node of this cluster: it may know the leader. */

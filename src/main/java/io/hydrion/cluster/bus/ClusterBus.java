@@ -2,10 +2,12 @@ package io.hydrion.cluster.bus;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.io.ListenAddress;
+import io.hydrion.util.text.Printable;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
@@ -50,7 +52,8 @@ import org.jspecify.annotations.Nullable;
  * as {@code host:port}. Thread-safe.
  *
  * <p>A message is {@code [length, 4 bytes][kind, 1][number, 8][body]}; number 0 means no response
- * is expected. A connection carries the requests of the node that opened it, and their responses.
+ * is expected. A connection carries the requests of the node that opened it, and their responses. A
+ * request of an unknown kind fails, and the connection stays.
  */
 public final class ClusterBus implements AutoCloseable {
   private static final Logger LOG = LogManager.getLogger(ClusterBus.class);
@@ -89,7 +92,10 @@ public final class ClusterBus implements AutoCloseable {
     NODE(9),
     HOME(10),
     MEET(11),
-    /** The id of the sender: the first message in each direction. */
+    /**
+     * The first message in each direction: {@code id oldest newest}, the sender and its {@link
+     * ClusterVersions}. Further words are ignored. Without a common version, the connection ends.
+     */
     NAME(12);
 
     final int id;
@@ -116,8 +122,10 @@ public final class ClusterBus implements AutoCloseable {
 
   private record Peer(String id, boolean isOutgoing, long sinceMillis) {}
 
+  private record Refusal(String text, long millis) {}
+
   private final AcceptedLinks accepted = new AcceptedLinks();
-  private final byte[] name;
+  private final String id;
   private final Clock clock;
   private final PeerAuthenticator authenticator;
   private final @Nullable Tls tls;
@@ -128,12 +136,14 @@ public final class ClusterBus implements AutoCloseable {
   private volatile Predicate<String> reachable = address -> true;
   private volatile @Nullable Channel listener;
   private volatile boolean isClosed;
+  private volatile ClusterVersions versions = ClusterVersions.OF_THIS_BUILD;
+  private volatile @Nullable Refusal refusal;
 
   /** Confined to the event loop. */
   private long nextWarningMillis = Long.MIN_VALUE;
 
   public ClusterBus(String id, PeerAuthenticator authenticator, @Nullable Tls tls, Clock clock) {
-    name = id.getBytes(UTF_8);
+    this.id = id;
     this.clock = clock;
     this.authenticator = authenticator;
     this.tls = tls;
@@ -181,6 +191,19 @@ public final class ClusterBus implements AutoCloseable {
 
   public void serve(Kind kind, Service service) {
     services.put(kind, service);
+  }
+
+  /** Sets the versions of which the other end of a new connection must have one. */
+  public void setVersions(ClusterVersions value) {
+    versions = value;
+  }
+
+  /** Why a node has lately been refused for its version; null if none has. */
+  public @Nullable String refusal() {
+    Refusal last = refusal;
+    return last != null && clock.monotonicMillis() - last.millis < WARNING_MILLIS
+        ? last.text
+        : null;
   }
 
   /** Cuts this node off from others, for tests. */
@@ -296,16 +319,39 @@ public final class ClusterBus implements AutoCloseable {
     }
   }
 
-  /** Records who is at the other end; false if that is known already. */
-  private boolean identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
-    String id =
-        frame.toString(frame.readerIndex(), Math.min(frame.readableBytes(), NAME_MAX), UTF_8);
-    Peer peer = new Peer(id, isOutgoing, clock.millis());
-    boolean isNew = peers.putIfAbsent(channel, peer) == null;
-    if (isNew) {
+  private ByteBuf name(Channel channel) {
+    ClusterVersions own = versions;
+    return frame(
+        channel, Kind.NAME, 0, (id + ' ' + own.oldest() + ' ' + own.newest()).getBytes(UTF_8));
+  }
+
+  /** Records who is at the other end. Returns why it is refused; null if it is not. */
+  private @Nullable String identify(Channel channel, ByteBuf frame, boolean isOutgoing) {
+    String[] words =
+        frame
+            .toString(frame.readerIndex(), Math.min(frame.readableBytes(), NAME_MAX), UTF_8)
+            .split(" ", -1);
+    ClusterVersions theirs;
+    try {
+      theirs =
+          words.length < 3
+              ? new ClusterVersions(ClusterVersions.FIRST, ClusterVersions.FIRST)
+              : new ClusterVersions(Integer.parseInt(words[1]), Integer.parseInt(words[2]));
+    } catch (IllegalArgumentException e) {
+      throw new CorruptedFrameException("a name with malformed versions", e);
+    }
+    if (!versions.overlaps(theirs)) {
+      String why = versions.mismatch("Node " + Printable.host(words[0]), theirs);
+      if (refusal() == null) {
+        refusal = new Refusal(why, clock.monotonicMillis());
+        LOG.error("{} This is logged at most once a minute.", why);
+      }
+      return why;
+    }
+    if (peers.putIfAbsent(channel, new Peer(words[0], isOutgoing, clock.millis())) == null) {
       channel.closeFuture().addListener(closed -> peers.remove(channel));
     }
-    return isNew;
+    return null;
   }
 
   public List<Link> links() {
@@ -342,13 +388,18 @@ public final class ClusterBus implements AutoCloseable {
 
   private SimpleChannelInboundHandler<ByteBuf> accepted() {
     return new SimpleChannelInboundHandler<>() {
+      private boolean isRefused;
+
       @Override
       protected void channelRead0(ChannelHandlerContext context, ByteBuf frame) {
         Kind kind = Kind.of(frame.readByte());
         long number = frame.readLong();
-        if (kind == Kind.NAME && identify(context.channel(), frame, false)) {
-          context.writeAndFlush(frame(context.channel(), Kind.NAME, 0, name));
+        if (kind == Kind.NAME && !peers.containsKey(context.channel())) {
+          context.writeAndFlush(name(context.channel()));
+          isRefused |= identify(context.channel(), frame, false) != null;
           return;
+        } else if (isRefused) {
+          return; // the other end closes, once it has read why
         }
         Service service = kind == null ? null : services.get(kind);
         CompletableFuture<byte[]> answer =
@@ -484,7 +535,7 @@ public final class ClusterBus implements AutoCloseable {
         context.fireUserEventTriggered(event);
         return;
       }
-      context.write(frame(context.channel(), Kind.NAME, 0, name));
+      context.write(name(context.channel()));
       synchronized (this) {
         channel = context.channel();
         if (early != null) {
@@ -500,8 +551,10 @@ public final class ClusterBus implements AutoCloseable {
       Kind kind = Kind.of(frame.readByte());
       timeouts.set(0);
       CompletableFuture<byte[]> answer = asked.remove(frame.readLong());
-      if (kind == Kind.NAME) {
-        identify(context.channel(), frame, true);
+      if (kind == Kind.NAME && identify(context.channel(), frame, true) instanceof String why) {
+        end(new IOException(why));
+        context.close();
+        return;
       }
       if (answer == null || !reachable.test(address)) {
         return; // too late

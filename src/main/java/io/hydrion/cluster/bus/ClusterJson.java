@@ -14,6 +14,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.deser.std.StdDeserializer;
+import com.fasterxml.jackson.databind.exc.InvalidTypeIdException;
 import com.fasterxml.jackson.databind.introspect.Annotated;
 import com.fasterxml.jackson.databind.introspect.AnnotatedParameter;
 import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
@@ -79,6 +80,11 @@ public final class ClusterJson {
     return value;
   }
 
+  /** Whether {@link #read} has failed on a kind of change that this build does not know. */
+  public static boolean isUnknownChange(IOException failure) {
+    return failure instanceof InvalidTypeIdException unknown && unknown.getTypeId() != null;
+  }
+
   /** As {@link #read}, for the stages of a future. */
   public static <T> T readUnchecked(byte[] json, Class<T> type) {
     try {
@@ -94,6 +100,7 @@ public final class ClusterJson {
     @JsonSubTypes.Type(value = TopologyChange.Forget.class, name = "forget"),
     @JsonSubTypes.Type(value = TopologyChange.Withdraw.class, name = "withdraw"),
     @JsonSubTypes.Type(value = TopologyChange.Prune.class, name = "prune"),
+    @JsonSubTypes.Type(value = TopologyChange.Upgrade.class, name = "upgrade"),
     @JsonSubTypes.Type(value = TopologyChange.Reassign.class, name = "reassign"),
     @JsonSubTypes.Type(value = TopologyChange.Assign.class, name = "assign"),
     @JsonSubTypes.Type(value = TopologyChange.Place.class, name = "place"),

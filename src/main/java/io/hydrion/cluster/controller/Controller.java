@@ -288,6 +288,7 @@ public final class Controller {
       if (heartbeat != null
           && !isSilent(heartbeat.id(), nowNanos, 1)
           && !isOut
+          && topology.admits(heartbeat.info().versions())
           && (node == null || !node.info().equals(heartbeat.info()))) {
         changes.add(new TopologyChange.Join(heartbeat.id(), heartbeat.info()));
       }

@@ -301,6 +301,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
                 .join();
         if (!error.isEmpty()) {
           LOG.warn("Node {} does not take over: {}", replica.id(), error);
+        } else {
+          new Switchover(server).awaitRerouting();
         }
       }
     }

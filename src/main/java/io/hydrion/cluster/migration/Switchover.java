@@ -8,7 +8,9 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.replication.Replica;
 import io.hydrion.replication.Replicas;
+import io.hydrion.util.Uninterruptibles;
 import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
@@ -26,6 +28,10 @@ final class Switchover {
   private static final long REPLICA_MILLIS_MAX = 5000;
 
   private static final long TELL_MILLIS = 1000;
+
+  /** How long the commands that are already on their way here get for their redirection. */
+  private static final long REDIRECT_MILLIS = 100;
+
   private static final long WAIT_NANOS = 200_000;
 
   private final MigrationContext server;
@@ -75,6 +81,20 @@ final class Switchover {
     } catch (CompletionException e) {
       LOG.warn("Node {} has not confirmed its new role: {}", id, String.valueOf(e.getCause()));
     }
+  }
+
+  /** Tells all nodes of a handover, and waits until they forward no more commands to this one. */
+  void awaitRerouting() {
+    Cluster cluster = server.cluster();
+    byte[] message = MigrationMessage.of(Kind.LEARN, cluster.id()).toBytes();
+    CompletableFuture.allOf(
+            cluster.view().topology().nodes().stream()
+                .filter(node -> !node.hasFailed() && !node.id().equals(cluster.id()))
+                .map(node -> server.quorum().ask(node.id(), message, TELL_MILLIS))
+                .toArray(CompletableFuture<?>[]::new))
+        .exceptionally(failure -> null) // the leader tells such a node
+        .join();
+    Uninterruptibles.run(() -> Thread.sleep(REDIRECT_MILLIS));
   }
 
   /** Waits until a replica has all changes. */

@@ -207,6 +207,9 @@ public final class Heartbeats {
   }
 
   private Verdict judge(Leader leading, Request question) {
+    if (!topology.get().admits(question.report.info().versions())) {
+      return new Verdict(topology.get(), 0, false, null, null); // it counts as silent
+    }
     long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();

@@ -145,12 +145,20 @@ public final class Leader {
     }
     if (!isChanging) {
       isChanging = true;
-      change(controller.decide(topology.get(), now), 0);
+      change(decide(now), 0);
     }
     if (!isChangingVoters
         && (topology.get().node(id) != null || topology.get().left().contains(id))) {
       changeVoters(now);
     }
+  }
+
+  private List<TopologyChange> decide(long now) {
+    Topology current = topology.get();
+    List<TopologyChange> changes = controller.decide(current, now);
+    return changes.isEmpty() && current.commonVersion() > current.version()
+        ? List.of(new TopologyChange.Upgrade(current.commonVersion()))
+        : changes;
   }
 
   /** Puts changes in the log, one after the other. */

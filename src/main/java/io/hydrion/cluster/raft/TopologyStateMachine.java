@@ -79,8 +79,8 @@ final class TopologyStateMachine extends BaseStateMachine {
   }
 
   private void set(Topology next) {
+    listener.accept(next); // ends this voter if it is too new
     topology = next;
-    listener.accept(next);
   }
 
   @Override
@@ -100,6 +100,9 @@ final class TopologyStateMachine extends BaseStateMachine {
     } catch (ChangeRefusedException e) {
       refusal = String.valueOf(e.getMessage());
     } catch (IOException e) {
+      if (ClusterJson.isUnknownChange(e)) { // newer voters apply it, so this one must not skip it
+        throw new UncheckedIOException("The log has a change of a newer build", e);
+      }
       refusal = "ERR " + e.getMessage(); // all nodes refuse it
     }
     updateLastAppliedTermIndex(entry.getTerm(), entry.getIndex());

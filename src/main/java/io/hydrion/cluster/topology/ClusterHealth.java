@@ -3,6 +3,7 @@ package io.hydrion.cluster.topology;
 import io.hydrion.util.text.Printable;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * What the leader knows about the state of its cluster. Nodes are named by their ids.
@@ -36,6 +37,12 @@ public record ClusterHealth(
     leader = Printable.host(leader);
     voters = voters.stream().map(Printable::host).toList();
     problems = problems.stream().map(Printable::line).toList();
+  }
+
+  /** With one more problem, which only this node knows of. */
+  public ClusterHealth with(String problem) {
+    List<String> all = Stream.concat(Stream.of(problem), problems.stream()).toList();
+    return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
 
   /** How many more nodes may fail in the weakest shard. */

@@ -1,6 +1,8 @@
 package io.hydrion.cluster.topology;
 
 import io.hydrion.util.text.Printable;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The details that a node announces about itself, which may change.
@@ -15,6 +17,7 @@ import io.hydrion.util.text.Printable;
  * @param weight its capacity, which determines its share of the slots; 0: it gets none
  *     automatically
  * @param refusesFailover whether, as a replica, it takes over only when an operator says so
+ * @param versions those of its build
  */
 public record NodeInfo(
     String host,
@@ -25,7 +28,8 @@ public record NodeInfo(
     String hostname,
     String zone,
     int weight,
-    boolean refusesFailover) {
+    boolean refusesFailover,
+    @Nullable ClusterVersions versions) {
   /** CLUSTER NODES and redirections show the names as they are. A lone port is a plain one. */
   public NodeInfo {
     host = Printable.host(host);
@@ -33,6 +37,38 @@ public record NodeInfo(
     if (plainPort == 0 && tlsPort == 0) {
       plainPort = port;
     }
+    if (versions == null) {
+      versions = new ClusterVersions(ClusterVersions.FIRST, ClusterVersions.FIRST);
+    }
+  }
+
+  @Override
+  public ClusterVersions versions() {
+    return Objects.requireNonNull(versions); // only the constructor takes null
+  }
+
+  /** A node of this build. */
+  public NodeInfo(
+      String host,
+      int port,
+      int plainPort,
+      int tlsPort,
+      int busPort,
+      String hostname,
+      String zone,
+      int weight,
+      boolean refusesFailover) {
+    this(
+        host,
+        port,
+        plainPort,
+        tlsPort,
+        busPort,
+        hostname,
+        zone,
+        weight,
+        refusesFailover,
+        ClusterVersions.OF_THIS_BUILD);
   }
 
   /** A node without TLS that may take over. */
@@ -42,12 +78,12 @@ public record NodeInfo(
 
   public NodeInfo withBusPort(int value) {
     return new NodeInfo(
-        host, port, plainPort, tlsPort, value, hostname, zone, weight, refusesFailover);
+        host, port, plainPort, tlsPort, value, hostname, zone, weight, refusesFailover, versions);
   }
 
   public NodeInfo withWeight(int value) {
     return new NodeInfo(
-        host, port, plainPort, tlsPort, busPort, hostname, zone, value, refusesFailover);
+        host, port, plainPort, tlsPort, busPort, hostname, zone, value, refusesFailover, versions);
   }
 
   /** The port that a client is told: that of its own kind, if there is one. */

@@ -21,6 +21,9 @@ public final class Topology {
       new Topology(
           0, Map.of(), Map.of(), new BitSet(), Map.of(), List.of(), null, Map.of(), Map.of());
 
+  /** The entry of {@link #shared} that has the {@link #version}. */
+  private static final String VERSION = "version";
+
   /** How many nodes that have left are remembered. */
   private static final int LEFT_MAX = 1000;
 
@@ -119,6 +122,28 @@ public final class Topology {
     return epoch;
   }
 
+  /**
+   * The cluster version. Nodes use nothing that a later one has added, so that older builds can
+   * take part. It never falls.
+   */
+  public int version() {
+    String version = shared.get(VERSION);
+    return version == null ? ClusterVersions.FIRST : Integer.parseInt(version);
+  }
+
+  /** The newest version that all nodes have. While one has failed, its build is not known. */
+  public int commonVersion() {
+    return nodes.values().stream()
+        .mapToInt(node -> node.hasFailed() ? version() : node.info().versions().newest())
+        .min()
+        .orElse(version());
+  }
+
+  /** Whether a node with these versions can take part. The first one sets the version. */
+  public boolean admits(ClusterVersions versions) {
+    return epoch == 0 || versions.contains(version());
+  }
+
   /** All nodes, sorted by id. */
   public Collection<Node> nodes() {
     return nodes.values();
@@ -164,7 +189,7 @@ public final class Topology {
     return copies.getOrDefault(id, UnownedSlots.NONE);
   }
 
-  /** The users and settings of all nodes, see {@code SharedState}. */
+  /** The users and settings of all nodes, see {@code SharedState}, and the {@link #version}. */
   public Map<String, String> shared() {
     return shared;
   }
@@ -282,6 +307,12 @@ public final class Topology {
         }
         case TopologyChange.Withdraw withdraw -> withdraw(withdraw.id(), withdraw.slots());
         case TopologyChange.Prune prune -> prune(prune.id());
+        case TopologyChange.Upgrade upgrade -> {
+          if (upgrade.version() > before.commonVersion()) {
+            throw new ChangeRefusedException("ERR Not all nodes have version " + upgrade.version());
+          }
+          raiseVersion(upgrade.version());
+        }
         case TopologyChange.Assign assign -> assign(assign);
         case TopologyChange.Place place -> {
           for (Map.Entry<String, BitSet> each : place.slots().entrySet()) {
@@ -333,6 +364,9 @@ public final class Topology {
           throw new ChangeRefusedException(TopologyChange.Share.CONFLICT);
         }
       }
+      if (!change.values().getOrDefault(VERSION, "1").matches("[1-9][0-9]{0,8}")) {
+        throw new ChangeRefusedException("ERR Not a cluster version");
+      }
       shared.putAll(change.values());
       if (sharedBytes(shared) > SHARED_MAX) {
         throw new ChangeRefusedException("ERR The cluster has too many users");
@@ -367,7 +401,19 @@ public final class Topology {
       return !slotsOf(node.id()).isEmpty();
     }
 
-    private void join(String id, NodeInfo info) {
+    private void raiseVersion(int version) {
+      if (version > before.version()) {
+        shared.put(VERSION, Integer.toString(version));
+      }
+    }
+
+    private void join(String id, NodeInfo info) throws ChangeRefusedException {
+      if (!before.admits(info.versions())) {
+        throw new ChangeRefusedException(
+            "ERR Node " + id + " lacks cluster version " + before.version());
+      } else if (before.epoch == 0) {
+        raiseVersion(info.versions().newest());
+      }
       Node old = nodes.get(id);
       left.remove(id);
       put(

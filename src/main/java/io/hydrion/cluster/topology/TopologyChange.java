@@ -15,6 +15,7 @@ public sealed interface TopologyChange {
       case Forget c -> "Node " + c.id + " has been removed";
       case Withdraw c -> "Node " + c.id + " has withdrawn " + count(c.slots);
       case Prune c -> "Node " + c.id + " has been replaced by another at its address";
+      case Upgrade c -> "The cluster has version " + c.version;
       case Reassign c -> role(c.id, c.primary);
       case Replicate c -> role(c.id, c.primary);
       case Assign c ->
@@ -57,6 +58,9 @@ public sealed interface TopologyChange {
 
   /** Removes a node that {@link Topology#isReplaced}. If it turns up after all, it joins again. */
   record Prune(String id) implements TopologyChange {}
+
+  /** Raises the {@link Topology#version}, provided that all nodes have that one. */
+  record Upgrade(int version) implements TopologyChange {}
 
   /**
    * Takes a replica away from its primary, provided that it is {@link Topology#isSpare spare}.

@@ -135,6 +135,7 @@ final class ClusterReport {
     line(text, "cluster_stats_messages_received", 0);
     line(text, "total_cluster_links_buffer_limit_exceeded", 0);
     ClusterHealth health = cluster.quorum().health();
+    line(text, "cluster_version", topology.version());
     line(text, "cluster_leader", health.leader());
     line(text, "cluster_voters", String.join(",", health.voters()));
     line(

@@ -7,12 +7,14 @@ import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.Certificates;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
 import io.hydrion.testing.LogLines;
 import io.hydrion.testing.ManualClock;
 import io.hydrion.tls.Tls;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -100,6 +102,46 @@ class ClusterBusTest {
       socket.setSoTimeout((int) TIMEOUT_MILLIS);
       socket.getInputStream().readAllBytes();
       assertThat(answered).hasValue(1);
+    }
+  }
+
+  @Test
+  void nodes_talkOnlyWithACommonVersion() throws Exception {
+    ClusterBus old = bus("", null);
+    ClusterBus next = bus("", null);
+    ClusterBus newest = bus("", null);
+    next.setVersions(new ClusterVersions(1, 2));
+    newest.setVersions(new ClusterVersions(2, 3));
+
+    assertThatThrownBy(ask(old, newest, Kind.HELLO, "")::get)
+        .hasMessageContaining(
+            "needs cluster versions 2 to 3, but this node needs cluster version 1");
+    assertThatThrownBy(ask(newest, old, Kind.HELLO, "")::get)
+        .hasMessageContaining("needs cluster version 1, but");
+    assertThat(text(ask(next, old, Kind.HELLO, "old").get())).isEqualTo("to old");
+    assertThat(text(ask(next, newest, Kind.HELLO, "new").get())).isEqualTo("to new");
+
+    assertThat(answered).hasValue(2);
+    assertThat(old.refusal()).contains("Upgrade the older one");
+    assertThat(next.refusal()).isNull();
+  }
+
+  @Test
+  void unknownWordsAndMessages_leaveTheConnectionOpen() throws Exception {
+    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), bus("", null).port())) {
+      RawBusLink link = new RawBusLink(socket, "");
+      byte[] body = "newer 1 7 more".getBytes(UTF_8);
+      for (int kind : new int[] {Kind.NAME.id, 99, Kind.HELLO.id}) {
+        ByteBuffer frame = ByteBuffer.allocate(13 + body.length).putInt(9 + body.length);
+        socket
+            .getOutputStream()
+            .write(link.tagged(frame.put((byte) kind).putLong(kind).put(body).array()));
+      }
+      socket.setSoTimeout((int) TIMEOUT_MILLIS);
+      DataInputStream in = new DataInputStream(socket.getInputStream());
+      for (Kind kind : List.of(Kind.NAME, Kind.FAILURE, Kind.ANSWER)) {
+        assertThat(Kind.of(in.readNBytes(in.readInt())[0])).isEqualTo(kind);
+      }
     }
   }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -28,6 +29,7 @@ class ClusterJsonTest {
           new TopologyChange.Assign(slots(0, 16384), "a", false),
           new TopologyChange.Assign(slots(5, 6), "b", true),
           new TopologyChange.Assign(slots(6, 7), null, true),
+          new TopologyChange.Upgrade(1),
           new TopologyChange.Move(7, "b"),
           new TopologyChange.Place(Map.of("a", BitSet.valueOf(new long[] {1}))),
           new TopologyChange.Receive(BitSet.valueOf(new long[] {3}), "b"),
@@ -69,6 +71,13 @@ class ClusterJsonTest {
     byte[] json = "{\"change\":\"forget\",\"id\":\"a\",\"reason\":7}".getBytes(UTF_8);
     assertThat(ClusterJson.read(json, TopologyChange.class))
         .isEqualTo(new TopologyChange.Forget("a"));
+  }
+
+  @Test
+  void nodeWithoutVersions_hasTheFirst() throws Exception {
+    byte[] json = "{\"host\":\"h\",\"hostname\":\"\",\"zone\":\"\"}".getBytes(UTF_8);
+    assertThat(ClusterJson.read(json, NodeInfo.class).versions())
+        .isEqualTo(new ClusterVersions(1, 1));
   }
 
   @ParameterizedTest

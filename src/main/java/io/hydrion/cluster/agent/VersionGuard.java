@@ -1,0 +1,100 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.topology.ClusterVersions;
+import io.hydrion.util.io.AtomicFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a node away from a directory or a cluster whose version its build lacks. An empty file such
+ * as {@code version-2} marks each cluster version after the first that the directory has seen; it
+ * needs no format and no key. Thread-safe.
+ */
+final class VersionGuard {
+  private static final Logger LOG = LogManager.getLogger(VersionGuard.class);
+
+  private static final String MARK = "version-";
+
+  private final Path directory;
+  private final ClusterVersions own;
+  private volatile @Nullable String refusal;
+
+  /** Guarded by this. */
+  private int saved = ClusterVersions.FIRST;
+
+  /**
+   * Checks the directory, before anything else reads or writes it.
+   *
+   * @throws IOException if it is too new or too old
+   */
+  VersionGuard(Path directory, ClusterVersions own) throws IOException {
+    this.directory = directory;
+    this.own = own;
+    if (Files.isDirectory(directory)) {
+      try (Stream<Path> files = Files.list(directory)) {
+        saved =
+            files
+                .map(file -> String.valueOf(file.getFileName()))
+                .filter(name -> name.matches(MARK + "[0-9]{1,9}"))
+                .mapToInt(name -> Integer.parseInt(name.substring(MARK.length())))
+                .reduce(saved, Math::max);
+      }
+    } else {
+      save(own.oldest());
+    }
+    if (!own.contains(saved)) {
+      throw new IOException(
+          "%s has cluster version %d, but this build has %s. Nothing has been changed: start a release that has this version."
+              .formatted(directory, saved, own.describe()));
+    }
+  }
+
+  private void save(int version) throws IOException {
+    if (version > saved) {
+      Files.createDirectories(directory);
+      AtomicFile.write(directory.resolve(MARK + version), new byte[0]);
+      saved = version;
+    }
+  }
+
+  /** Whether the node can take part in a cluster of this version; if not, it logs that once. */
+  boolean admits(int version) {
+    String next =
+        own.contains(version)
+            ? null
+            : own.mismatch("The cluster", new ClusterVersions(version, version));
+    if (next != null && !next.equals(refusal)) {
+      LOG.error(next);
+    }
+    refusal = next;
+    return next == null;
+  }
+
+  /** Why {@link #admits} has last refused; null if it has not. */
+  @Nullable String refusal() {
+    return refusal;
+  }
+
+  /**
+   * Records the version of a topology. A voter also sees old ones, when it replays its log.
+   *
+   * @return the versions that other nodes need from now on
+   * @throws IllegalStateException if it is too new
+   */
+  synchronized ClusterVersions adopt(int version) {
+    if (version > own.newest() && !admits(version)) {
+      throw new IllegalStateException(refusal);
+    }
+    try {
+      save(version);
+    } catch (IOException e) {
+      LOG.warn("Cannot save the cluster version; the next change tries again: {}", e.toString());
+    }
+    return new ClusterVersions(Math.max(own.oldest(), version), own.newest());
+  }
+}

@@ -1,0 +1,43 @@
+package io.hydrion.cluster.raft;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
+import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
+import org.apache.ratis.statemachine.TransactionContext;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.junit.jupiter.api.Test;
+
+/** What a voter does with entries of its log that it cannot read. */
+class TopologyStateMachineTest {
+  private final TopologyStateMachine machine =
+      new TopologyStateMachine(new RaftEncryption(null), topology -> {});
+
+  private void apply(long index, String json) {
+    LogEntryProto entry =
+        LogEntryProto.newBuilder()
+            .setTerm(1)
+            .setIndex(index)
+            .setStateMachineLogEntry(
+                StateMachineLogEntryProto.newBuilder().setLogData(ByteString.copyFromUtf8(json)))
+            .build();
+    machine
+        .applyTransaction(
+            TransactionContext.newBuilder()
+                .setServerRole(RaftPeerRole.FOLLOWER)
+                .setStateMachine(machine)
+                .setLogEntry(entry)
+                .build())
+        .join();
+  }
+
+  @Test
+  void malformedChange_isSkipped_butNotOneOfANewerBuild() {
+    apply(1, "{\"change\":\"forget\"}");
+    assertThatThrownBy(() -> apply(2, "{\"change\":\"split\"}"))
+        .hasMessageContaining("newer build");
+    assertThat(machine.getLastAppliedTermIndex().getIndex()).isOne();
+  }
+}
