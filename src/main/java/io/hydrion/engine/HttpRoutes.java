@@ -6,6 +6,7 @@ import io.hydrion.event.http.EventRoutes;
 import io.hydrion.server.http.HttpGateway;
 import io.hydrion.server.http.Routes;
 import io.hydrion.server.http.routes.CacheRoutes;
+import io.hydrion.server.http.routes.ClusterRoutes;
 import io.hydrion.server.http.routes.ConfigRoutes;
 import io.hydrion.server.http.routes.MessageRoutes;
 import io.hydrion.server.http.routes.MetricsRoutes;
@@ -28,6 +29,7 @@ final class HttpRoutes {
           "/streams/:id",
           "/streams/:id/snapshot",
           "/all",
+          "/cluster/members",
           "/metrics",
           "/health",
           "/ready",
@@ -52,6 +54,7 @@ final class HttpRoutes {
             new MessageRoutes(gateway),
             new MetricsRoutes(gateway, out -> InfoSections.reportAll(engine.sources, out)),
             new ConfigRoutes(gateway),
+            new ClusterRoutes(gateway, engine::cluster),
             new StatusRoutes(gateway));
     all.forEach(routes -> routes.mount(router));
     NO_COMMANDS.forEach(path -> router.route(path).handler(context -> context.fail(405)));

@@ -1,0 +1,112 @@
+package io.hydrion.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import io.hydrion.util.Bytes;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.util.Base64;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** {@code GET /cluster/members}. */
+class ClusterMembersRouteTest {
+  private static final ObjectMapper JSON = new ObjectMapper();
+
+  @AutoClose private final HttpClient http = HttpClient.newHttpClient();
+
+  private static Hydrion start() {
+    return Hydrion.start(
+        Config.builder()
+            .port(0)
+            .httpPort(0)
+            .bind("127.0.0.1")
+            .set("cluster-enabled", "yes")
+            .set("cluster-node-timeout", "4000")
+            .build());
+  }
+
+  private HttpResponse<String> get(Hydrion node, String path, String login) throws Exception {
+    return http.send(
+        HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + node.httpPort() + path))
+            .header("authorization", "Basic " + Base64.getEncoder().encodeToString(Bytes.of(login)))
+            .build(),
+        BodyHandlers.ofString());
+  }
+
+  private JsonNode members(Hydrion node) throws Exception {
+    return JSON.readTree(get(node, "/cluster/members", "default:x").body());
+  }
+
+  @Test
+  @Tag("long")
+  void members_showRolesAndTolerances_asDescribed() throws Exception {
+    try (Hydrion primary = start()) {
+      String id = TwoNodes.id(primary);
+      TwoNodes.call(primary, "CLUSTER ADDSLOTSRANGE 0 16383");
+      try (Hydrion replica = start()) {
+        String meet = "CLUSTER MEET 127.0.0.1 " + primary.port() + " " + primary.clusterPort();
+        await()
+            .atMost(TwoNodes.PATIENCE)
+            .until(
+                () -> {
+                  TwoNodes.call(replica, meet);
+                  return TwoNodes.call(replica, "CLUSTER REPLICATE " + id).equals("OK");
+                });
+        String shards =
+            """
+            [{"primary": "%s", "slots": 16384, "replicas": ["%s"], "replicasInSync": ["%2$s"], "tolerance": 1}]
+            """
+                .formatted(id, TwoNodes.id(replica));
+        JsonNode schema =
+            JSON.readTree(get(primary, "/openapi.json", "default:x").body())
+                .at("/components/schemas/ClusterMembers");
+        await()
+            .atMost(TwoNodes.PATIENCE)
+            .untilAsserted(
+                () -> {
+                  JsonNode all = members(primary);
+                  assertThat(all.get("shards")).isEqualTo(JSON.readTree(shards));
+                  assertThat(all.get("state").asText()).isEqualTo("ok");
+                  assertThat(all.get("voters")).contains(all.get("leader"));
+                  assertThat(all.get("quorumTolerance").asInt(-1)).isZero();
+                  assertThat(all.get("members").findValuesAsText("primary"))
+                      .containsOnly("null", id);
+                  assertDescribed(all, schema);
+                  assertDescribed(all.at("/shards/0"), schema.at("/properties/shards/items"));
+                  assertDescribed(all.at("/members/0"), schema.at("/properties/members/items"));
+                });
+      }
+    }
+  }
+
+  private static void assertDescribed(JsonNode value, JsonNode schema) {
+    assertThat(value.propertyStream().map(each -> each.getKey()))
+        .containsExactlyElementsOf(
+            schema.get("properties").propertyStream().map(each -> each.getKey()).toList());
+  }
+
+  @Test
+  void members_needTheRightsToClusterInfoAndNodes() throws Exception {
+    try (Hydrion node = start()) {
+      TwoNodes.call(node, "ACL SETUSER info on >pw +cluster|info");
+      TwoNodes.call(node, "ACL SETUSER nodes on >pw +cluster|nodes");
+      TwoNodes.call(node, "ACL SETUSER both on >pw +cluster|info +cluster|nodes");
+      assertThat(get(node, "/cluster/members", "info:pw").statusCode()).isEqualTo(403);
+      assertThat(get(node, "/cluster/members", "nodes:pw").statusCode()).isEqualTo(403);
+      assertThat(get(node, "/cluster/members", "both:wrong").statusCode()).isEqualTo(401);
+      HttpResponse<String> allowed = get(node, "/cluster/members", "both:pw");
+      assertThat(allowed.statusCode()).isEqualTo(200); // although no slot is served
+      assertThat(JSON.readTree(allowed.body()).get("state").asText()).isEqualTo("fail");
+    }
+  }
+}
