@@ -74,6 +74,7 @@ public final class Server implements AutoCloseable {
     this.server = server;
     this.isProcess = isProcess;
     engine.shutdown.onPrepared(server::closeListeners);
+    engine.shutdown.setCluster(engine::migrations);
     engine.shutdown.onStop(stopRequested::countDown);
   }
 
@@ -365,14 +366,12 @@ public final class Server implements AutoCloseable {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }
     }
-    if (moves != null && !isStopRequested()) {
-      moves.prepareStop();
-    }
-    boolean can = engine.shutdown.prepare(options);
+    boolean can =
+        isStopRequested()
+            ? engine.shutdown.prepare(options)
+            : engine.shutdown.handOverAndPrepare(options);
     if (can) {
       engine.shutdown.stop();
-    } else if (moves != null) {
-      moves.cancelStop();
     }
     return can;
   }

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -301,6 +302,22 @@ class ClusterSafetyTest extends TwoNodes {
 
       assertThat(reply.join()).isEqualTo(1L);
     }
+  }
+
+  @Test
+  void shutdownCommand_handsTheRoleOverFirst() throws Exception {
+    Hydrion replica = join();
+    String successor = id(replica);
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    try (Jedis client = direct(first)) {
+      client.set("b", "1");
+      assertThat(client.waitReplicas(1, 0)).isOne();
+      authority.propose(new TopologyChange.InSync(id(first), Set.of(successor))).join();
+      client.shutdown();
+    }
+    first.awaitStopRequest();
+    assertThat(authority.topology().owner(slot("b")).id()).isEqualTo(successor);
+    assertThat(call(second, "GET b")).isEqualTo("1");
   }
 
   @Test

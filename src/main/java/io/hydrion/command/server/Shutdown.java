@@ -2,6 +2,7 @@ package io.hydrion.command.server;
 
 import static io.hydrion.config.Directives.SHUTDOWN_TIMEOUT;
 
+import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.config.Settings;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.execution.Pause;
@@ -11,8 +12,10 @@ import io.hydrion.persistence.lifecycle.RdbSaver;
 import io.hydrion.replication.Replicas;
 import io.hydrion.script.Scripts;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Shutdown by SHUTDOWN or a signal: saves what has to be saved first; if that fails, the server
@@ -30,6 +33,7 @@ public final class Shutdown {
   private final Scripts scripts;
   private volatile Runnable prepared = () -> {};
   private volatile Runnable stop = () -> {};
+  private volatile Supplier<@Nullable SlotMigrations> cluster = () -> null;
   private boolean isPrepared;
   private volatile long aborts;
 
@@ -58,6 +62,25 @@ public final class Shutdown {
   /** Sets the task that stops the server. */
   public void onStop(Runnable task) {
     stop = task;
+  }
+
+  /** Sets who hands over the role of a primary in a cluster; it supplies null elsewhere. */
+  public void setCluster(Supplier<@Nullable SlotMigrations> value) {
+    cluster = value;
+  }
+
+  /** As {@link #prepare}, once a primary of a cluster has handed its role over to a replica. */
+  public boolean handOverAndPrepare(Set<ShutdownOption> options) {
+    SlotMigrations moves = cluster.get();
+    if (moves == null) {
+      return prepare(options);
+    }
+    moves.prepareStop();
+    boolean can = prepare(options);
+    if (!can) {
+      moves.cancelStop();
+    }
+    return can;
   }
 
   /**

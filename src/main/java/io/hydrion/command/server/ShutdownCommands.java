@@ -66,10 +66,11 @@ public final class ShutdownCommands {
     if (busy != null && !options.contains(ShutdownOption.NOSAVE)) {
       throw new CommandError(busy);
     }
+    boolean isUrgent = busy != null || options.contains(ShutdownOption.NOW);
     Offload.run(
         request,
         out,
-        () -> shutdown.prepare(options),
+        () -> isUrgent ? shutdown.prepare(options) : shutdown.handOverAndPrepare(options),
         (worked, reply) -> end(request, reply, worked));
   }
 

@@ -109,15 +109,14 @@ class ClusterVersionsTest {
   @Tag("long")
   void version_risesWithTheLastNode_andThenKeepsOlderBuildsOut() throws IOException {
     awaitMember(start("a", OLD), OLD);
-    for (ClusterAgent node : List.of(start("b", NEW), start("c", OLD))) {
+    for (ClusterAgent node : List.of(start("b", NEW), start("c", NEW))) {
       await().atMost(PATIENCE).until(() -> node.health().voters().size() == 3);
     }
-    restart("a", NEW);
     restart("b", OLD); // there is still a way back
-    restart("b", NEW);
+    restart("a", NEW);
     assertThat(nodes.get("b").topology().version()).isOne();
 
-    restart("c", NEW);
+    restart("b", NEW);
     for (ClusterAgent node : nodes.values()) {
       await().atMost(PATIENCE).until(() -> node.topology().version() == 2);
     }
