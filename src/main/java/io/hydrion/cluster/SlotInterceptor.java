@@ -29,6 +29,7 @@ final class SlotInterceptor implements CommandInterceptor {
   // Reasons to postpone a command; see Forwarder.
   private static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
   private static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
+  private static final String NOT_LISTENING = "TRYAGAIN Other nodes do not send notifications yet";
 
   /** How long forwarded commands wait for the topology that has routed them. */
   private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
@@ -51,7 +52,7 @@ final class SlotInterceptor implements CommandInterceptor {
     switch (refusal) {
       case HELD -> cluster.postpone(request.session());
       case OUT_OF_ORDER -> proxy.forwarder(request.session()).postpone();
-      case OUTDATED -> proxy.postponeBriefly(request.session());
+      case OUTDATED, NOT_LISTENING -> proxy.postponeBriefly(request.session());
       default -> {
         return proxy.forward(request, refusal);
       }
@@ -68,15 +69,19 @@ final class SlotInterceptor implements CommandInterceptor {
   /** A script's own MOVED must not look like a redirection, or it would be run again. */
   @Override
   public void replied(Request request, RespWriter out, int from) {
-    String name = request.command().name();
     if (out.length() > from
         && out.bytes()[from] == '-'
         && !request.isNested()
-        && (name.startsWith("eval") || name.startsWith("fcall"))) {
+        && runsScript(request)) {
       byte[] error = Arrays.copyOfRange(out.bytes(), from, out.length());
       out.truncate(from + 1);
       out.raw(error); // see Forwarder.unescape
     }
+  }
+
+  private static boolean runsScript(Request request) {
+    return request.command().has(CommandFlags.UNDECLARED_KEYS)
+        && request.command().has(CommandFlags.NO_MANDATORY_KEYS);
   }
 
   @Override
@@ -111,6 +116,9 @@ final class SlotInterceptor implements CommandInterceptor {
     if (request.isRetry() && request.command().fullName().startsWith("event.")) {
       return null; // the event store has done it; after MOVED, the client would do it again
     }
+    if (request.command().has(CommandFlags.PUBSUB) && proxy.awaitsNotifications(request)) {
+      return NOT_LISTENING;
+    }
     boolean isCalledByScript = request.isCalledByScript();
     if (request.session().isPrimary() || (request.isNested() && !isCalledByScript)) {
       return null; // EXEC was checked together with all its commands
@@ -144,7 +152,9 @@ final class SlotInterceptor implements CommandInterceptor {
     request.route(routing);
     boolean isUp = view.isUp() && cluster.hasMajority();
     Routing.Verdict verdict = decide(request, routing, isUp);
-    request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
+    if (runsScript(request) || request.command().has(CommandFlags.LOCKS_QUEUED)) {
+      request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
+    }
     if (verdict == Routing.Verdict.RUN && view.isHeld(routing.slot())) {
       return HELD;
     } else if (verdict != Routing.Verdict.RUN && isOutdated(request, view)) {

@@ -33,6 +33,12 @@ public final class ClusterState {
     /** Has a command that waits there checked again, if the client's permissions have changed. */
     void checkPermissions();
 
+    /** Whether it waits there for something that may never happen. */
+    boolean isBlocked();
+
+    /** The memory of its commands that have no replies yet, and of incomplete replies. */
+    long heldBytes();
+
     /** Ends its waits there, because it has disconnected. */
     void close();
   }
@@ -43,6 +49,8 @@ public final class ClusterState {
   private volatile boolean readsFromReplicas;
 
   private volatile boolean isDirect;
+
+  private volatile boolean hearsAllNodes;
 
   private volatile boolean followsRedirects;
 
@@ -83,6 +91,15 @@ public final class ClusterState {
     isDirect = value;
   }
 
+  /** Whether the client gets the keyspace notifications of all nodes, instead of this one's. */
+  public boolean hearsAllNodes() {
+    return hearsAllNodes;
+  }
+
+  public void setHearsAllNodes() {
+    hearsAllNodes = true;
+  }
+
   /** Who must have a change before the client is told of it. */
   public Acks acks() {
     return acks;
@@ -104,6 +121,11 @@ public final class ClusterState {
   /** Null until a command of the client is forwarded. */
   public @Nullable Forwarding forwarding() {
     return forwarding;
+  }
+
+  long heldBytes() {
+    Forwarding current = forwarding;
+    return current == null ? 0 : current.heldBytes();
   }
 
   public void setForwarding(Forwarding value) {
