@@ -1,12 +1,19 @@
 package io.hydrion.cli;
 
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -14,21 +21,35 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Shows the nodes of a cluster as a table, or makes one leave. */
+/** Shows the nodes of a cluster as a table, makes one leave, or repairs the cluster. */
 @Command(
     name = "cluster",
     sortOptions = false,
     description = {
       "status: shows the nodes of a cluster, with their slots, and slots on their way.",
-      "leave: the server gives its slots to the other nodes, and leaves the cluster."
+      "leave: the server gives its slots to the other nodes, and leaves the cluster.",
+      "recover: goes on with the nodes that answer, also if they are no majority. Replicas replace"
+          + " lost primaries. First make sure that the other nodes are stopped.",
+      "reimport: sends the keys and events of a FILE that a node has set aside to the cluster."
     })
 public final class ClusterAdmin extends Tool {
   private static final int TIMEOUT_MILLIS = 5000;
 
+  private static final int RESTORE_MILLIS = 60_000;
+
+  private static final int SETTLE_POLLS = 200;
+  private static final long POLL_NANOS = 100_000_000;
+
+  /** Marks the problem that is about the node that reports it. */
+  private static final String SET_ASIDE = "cluster-set-aside";
+
   private static final int ID_SHOWN = 8;
 
-  @Parameters(index = "0", paramLabel = "status|leave")
+  @Parameters(index = "0", paramLabel = "status|leave|recover|reimport")
   private String task = "";
+
+  @Parameters(index = "1", arity = "0..1", paramLabel = "FILE")
+  private @Nullable Path file;
 
   @Option(names = "--host", description = "of any node; default: ${DEFAULT-VALUE}")
   private String host = "127.0.0.1";
@@ -39,6 +60,22 @@ public final class ClusterAdmin extends Tool {
   @Option(names = "--password", description = "default: $HYDRION_REQUIREPASS")
   private @Nullable String password = System.getenv("HYDRION_REQUIREPASS");
 
+  @Option(
+      names = "--forget",
+      description = "with recover: removes the lost nodes; slots without a copy are served empty")
+  private boolean forgets;
+
+  @Option(
+      names = "--match",
+      paramLabel = "PATTERN",
+      description = "with reimport: only these keys and streams")
+  private String pattern = "*";
+
+  @Option(names = "--replace", description = "with reimport: overwrites keys that the cluster has")
+  private boolean replaces;
+
+  @Mixin private KeyFileOption keyFile = new KeyFileOption();
+
   @Mixin private TlsOptions tls = new TlsOptions();
 
   public ClusterAdmin(PrintStream out) {
@@ -47,13 +84,23 @@ public final class ClusterAdmin extends Tool {
 
   @Override
   @Nullable String validate() {
-    return task.equals("status") || task.equals("leave") ? tls.validate() : "no task " + task;
+    if (!List.of("status", "leave", "recover", "reimport").contains(task)) {
+      return "no task " + task;
+    } else if (task.equals("reimport") == (file == null)) {
+      return "reimport needs a FILE, and other tasks take none";
+    }
+    return forgets && !task.equals("recover") ? "--forget belongs to recover" : tls.validate();
   }
 
   @Override
   int run() {
     try {
-      return task.equals("leave") ? leave() : status();
+      return switch (task) {
+        case "leave" -> leave();
+        case "recover" -> recover();
+        case "reimport" -> reimport(requireNonNull(file));
+        default -> status();
+      };
     } catch (IOException e) {
       out.println(host + ":" + port + ": " + e.getMessage());
       return 1;
@@ -64,6 +111,47 @@ public final class ClusterAdmin extends Tool {
     try (RespConnection node = new RespConnection(host, port, tls, password, Integer.MAX_VALUE)) {
       out.println(node.call("CLUSTER", "LEAVE"));
       return 0;
+    }
+  }
+
+  private int recover() throws IOException {
+    try (RespConnection node = new RespConnection(host, port, tls, password, Integer.MAX_VALUE)) {
+      if (forgets) {
+        node.call("CLUSTER", "RECOVER", "FORGET");
+      } else {
+        node.call("CLUSTER", "RECOVER");
+      }
+      for (int i = 0; i < SETTLE_POLLS && !isSettled(fields(node.call("CLUSTER", "INFO"))); i++) {
+        LockSupport.parkNanos(POLL_NANOS);
+      }
+    }
+    return status();
+  }
+
+  /** Whether the leader's report, which comes once a second, fits the state of the slots. */
+  private static boolean isSettled(Map<String, String> info) {
+    String problem = info.getOrDefault("cluster_problem_0", "");
+    return "0".equals(info.get("cluster_slots_fail"))
+        ? "ok".equals(info.get("cluster_state")) && problem.isEmpty()
+        : problem.contains("are down");
+  }
+
+  private int reimport(Path from) {
+    try (Reimport to =
+        new Reimport(
+            (name, number) -> new RespConnection(name, number, tls, password, RESTORE_MILLIS),
+            host + ":" + port,
+            pattern,
+            replaces)) {
+      try {
+        RdbPayloads.read(keyFile.open(new FileDisk(), List.of(from)), from, to);
+        return 0;
+      } catch (IOException e) {
+        out.println("The import has stopped, and can be repeated: " + OsErrors.textWithFile(e));
+        return 1;
+      } finally {
+        to.report(out);
+      }
     }
   }
 
@@ -103,7 +191,7 @@ public final class ClusterAdmin extends Tool {
   }
 
   /** The details that a node reports; null if it does not respond. */
-  private record Details(String keys, long offset, String moves) {}
+  private record Details(String keys, long offset, String moves, Map<String, String> info) {}
 
   private int status() throws IOException {
     Map<String, String> info;
@@ -134,6 +222,11 @@ public final class ClusterAdmin extends Tool {
     boolean isUp = "ok".equals(info.get("cluster_state"));
     out.println(isUp ? "All slots are served." : "The cluster is down.");
     printHealth(info, byId);
+    for (Line line : lines) {
+      if (details.get(line.id) instanceof Details own) {
+        printSetAside(line, own.info);
+      }
+    }
     return isUp ? 0 : 1;
   }
 
@@ -155,8 +248,24 @@ public final class ClusterAdmin extends Tool {
                   info.get("cluster_shard_tolerance")));
     }
     for (int i = 0; info.containsKey("cluster_problem_" + i); i++) {
-      out.println(info.get("cluster_problem_" + i));
+      String problem = info.getOrDefault("cluster_problem_" + i, "");
+      if (!problem.contains(SET_ASIDE)) {
+        out.println(problem);
+      }
     }
+  }
+
+  /** Each node knows only of its own files. */
+  private void printSetAside(Line node, Map<String, String> info) {
+    String files = info.getOrDefault("cluster_set_aside_files", "0");
+    if (!files.equals("0")) {
+      out.println(
+          "%s has set data aside that the cluster may lack (files: %s). See its log, and hydrion cluster reimport."
+              .formatted(node.address(), files));
+    }
+    info.values().stream()
+        .filter(problem -> problem.contains(SET_ASIDE))
+        .forEach(problem -> out.println(node.address() + ": " + problem));
   }
 
   private @Nullable Details details(Line line, Map<String, Line> byId) {
@@ -167,7 +276,10 @@ public final class ClusterAdmin extends Tool {
       String offset =
           role.getOrDefault("slave_repl_offset", role.getOrDefault("master_repl_offset", "0"));
       return new Details(
-          keys, Long.parseLong(offset), moves(fields(node.call("CLUSTER", "MOVES")), byId));
+          keys,
+          Long.parseLong(offset),
+          moves(fields(node.call("CLUSTER", "MOVES")), byId),
+          fields(node.call("CLUSTER", "INFO")));
     } catch (IOException e) {
       return null;
     }

@@ -205,6 +205,15 @@ public final class Cluster implements AutoCloseable {
     return quorum;
   }
 
+  /** Whether the server is shutting down. */
+  public boolean isClosed() {
+    return isClosed;
+  }
+
+  public ClusterRecovery recovery() {
+    return new ClusterRecovery(this, context);
+  }
+
   /** The newest topology, as it concerns this node. */
   public TopologyView view() {
     return view;

@@ -14,6 +14,7 @@ import io.hydrion.cluster.raft.RaftEncryption;
 import io.hydrion.config.Settings;
 import io.hydrion.event.service.EventService;
 import io.hydrion.persistence.lifecycle.Persistence;
+import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
@@ -197,6 +198,7 @@ final class DataEncryption {
     List<String> directories = new ArrayList<>();
     directories.add(settings.get(APPENDDIRNAME));
     directories.add(settings.get(WAL_DIRNAME));
+    directories.add(SetAsideFiles.DIRECTORY);
     directories.addAll(EventService.directoryNames(settings));
     if (settings.get(CLUSTER_ENABLED)) {
       directories.add(ClusterMember.DIRECTORY);

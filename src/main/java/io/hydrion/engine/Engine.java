@@ -61,6 +61,7 @@ import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.lifecycle.DatasetPurge;
 import io.hydrion.persistence.lifecycle.Persistence;
 import io.hydrion.persistence.lifecycle.RdbSaver;
+import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.persistence.log.Journal;
@@ -178,6 +179,7 @@ public final class Engine implements AutoCloseable {
             persistence.loading(),
             persistence.durability(),
             persistence.snapshots(),
+            persistence.setAside(),
             sessions,
             cron,
             pause,
@@ -324,7 +326,8 @@ public final class Engine implements AutoCloseable {
         loading,
         snapshots,
         rdbSaver,
-        new AppendLogService(context, executor, snapshots, rdbSaver, loading, cron, disk));
+        new AppendLogService(context, executor, snapshots, rdbSaver, loading, cron, disk),
+        new SetAsideFiles(context, snapshots, disk));
   }
 
   /** Starts the background tasks, and tracks changes to the settings. */

@@ -149,10 +149,13 @@ public final class Server implements AutoCloseable {
       engine.tls.start();
       server.listen();
       Server hydrion = new Server(engine, server, isProcess);
+      boolean keepsFiles = isProcess || settings.isExplicit(DIR);
+      if (keepsFiles && (quorum != null || settings.get(CLUSTER_ENABLED))) {
+        engine.persistence.setAside().start(engine.backend().timers());
+      }
       if (quorum != null) {
         engine.joinCluster(engine.sources.runId(), quorum, server.nodeLinks());
       } else if (settings.get(CLUSTER_ENABLED)) {
-        boolean keepsFiles = isProcess || settings.isExplicit(DIR);
         hydrion.member = ClusterMember.join(engine, server.nodeLinks(), disk, keepsFiles);
       }
       listens = true;

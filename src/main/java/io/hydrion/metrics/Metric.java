@@ -125,6 +125,7 @@ public enum Metric {
   CLUSTER_IS_LEADER(GAUGE, "1 if this node leads the voters"),
   CLUSTER_QUORUM_TOLERANCE(GAUGE, "How many more voters may fail; negative without a majority"),
   CLUSTER_SHARD_TOLERANCE(GAUGE, "How many more nodes of the weakest shard may fail"),
+  CLUSTER_SET_ASIDE_FILES(GAUGE, "Files with data that this node has dropped, and others may lack"),
   CLUSTER_PROBLEMS(GAUGE, "Problems that wait for an operator; CLUSTER INFO names them"),
   TOTAL_CONNECTIONS_RECEIVED(COUNTER, "connections_received_total", "Accepted connections"),
   TOTAL_COMMANDS_PROCESSED(COUNTER, "commands_processed_total", "Commands run"),

@@ -1,6 +1,8 @@
 package io.hydrion.replication;
 
 import java.io.IOException;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Replicated state other than keys, namely the events. Its changes travel in the same replication
@@ -11,6 +13,12 @@ public interface ReplicatedState {
   @FunctionalInterface
   interface AuxFields {
     void add(String name, byte[] value) throws IOException;
+  }
+
+  /** Current state that the received one lacks. */
+  @FunctionalInterface
+  interface Surplus {
+    void write(AuxFields to) throws IOException;
   }
 
   /** There is nothing besides the keys. */
@@ -24,6 +32,11 @@ public interface ReplicatedState {
 
         @Override
         public void receive(String name, byte[] a, int off, int len) {}
+
+        @Override
+        public @Nullable Surplus surplus(BooleanSupplier isAborted) {
+          return null;
+        }
 
         @Override
         public void replace() {}
@@ -50,6 +63,13 @@ public interface ReplicatedState {
    * @throws java.io.UncheckedIOException when it can't be stored
    */
   void receive(String name, byte[] a, int off, int len);
+
+  /**
+   * What {@link #replace} would lose; null: nothing.
+   *
+   * @param isAborted checked repeatedly, also by the result; if true, they fail
+   */
+  @Nullable Surplus surplus(BooleanSupplier isAborted) throws IOException;
 
   /**
    * Replaces the current state with the received one; does nothing if the copy has no auxiliary

@@ -16,6 +16,7 @@ import io.hydrion.execution.Transactions;
 import io.hydrion.execution.replay.ReplicationApplier;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
+import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.session.Session;
@@ -24,6 +25,9 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
+import java.util.BitSet;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -49,6 +53,7 @@ public final class Replication implements AutoCloseable {
   private final Transactions transactions;
   private final DatasetLoader loading;
   private final AppendLogService durability;
+  private final SetAsideFiles setAside;
   private final Sessions sessions;
   private final Supplier<Network> network;
   private final Disk disk;
@@ -77,6 +82,7 @@ public final class Replication implements AutoCloseable {
       DatasetLoader loading,
       AppendLogService durability,
       SnapshotService snapshots,
+      SetAsideFiles setAside,
       Sessions sessions,
       Scheduler timers,
       Pause pause,
@@ -88,6 +94,7 @@ public final class Replication implements AutoCloseable {
     this.transactions = transactions;
     this.loading = loading;
     this.durability = durability;
+    this.setAside = setAside;
     this.sessions = sessions;
     this.network = network;
     this.disk = disk;
@@ -139,6 +146,11 @@ public final class Replication implements AutoCloseable {
 
   AppendLogService durability() {
     return durability;
+  }
+
+  /** Where data goes that is about to be dropped, and may be the only copy. */
+  public SetAsideFiles setAside() {
+    return setAside;
   }
 
   ReplicationApplier newApplier(Session session) {
@@ -406,6 +418,42 @@ public final class Replication implements AutoCloseable {
     context.keyspace().dropLoaded();
     replicas.disconnect();
     durability.replaceKeys(() -> applier.replaceKeys(history::forget));
+  }
+
+  /**
+   * Sets aside what the copy that has just been received may lack.
+   *
+   * @param isAborted checked repeatedly; if true, this fails
+   */
+  void setAsideOwnData(boolean hasOwnKeys, BooleanSupplier isAborted) throws IOException {
+    ReplicatedState.Surplus surplus = setAside.isOn() ? replicatedState.surplus(isAborted) : null;
+    if (!hasOwnKeys && surplus == null) {
+      return;
+    }
+    // Whoever closes the link waits for this thread, and may hold locks that a snapshot needs.
+    FutureTask<@Nullable Void> saving =
+        new FutureTask<>(
+            () -> {
+              setAside.save(
+                  "full-sync",
+                  hasOwnKeys ? null : new BitSet(),
+                  to -> {
+                    if (surplus != null) {
+                      surplus.write(to::writeAuxField);
+                    }
+                  },
+                  isAborted);
+              return null;
+            });
+    Thread.ofPlatform().daemon().name("hydrion-set-aside").start(saving);
+    while (!saving.isDone() && !isAborted.getAsBoolean()) {
+      LockSupport.parkNanos(WAIT_NANOS);
+    }
+    if (saving.state() != Future.State.SUCCESS) {
+      throw new IOException(
+          "this node's data has not been set aside: "
+              + (saving.isDone() ? saving.exceptionNow() : "replication has been stopped"));
+    }
   }
 
   /** Replaces all keys by the primary's, and continues its stream from there. */

@@ -9,6 +9,7 @@ import static io.hydrion.config.Directives.TLS_PORT;
 
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
+import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.tls.Tls;
 import io.hydrion.util.Bytes;
@@ -48,6 +49,7 @@ final class ReplicationHandshake {
   record Answer(boolean isFull, String id, long offset) {}
 
   private final boolean isEncrypted;
+  private boolean hasOwnKeys;
 
   ReplicationHandshake(RespClient client, boolean isEncrypted, Replication replication) {
     this.isEncrypted = isEncrypted;
@@ -71,6 +73,7 @@ final class ReplicationHandshake {
     }
     authenticate();
     checkNode();
+    compareKeys();
     long announced = settings.get(REPLICA_ANNOUNCE_PORT);
     long port =
         announced == 0 ? settings.get(Tls.peersUseTlsPort(settings) ? TLS_PORT : PORT) : announced;
@@ -111,6 +114,33 @@ final class ReplicationHandshake {
         throw new IOException("The server is not node " + expected + ": " + reply);
       }
     }
+  }
+
+  /** Whether a full sync would drop keys that the primary is not known to have seen. */
+  boolean hasOwnKeys() {
+    return hasOwnKeys;
+  }
+
+  private void compareKeys() throws IOException {
+    SetAsideFiles setAside = replication.setAside();
+    if (setAside.isBackingOff()) { // another copy would be in vain
+      throw new IOException("this node's data has not been set aside yet");
+    }
+    hasOwnKeys = setAside.isOn() && !replication.context().keyspace().isEmpty() && !isIncluded();
+  }
+
+  private boolean isIncluded() throws IOException {
+    ReplicationHistory history = replication.history();
+    ReplicationHistory.Ids ids = history.ids();
+    long offset = history.changedOffset();
+    // A node gets a new id when it starts, or takes over, even if it then changes nothing.
+    return history.isKept()
+        && ((offset <= ids.previousEnd() && includes(ids.previousId(), offset))
+            || includes(ids.id(), offset));
+  }
+
+  private boolean includes(String id, long offset) throws IOException {
+    return !isError(ask("REPLCONF", "cluster-includes", id + ":" + offset));
   }
 
   /** Tells the primary something that it may ignore. */

@@ -272,6 +272,15 @@ public final class ReplicationHistory {
     ids = Ids.of(newId.get());
   }
 
+  /** Whether this server's data has all changes of a stream up to an offset, or later ones. */
+  public boolean includes(String id, long offset) {
+    Ids now = ids;
+    return isKept()
+        && (id.equals(now.id)
+            ? offset <= offset()
+            : id.equals(now.previousId) && offset <= now.previousEnd);
+  }
+
   /**
    * Starts reading the stream at a replica's offset.
    *

@@ -190,8 +190,10 @@ class ClusterMembershipTest {
         .hasMessageContaining("keys in slots 3300 to 15495");
 
     Hydrion restored = start("restored", "");
-    ok(restored, "CLUSTER ADDSLOTSRANGE 0 16383");
-    meet(restored, other);
+    assertThat(Runbook.run(restored, "redis-cli cluster addslotsrange FIRST LAST", 0, 16383))
+        .isEqualTo("OK");
+    Runbook.meet(restored, other);
+    awaitCluster(restored, other);
     awaitReply(restored, "CLUSTER INFO", "cluster_state:ok");
     assertThat(call(restored, "GET b")).isEqualTo("2");
   }

@@ -47,6 +47,7 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
@@ -165,6 +166,8 @@ public final class ClusterAgent implements AutoCloseable {
   private final Proposals proposals;
   private final Discovery discovery;
   private final ClusterMerger merger;
+  private final TopologyFile topologyFile;
+  private final QuorumRecovery recovery;
 
   private volatile NodeInfo info;
   private volatile Topology topology = Topology.EMPTY;
@@ -235,6 +238,7 @@ public final class ClusterAgent implements AutoCloseable {
     id = identity.id();
     membership = new Membership(identity, settings, disk, directory);
     isNew = identity.cluster() == null;
+    topologyFile = new TopologyFile(disk, directory);
     bus = new ClusterBus(id, authenticator, tls, clock);
     boolean isOpen = false;
     try {
@@ -264,6 +268,20 @@ public final class ClusterAgent implements AutoCloseable {
             membership::cluster,
             this::leaseMillis,
             this::accept);
+    recovery =
+        new QuorumRecovery(
+            id,
+            bus,
+            loop,
+            membership,
+            voting,
+            topologyFile,
+            clock,
+            random,
+            this::leaseMillis,
+            progress,
+            this::nearby,
+            this::followSuccessor);
     heartbeats =
         new Heartbeats(
             id,
@@ -271,12 +289,13 @@ public final class ClusterAgent implements AutoCloseable {
             loop,
             membership,
             voting,
-            () -> leadership,
+            this::clearedLeadership,
             this::topology,
             this::address,
             this::anyAddress);
     proposals =
-        new Proposals(bus, clock, loop, () -> leadership, heartbeats::leaderAddress, this::accept);
+        new Proposals(
+            bus, clock, loop, this::clearedLeadership, heartbeats::leaderAddress, this::accept);
     bus.serve(
         Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(metadata())));
     bus.serve(
@@ -306,6 +325,7 @@ public final class ClusterAgent implements AutoCloseable {
             () ->
                 new Home(isMoving ? null : membership.cluster(), topology, membership.isDetached()),
             this::move);
+    bus.serve(Kind.RECOVER, recovery::answer);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
   }
@@ -395,6 +415,7 @@ public final class ClusterAgent implements AutoCloseable {
   private synchronized void accept(Topology next) {
     if (next.epoch() > topology.epoch()) {
       topology = next;
+      topologyFile.remember(membership.cluster(), next);
       if (next.node(id) != null) {
         membership.arrive();
         if (released.isDone()) {
@@ -407,7 +428,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   private void deliver() {
     Topology newest = topology;
-    if (newest != delivered && !isMoving) {
+    if (newest != delivered && newest.epoch() > 0 && !isMoving) {
       for (Consumer<Topology> listener : listeners) {
         try {
           listener.accept(newest);
@@ -464,6 +485,7 @@ public final class ClusterAgent implements AutoCloseable {
   private void tick() {
     try {
       long now = clock.nanos();
+      recovery.watch();
       String own = membership.cluster();
       if (own == null) {
         if (!mayLackSlotsForItsKeys()) {
@@ -584,6 +606,29 @@ public final class ClusterAgent implements AutoCloseable {
     }
   }
 
+  Map<String, Long> recover() throws IOException {
+    return recovery.recover();
+  }
+
+  /** Stops serving and voting in this cluster, which another has replaced, and joins that. */
+  private void followSuccessor(String successor, Topology known) {
+    String own = Objects.requireNonNull(membership.cluster());
+    LOG.warn("A recovery has replaced cluster {} by {}. This node follows it.", own, successor);
+    lease.end();
+    synchronized (this) {
+      try {
+        membership.follow(successor);
+        Thread.startVirtualThread(() -> voting.end(own));
+      } catch (IOException e) {
+        LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
+      }
+      topology = Topology.EMPTY;
+      accept(known);
+    }
+    lead(); // steps down
+    heartbeats.forgetLeader();
+  }
+
   CompletableFuture<Void> meet(String host, int port, int busPort) {
     String address = host + ':' + (busPort == 0 ? port + Seeds.BUS_PORT_DISTANCE : busPort);
     return bus.ask(address, Kind.MEET, ClusterJson.write(metadata()), ANSWER_MILLIS)
@@ -633,20 +678,29 @@ public final class ClusterAgent implements AutoCloseable {
   private void lead() {
     Voter current = voting.voter();
     Leader leading = leadership;
-    if (leading != null && !leading.leads(current)) {
+    if (leading != null && !(leading.leads(current) && recovery.mayLead())) {
       leading.end();
       leading = null;
     }
     if (leading == null && current != null && current.isLeader()) {
-      leading =
-          new Leader(
-              id, current, this::topology, this::rules, voting.ballots(current), clock, loop);
+      if (recovery.mayLead()) {
+        leading =
+            new Leader(
+                id, current, this::topology, this::rules, voting.ballots(current), clock, loop);
+      } else {
+        recovery.seekClearance(seeds.addresses());
+      }
     }
     leadership = leading;
     if (leading != null) {
       leading.work();
       shareFile(leading);
     }
+  }
+
+  /** Messages may run before the next tick, after the process was suspended for long. */
+  private @Nullable Leader clearedLeadership() {
+    return recovery.mayLead() ? leadership : null;
   }
 
   // ---- reports
@@ -680,7 +734,7 @@ public final class ClusterAgent implements AutoCloseable {
   /** The address of any node of this cluster: it may know the leader. */
   private @Nullable String anyAddress() {
     List<String> others =
-        Stream.concat(gossip.others().stream(), seeds.reached().stream())
+        nearby()
             .filter(
                 metadata ->
                     !metadata.id().equals(id)
@@ -688,12 +742,18 @@ public final class ClusterAgent implements AutoCloseable {
             .map(MemberMetadata::address)
             .toList();
     if (others.isEmpty()) {
-      others = topology.nodes().stream().map(node -> node.info().busAddress()).toList();
+      others = recovery.lastKnown().nodes().stream().map(node -> node.info().busAddress()).toList();
     }
     return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
   }
 
+  /** The nodes that gossip or the seeds have found. */
+  private Stream<MemberMetadata> nearby() {
+    return Stream.concat(gossip.others().stream(), seeds.reached().stream());
+  }
+
   private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
+    recovery.onVerdict(askedNanos);
     if (verdict.topology() != null) {
       accept(verdict.topology()); // before the lease: it is for this topology
     }
@@ -868,6 +928,7 @@ public final class ClusterAgent implements AutoCloseable {
     delivery.shutdown();
     gossip.close();
     voting.close();
+    topologyFile.close();
     bus.close();
   }
 }

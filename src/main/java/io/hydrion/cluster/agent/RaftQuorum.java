@@ -6,6 +6,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
@@ -158,6 +159,11 @@ public final class RaftQuorum implements MetadataQuorum {
   @Override
   public CompletableFuture<Void> released() {
     return current.released();
+  }
+
+  @Override
+  public Map<String, Long> recover() throws IOException {
+    return current.recover();
   }
 
   @Override

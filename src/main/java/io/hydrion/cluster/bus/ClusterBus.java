@@ -89,6 +89,7 @@ public final class ClusterBus implements AutoCloseable {
     NODE(9),
     HOME(10),
     MEET(11),
+    RECOVER(20),
     /** The id of the sender: the first message in each direction. */
     NAME(12);
 

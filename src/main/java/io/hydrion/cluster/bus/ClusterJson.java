@@ -106,6 +106,7 @@ public final class ClusterJson {
     @JsonSubTypes.Type(value = TopologyChange.Abandon.class, name = "abandon"),
     @JsonSubTypes.Type(value = TopologyChange.Share.class, name = "share"),
     @JsonSubTypes.Type(value = TopologyChange.Configure.class, name = "configure"),
+    @JsonSubTypes.Type(value = TopologyChange.Restore.class, name = "restore"),
     @JsonSubTypes.Type(value = TopologyChange.Failed.class, name = "failed"),
     @JsonSubTypes.Type(value = TopologyChange.InSync.class, name = "in-sync"),
   })

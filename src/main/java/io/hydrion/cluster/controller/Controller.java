@@ -446,7 +446,8 @@ public final class Controller {
     Node best = longest(primary, topology, nowNanos, replica -> true);
     if (primary.hasFailed()) {
       return best == null
-          ? "It has failed, and no replica answers. Start it again."
+          ? "It has failed, and no replica answers. Start it again, or give its data up with"
+              + " hydrion cluster recover --forget."
           : "It has failed, and no replica may take over without loss. Start it again, or accept"
               + " the loss with CLUSTER FAILOVER FORCE on "
               + address(best.info())

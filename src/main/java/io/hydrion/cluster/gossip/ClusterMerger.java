@@ -68,7 +68,9 @@ public final class ClusterMerger {
     }
     List<MemberMetadata> strangers =
         gossip.others().stream()
-            .filter(metadata -> metadata.cluster() != null && !own.equals(metadata.cluster()))
+            .filter(
+                metadata ->
+                    metadata.cluster() != null && !ClusterIds.areRelated(own, metadata.cluster()))
             .toList();
     if (!strangers.isEmpty()) {
       isAsking = true;
@@ -96,7 +98,7 @@ public final class ClusterMerger {
   private boolean isLarger(Home theirs, String own) {
     int size = theirs.topology.nodes().size();
     int ownSize = home.get().topology.nodes().size();
-    if (theirs.cluster == null || own.equals(theirs.cluster) || size == 0) {
+    if (theirs.cluster == null || ClusterIds.areRelated(own, theirs.cluster) || size == 0) {
       return false;
     } else if (size != ownSize) {
       return size > ownSize;

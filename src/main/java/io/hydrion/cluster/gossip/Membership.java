@@ -72,12 +72,21 @@ public final class Membership {
   }
 
   public synchronized void join(String other) throws IOException {
-    List<String> rest = former.stream().filter(each -> !each.equals(other)).toList();
+    List<String> rest =
+        former.stream().filter(each -> !ClusterIds.areRelated(each, other)).toList();
     save(new NodeIdentity(id, other, false, rest, saved.address()));
     cluster = other;
     former = rest;
     isJoining = true;
     LOG.info("Node {} belongs to cluster {}", id, other);
+  }
+
+  /** Moves to the cluster that has replaced its own, also if that cannot be saved yet. */
+  public synchronized void follow(String successor) throws IOException {
+    cluster = successor;
+    if (saved.cluster() != null) {
+      save(new NodeIdentity(id, successor, saved.returns(), former, saved.address()));
+    }
   }
 
   /** Records where this node runs, so that a copy of its directory can look for it there. */
@@ -92,7 +101,7 @@ public final class Membership {
 
   /** Called while the leader lists this node. */
   public synchronized void confirm() throws IOException {
-    if (isJoining || saved.cluster() == null) {
+    if (isJoining || !Objects.equals(saved.cluster(), cluster)) {
       save(new NodeIdentity(id, cluster, false, former, saved.address()));
       isJoining = false;
     }
@@ -137,11 +146,15 @@ public final class Membership {
 
   /** Accepts gossip from a former cluster again; false if it is not one. */
   public boolean invite(String by) {
-    boolean isFormer = former.contains(by);
+    boolean isFormer = isFormer(by);
     if (isFormer) {
       invitation = by;
     }
     return isFormer;
+  }
+
+  private boolean isFormer(String other) {
+    return former.stream().anyMatch(each -> ClusterIds.areRelated(each, other));
   }
 
   /** Labels gossip with this node's cluster: {@code [length, 1 byte][id][message]}. */
@@ -163,7 +176,7 @@ public final class Membership {
       return null;
     }
     String sender = new String(labeled, 1, labeled[0], UTF_8);
-    return former.contains(sender) && !sender.equals(invitation)
+    return isFormer(sender) && !ClusterIds.areRelated(sender, invitation)
         ? null
         : Arrays.copyOfRange(labeled, 1 + labeled[0], labeled.length);
   }

@@ -1,9 +1,8 @@
 package io.hydrion.cluster.gossip;
 
-import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.bus.JsonFile;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.util.io.Disk;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,32 +44,10 @@ public record NodeIdentity(
 
   /** Reads it from a directory; null when none is there. */
   static @Nullable NodeIdentity load(Disk disk, Path directory) throws IOException {
-    Path file = directory.resolve(NAME);
-    if (!disk.exists(file)) {
-      return null;
-    }
-    ByteArrayOutputStream json = new ByteArrayOutputStream();
-    byte[] buffer = new byte[BYTES_MAX];
-    try (Disk.Input in = disk.open(file)) {
-      for (int n = in.read(buffer, 0, BYTES_MAX);
-          n >= 0 && json.size() < BYTES_MAX;
-          n = in.read(buffer, 0, BYTES_MAX)) {
-        json.write(buffer, 0, n);
-      }
-    }
-    return ClusterJson.read(json.toByteArray(), NodeIdentity.class);
+    return JsonFile.read(disk, directory.resolve(NAME), NodeIdentity.class, BYTES_MAX);
   }
 
   void save(Disk disk, Path directory) throws IOException {
-    Path next = directory.resolve(NAME + ".new");
-    disk.createDirectory(directory);
-    disk.delete(next);
-    byte[] json = ClusterJson.write(this);
-    try (Disk.Output out = disk.create(next)) {
-      out.write(json, 0, json.length);
-      out.sync();
-    }
-    disk.rename(next, directory.resolve(NAME));
-    disk.syncDirectory(directory);
+    JsonFile.write(disk, directory, NAME, this);
   }
 }

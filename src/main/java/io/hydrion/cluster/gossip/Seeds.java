@@ -51,6 +51,7 @@ public final class Seeds {
 
   // Confined to the loop:
   private int greetings;
+  private boolean hasLookedUp;
   private Set<String> addresses = Set.of();
   private final Map<String, MemberMetadata> reached = new HashMap<>();
 
@@ -82,6 +83,7 @@ public final class Seeds {
       } catch (RuntimeException e) {
         LOG.warn("Cannot look up cluster-seeds: {}", e.toString());
       }
+      loop.execute(() -> hasLookedUp = true);
       try {
         Thread.sleep(PERIOD_MILLIS);
       } catch (InterruptedException e) {
@@ -149,6 +151,11 @@ public final class Seeds {
     } catch (IOException e) {
       LOG.warn("Seed {} is no node of this version: {}", address, e.getMessage());
     }
+  }
+
+  /** Their bus addresses; null until they have been looked up for the first time. */
+  public @Nullable Set<String> addresses() {
+    return hasLookedUp ? addresses : null;
   }
 
   /** The nodes that have answered. */

@@ -5,6 +5,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.UnownedSlots;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import java.io.IOException;
 import java.util.BitSet;
 import java.util.stream.IntStream;
 import org.apache.logging.log4j.LogManager;
@@ -19,29 +20,54 @@ final class OrphanKeyCleaner {
   /** The slots that have such keys, or are still moving. */
   static BitSet find(MigrationContext server) {
     UnownedSlots copies = server.cluster().view().topology().copies(server.cluster().id());
+    return withKeys(server, IntStream.concat(copies.incoming().stream(), copies.stale().stream()));
+  }
+
+  private static BitSet withKeys(MigrationContext server, IntStream slots) {
     Keyspace keyspace = server.context().keyspace();
     BitSet found = new BitSet();
-    IntStream.concat(copies.incoming().stream(), copies.stale().stream())
-        .forEach(
-            slot -> {
-              Partition partition = keyspace.shardOfSlot(slot).partition(0);
-              found.set(slot, partition != null && partition.slotSize(slot) > 0);
-            });
+    slots.forEach(
+        slot -> {
+          Partition partition = keyspace.shardOfSlot(slot).partition(0);
+          found.set(slot, partition != null && partition.slotSize(slot) > 0);
+        });
     return found;
   }
 
   /**
    * Deletes keys, once the cluster has agreed that their slots will not be handed over to this
    * node.
+   *
+   * @param areCopies whether another node is known to have them; if not, they are set aside
    */
-  static void abandon(MigrationContext server, BitSet slots) {
+  static void abandon(MigrationContext server, BitSet slots, boolean areCopies) {
     String error =
         server.cluster().change(new TopologyChange.Abandon(slots, server.cluster().id()));
+    if (error == null && !areCopies) {
+      BitSet stale = (BitSet) slots.clone();
+      stale.and(server.cluster().view().topology().copies(server.cluster().id()).stale());
+      try {
+        setAside(server, stale);
+      } catch (IOException e) {
+        error = e.toString();
+      }
+    }
     if (error == null) {
       remove(server, slots);
     } else {
       LOG.warn(
           "The keys of {} slots of other nodes stay here for now: {}", slots.cardinality(), error);
+    }
+  }
+
+  /** Sets aside the keys of slots that this node does not own, if there are any. */
+  static void setAside(MigrationContext server, BitSet slots) throws IOException {
+    BitSet found = withKeys(server, slots.stream());
+    if (!found.isEmpty()) {
+      server
+          .replication()
+          .setAside()
+          .save("leftover-keys", found, nothing -> {}, server.cluster()::isClosed);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.hydrion.cluster.migration;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.replay.ReplicationApplier;
@@ -39,6 +40,10 @@ final class SlotImport {
   private final ReplicationApplier applier;
   private final ThreadPoolExecutor thread;
   private volatile long lastContactMillis;
+
+  /** Whether all keys of the slots here have come with this move. */
+  private boolean hasBegun;
+
   private boolean isOver;
   private volatile boolean hasEnded;
 
@@ -181,7 +186,8 @@ final class SlotImport {
     isOver = true;
     try {
       if (!worked) {
-        OrphanKeyCleaner.abandon(server, slots);
+        Node source = server.cluster().view().topology().node(from);
+        OrphanKeyCleaner.abandon(server, slots, hasBegun && source != null && !source.hasFailed());
       }
     } finally {
       server.context().keyspace().hide(slots, false);
@@ -199,8 +205,10 @@ final class SlotImport {
     if (error != null || !cluster.owns(from, slots)) {
       throw new IOException(error == null ? "the slots belong to another node" : error);
     }
+    OrphanKeyCleaner.setAside(server, slots);
     SlotRemoval removal = new SlotRemoval(server.context(), server.executor());
     removal.removeAll(slots, slot -> true);
     removal.close();
+    hasBegun = true;
   }
 }

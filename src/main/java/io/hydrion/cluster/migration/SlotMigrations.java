@@ -392,6 +392,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     Node self = cluster.view().self();
     if (isClosed
         || !sweeping.isEmpty()
+        || server.replication().setAside().isBackingOff()
         || self == null
         || !self.isPrimary()
         || !cluster.hasMajority()) {
@@ -411,7 +412,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           .start(
               () -> {
                 try {
-                  OrphanKeyCleaner.abandon(server, slots);
+                  OrphanKeyCleaner.abandon(server, slots, false);
                 } finally {
                   synchronized (this) {
                     sweeping = new BitSet();

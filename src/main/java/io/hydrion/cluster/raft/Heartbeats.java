@@ -154,6 +154,7 @@ public final class Heartbeats {
         };
     Leader leading = leadership.get();
     if (leading != null) {
+      refuted = null;
       take.accept(judge(leading, new Request(own, report.get(), wantsOffsets)));
       return;
     }

@@ -4,11 +4,17 @@ import io.hydrion.cluster.bus.ClusterBus;
 import io.hydrion.cluster.bus.ClusterBus.Kind;
 import io.hydrion.cluster.bus.ClusterJson;
 import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.time.Clock;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -24,12 +30,22 @@ public final class Voters {
   /** A voter loads many classes when it starts. */
   private static final long VOTER_MILLIS = 20_000;
 
+  private static final long POLL_MILLIS = 10;
+
   /**
    * Tells a node to start or stop voting.
    *
    * @param index the leader's {@link Voter#votersIndex}, which exposes a ballot that comes late
    */
   private record Ballot(String cluster, boolean votes, long index) {}
+
+  /**
+   * The voters, as far as this node's voter knows.
+   *
+   * @param ids empty if this node does not vote
+   * @param index grows with each change of them
+   */
+  public record Configuration(Set<String> ids, long index) {}
 
   private final String id;
   private final Path directory;
@@ -92,6 +108,51 @@ public final class Voters {
                 }
               });
     }
+  }
+
+  public Configuration configuration() {
+    Voter current = voter();
+    return current == null || !current.isAlive()
+        ? new Configuration(Set.of(), -1)
+        : new Configuration(current.voters(), current.votersIndex());
+  }
+
+  /**
+   * Becomes the only voter of a cluster that continues from a topology. The log of the old cluster
+   * stays until {@link #end}, and is used again if this fails.
+   *
+   * @return the first topology of the new cluster
+   */
+  public synchronized Topology replace(String of, Topology base) throws IOException {
+    Voter old = voter;
+    if (isClosed) {
+      throw new IOException("the server is shutting down");
+    } else if (old != null) {
+      voter = null;
+      old.close();
+    }
+    try {
+      start(of, Voter.Start.FOUND);
+      Voter founder = Objects.requireNonNull(voter);
+      for (long waited = 0; !founder.isLeader() && waited < VOTER_MILLIS; waited += POLL_MILLIS) {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+      }
+      Topology first = append(founder, new TopologyChange.Restore(base));
+      for (Map.Entry<String, String> entry : base.shared().entrySet()) {
+        first = append(founder, new TopologyChange.Share(Map.ofEntries(entry), Map.of()));
+      }
+      return first;
+    } catch (IOException | RuntimeException e) {
+      end(of);
+      if (old != null) {
+        start(old.cluster(), Voter.Start.CONTINUE);
+      }
+      throw new IOException("the new log cannot be written: " + e, e);
+    }
+  }
+
+  private static Topology append(Voter leader, TopologyChange change) {
+    return leader.propose(change).orTimeout(VOTER_MILLIS, TimeUnit.MILLISECONDS).join();
   }
 
   /** Stops voting permanently; may take a while. */

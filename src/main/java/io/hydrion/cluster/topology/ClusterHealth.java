@@ -25,7 +25,10 @@ public record ClusterHealth(
           List.of(),
           -1,
           Map.of(),
-          List.of("This node does not reach a leader, which needs a majority of the voters."));
+          List.of(
+              "This node does not reach a leader, which needs a majority of the voters. Start the"
+                  + " nodes that are down. If they are lost for good, run hydrion cluster"
+                  + " recover."));
 
   /** For nodes in one process, which need no leader. */
   public static final ClusterHealth LOCAL =

@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /** The metadata quorum of nodes within one process: a cluster of one, or a test. */
 public final class LocalQuorum implements MetadataQuorum {
@@ -80,6 +81,14 @@ public final class LocalQuorum implements MetadataQuorum {
   @Override
   public List<Link> links() {
     return List.of();
+  }
+
+  /** Changes nothing: this quorum cannot be lost. */
+  @Override
+  public Map<String, Long> recover() {
+    return topology.nodes().stream()
+        .filter(node -> !node.hasFailed())
+        .collect(Collectors.toMap(Node::id, node -> offset(node.id())));
   }
 
   /** Does nothing: every node joins when it starts. */

@@ -2,6 +2,7 @@ package io.hydrion.cluster.topology;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -73,6 +74,15 @@ public interface MetadataQuorum extends AutoCloseable {
 
   /** What the leader has said about the cluster, about a second ago. */
   ClusterHealth health();
+
+  /**
+   * Makes sure that there is a leader. If no majority of the voters answers, the nodes that do
+   * answer replace them. Blocks.
+   *
+   * @return by the id of each node that answers, its replication offset: 0 if it has no data,
+   *     negative while it loads its files
+   */
+  Map<String, Long> recover() throws IOException;
 
   /** Sets whether this node, which is about to leave, joins again at its next start. */
   void planReturn(boolean returns) throws IOException;

@@ -27,6 +27,9 @@ public final class Topology {
   /** How many characters the shared users and settings may have. */
   private static final int SHARED_MAX = 1 << 20;
 
+  /** How far a recovery moves the epoch: beyond what the lost nodes may have agreed on. */
+  private static final long RECOVERY_EPOCHS = 1_000_000;
+
   private final long epoch;
   private final Map<String, Node> nodes;
 
@@ -169,6 +172,18 @@ public final class Topology {
     return shared;
   }
 
+  Topology withoutShared() {
+    return new Topology(epoch, nodes, slots, pinned, moves, left, file, copies, Map.of());
+  }
+
+  /** Whether a node has become a primary since a recovery, and no replica has caught up yet. */
+  public boolean hasJustTakenOver(Node node) {
+    List<Node> replicas = replicas(node.id());
+    return node.configEpoch() > RECOVERY_EPOCHS
+        && !replicas.isEmpty()
+        && replicas.stream().noneMatch(Node::isInSync);
+  }
+
   /** A hash of the owners of all slots, which is the same on all nodes. */
   public int ownersHash() {
     return Arrays.hashCode(owners);
@@ -303,6 +318,9 @@ public final class Topology {
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
         case TopologyChange.SwitchOver cede -> cede(cede.primary(), known(cede.replica()));
+        case TopologyChange.Restore restore -> {
+          return restore(restore.base());
+        }
         case TopologyChange.Failed failed -> put(known(failed.id()).withFailed(failed.hasFailed()));
         case TopologyChange.InSync inSync -> {
           for (Node node : List.copyOf(nodes.values())) {
@@ -314,6 +332,22 @@ public final class Topology {
       }
       return new Topology(
           epoch, nodes, owned, pinned, moves, List.copyOf(left), file, copies, shared);
+    }
+
+    private Topology restore(Topology base) throws ChangeRefusedException {
+      if (before.epoch > 0) {
+        throw new ChangeRefusedException("ERR The cluster has a topology already");
+      }
+      return new Topology(
+          base.epoch + RECOVERY_EPOCHS,
+          base.nodes,
+          base.slots,
+          base.pinned,
+          base.moves,
+          base.left,
+          base.file,
+          base.copies,
+          base.shared);
     }
 
     private UnownedSlots copies(String id) {

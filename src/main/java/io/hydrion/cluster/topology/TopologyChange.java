@@ -30,6 +30,7 @@ public sealed interface TopologyChange {
       case Abandon c -> "Node " + c.id + " has stopped importing " + count(c.slots);
       case Share c -> "The shared settings have changed";
       case Place c -> "The slots belong to " + String.join(", ", c.slots.keySet());
+      case Restore c -> "The cluster continues from topology " + c.base.epoch();
       case Failed c -> "Node " + c.id + (c.hasFailed ? " has failed" : " is back");
       case InSync c -> "Primary " + c.primary + " has " + c.replicas.size() + " replicas in sync";
     };
@@ -138,6 +139,16 @@ public sealed interface TopologyChange {
 
   /** Gives the primaries of a new cluster their slots, all in one step. */
   record Place(Map<String, BitSet> slots) implements TopologyChange {}
+
+  /**
+   * The first change of a cluster that replaces another. It leaves out {@link Topology#shared},
+   * which may be too large for one change.
+   */
+  record Restore(Topology base) implements TopologyChange {
+    public Restore {
+      base = base.withoutShared();
+    }
+  }
 
   record Failed(String id, boolean hasFailed) implements TopologyChange {}
 

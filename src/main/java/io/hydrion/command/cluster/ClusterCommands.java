@@ -19,11 +19,14 @@ import io.hydrion.execution.Request;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.Replication;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.OsErrors;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -337,6 +340,11 @@ public final class ClusterCommands {
         .summary("Begins to move slots of this node, with all their keys, to another one.")
         .run(onNode(this::migrateSlots));
     container
+        .sub("RECOVER", -2, "8.0.0", CHANGES_CLUSTER, "forget=[FORGET]")
+        .complexity("O(N), N = nodes")
+        .summary("Goes on with the nodes that answer, also without a majority.")
+        .run(onNode(ClusterCommands::recover));
+    container
         .sub("REPLICATE", 3, "3.0.0", CHANGES_CLUSTER, "node-id")
         .complexity("O(1)")
         .summary("Makes this node a replica of another one.")
@@ -611,6 +619,8 @@ public final class ClusterCommands {
     Node self = cluster.view().self();
     if (request.argc() > 3 || (request.argc() == 3 && !isForced)) {
       out.error(Errors.SYNTAX);
+    } else if (isForced && request.is(2, "takeover") && mayTakeOver(cluster.view())) {
+      Offload.replyOk(request, out, cluster.recovery()::takeOver);
     } else if (self == null || self.isPrimary()) {
       out.error("ERR You should send CLUSTER FAILOVER to a replica");
     } else if (isForced) {
@@ -618,6 +628,25 @@ public final class ClusterCommands {
     } else {
       Offload.replyOk(request, out, () -> moves().takeOver());
     }
+  }
+
+  /**
+   * A node that has restarted without a majority does not know its role. And after the TAKEOVER of
+   * one replica, the others may be promoted before the operator gets to them.
+   */
+  private static boolean mayTakeOver(TopologyView view) {
+    Node self = view.self();
+    return self == null
+        ? !view.hasLeft()
+        : !self.isPrimary() || view.topology().hasJustTakenOver(self);
+  }
+
+  private static void recover(Cluster cluster, Request request, RespWriter out) {
+    boolean forgets = request.argc() == 3 && request.is(2, "forget");
+    if (request.argc() > 2 && !forgets) {
+      throw new CommandError(Errors.SYNTAX);
+    }
+    Offload.replyOk(request, out, () -> cluster.recovery().recover(forgets));
   }
 
   private SlotMigrations moves() {
@@ -635,15 +664,34 @@ public final class ClusterCommands {
     } else if (isPrimary && request.keyspace().size(0) > 0) {
       out.error("ERR CLUSTER RESET can't be called with master nodes containing keys");
     } else {
+      boolean hasOnlyCopy =
+          !isPrimary
+              && request.keyspace().size(0) > 0
+              && !(replication.link() instanceof PrimaryLink link && link.isUp() && cluster.isUp());
       CompletableFuture<@Nullable String> error = new CompletableFuture<>();
       CommandHandler then = (reset, reply) -> endReset(reset, error.join(), isPrimary, reply);
       if (request.mayBlock()) {
-        request.await(() -> error.complete(cluster.reset(view, isHard)), then);
+        request.await(() -> error.complete(reset(cluster, view, isHard, hasOnlyCopy)), then);
       } else {
-        error.complete(cluster.reset(view, isHard));
+        error.complete(reset(cluster, view, isHard, hasOnlyCopy));
         then.handle(request, out);
       }
     }
+  }
+
+  /**
+   * @param hasOnlyCopy whether it is a replica with keys, whose primary may be gone
+   */
+  private @Nullable String reset(
+      Cluster cluster, TopologyView view, boolean isHard, boolean hasOnlyCopy) {
+    try {
+      if (hasOnlyCopy) {
+        replication.setAside().save("reset", null, nothing -> {}, cluster::isClosed);
+      }
+    } catch (IOException e) {
+      return "ERR The keys of this replica cannot be set aside: " + OsErrors.text(e);
+    }
+    return cluster.reset(view, isHard);
   }
 
   private static void endReset(

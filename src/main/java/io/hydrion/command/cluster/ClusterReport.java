@@ -17,6 +17,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -90,6 +91,8 @@ final class ClusterReport {
             Gives all slots of this node to others, and removes it from the cluster.
         MEET <ip> <port> [<bus-port>]
             Unites the cluster with that of another node.
+        RECOVER [FORGET]
+            Goes on with the nodes that answer, also without a majority. FORGET removes the others.
         REPLICATE <node-id>
             Makes this node a replica of another one.
         RESET [HARD|SOFT]
@@ -141,9 +144,14 @@ final class ClusterReport {
         text, "cluster_replicas_in_sync", topology.nodes().stream().filter(Node::isInSync).count());
     line(text, "cluster_quorum_tolerance", health.quorumTolerance());
     line(text, "cluster_shard_tolerance", health.leastShardTolerance());
-    for (int i = 0; i < health.problems().size(); i++) {
+    line(text, "cluster_set_aside_files", replication.setAside().count());
+    List<String> problems = new ArrayList<>(health.problems());
+    if (replication.setAside().problem() instanceof String own) {
+      problems.add(Printable.line(own));
+    }
+    for (int i = 0; i < problems.size(); i++) {
       // Clients split these lines at their colon, of which they expect one.
-      line(text, "cluster_problem_" + i, health.problems().get(i).replace(":", " "));
+      line(text, "cluster_problem_" + i, problems.get(i).replace(":", " "));
     }
     out.verbatim("txt", Bytes.of(text.toString()));
   }

@@ -252,11 +252,22 @@ public final class ReplicationCommands {
         return cluster != null && cluster.id().equals(request.text(value))
             ? null
             : "ERR This is another node";
+      case "cluster-includes":
+        return includes(request.text(value)) ? null : "ERR This node lacks some of that";
       case "version":
         return null;
       default:
         return "ERR Unrecognized REPLCONF option: " + request.textOfC(i);
     }
+  }
+
+  /** Whether this server has all changes up to {@code <replication id>:<offset>}. */
+  private boolean includes(String place) {
+    int colon = place.indexOf(':');
+    String offset = place.substring(colon + 1);
+    return colon > 0
+        && offset.matches("\\d{1,18}")
+        && replication.history().includes(place.substring(0, colon), Long.parseLong(offset));
   }
 
   /** The primary tells which events were appended to its store. */

@@ -16,6 +16,7 @@ import io.hydrion.util.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 public final class EventReplication implements ReplicatedState {
   private static final Logger LOG = LogManager.getLogger(EventReplication.class);
 
-  private static final String AUX_FIELD = "hydrion-events";
+  public static final String AUX_FIELD = "hydrion-events";
   private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");
 
   private final EventService events;
@@ -142,13 +143,16 @@ public final class EventReplication implements ReplicatedState {
   public void write(AuxFields to) throws IOException {
     to.add(AUX_FIELD, Bytes.EMPTY); // there may be no events: then the replica has none either
     if (events.exists()) {
-      EventStore store = events.store();
-      long end = store.end();
-      for (long from = 0; from < end; ) {
-        StoreReplication.Records records = new StoreReplication(store).records(from);
-        to.add(AUX_FIELD, records.bytes());
-        from = records.bytes().length == 0 ? end : records.next();
-      }
+      write(events.store(), 0, to);
+    }
+  }
+
+  private static void write(EventStore store, long first, AuxFields to) throws IOException {
+    long end = store.end();
+    for (long from = first; from < end; ) {
+      StoreReplication.Records records = new StoreReplication(store).records(from);
+      to.add(AUX_FIELD, records.bytes());
+      from = records.bytes().length == 0 ? end : records.next();
     }
   }
 
@@ -205,6 +209,27 @@ public final class EventReplication implements ReplicatedState {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  @Override
+  public @Nullable Surplus surplus(BooleanSupplier isAborted) throws IOException {
+    if (!hasNotes || !events.exists()) {
+      return null;
+    }
+    EventStore own = events.store();
+    long first = new StoreReplication(own).firstLackingIn(copy, isAborted);
+    return first < 0
+        ? null
+        : to ->
+            write(
+                own,
+                first,
+                (name, value) -> {
+                  if (isAborted.getAsBoolean()) {
+                    throw new IOException("aborted");
+                  }
+                  to.add(name, value);
+                });
   }
 
   @Override

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -99,6 +100,67 @@ public final class StoreReplication {
       requests.add(AppendRequest.of(record, record.stream(store.index.seed())));
     }
     return requests;
+  }
+
+  /**
+   * Where the log of a store that once had the same records parts from this one's. A gap in it is
+   * taken for records that it has scavenged.
+   *
+   * @param other null: it is empty
+   * @param isAborted checked repeatedly; if true, this fails
+   * @return the position of the first record that it lacks; -1: it has all
+   */
+  public long firstLackingIn(@Nullable EventStore other, BooleanSupplier isAborted)
+      throws IOException {
+    Walk own = new Walk(store);
+    Walk theirs = other == null ? null : new Walk(other);
+    for (EventRecord mine = own.atOrAfter(0);
+        mine != null;
+        mine = own.atOrAfter(mine.position() + 1)) {
+      if (isAborted.getAsBoolean()) {
+        throw new IOException("aborted");
+      }
+      EventRecord found = theirs == null ? null : theirs.atOrAfter(mine.position());
+      if (found == null
+          || (found.position() == mine.position()
+              && !(found.version() == mine.version()
+                  && found.timeMillis() == mine.timeMillis()
+                  && found.isOf(mine.streamBytes())
+                  && found.hasId(mine.idBytes())))) {
+        return mine.position();
+      }
+    }
+    return -1;
+  }
+
+  /** Reads the records of a store in order, a batch at a time. */
+  private static final class Walk {
+    private final EventStore store;
+    private final EventRecord record = new EventRecord();
+    private byte[] batch = Bytes.EMPTY;
+    private int at;
+
+    Walk(EventStore store) {
+      this.store = store;
+    }
+
+    /** The first record from a position on, valid until the next call; null: there is none. */
+    @Nullable EventRecord atOrAfter(long position) throws IOException {
+      while (true) {
+        if (at == batch.length) {
+          batch = position < store.end() ? store.reader.records(position).bytes() : Bytes.EMPTY;
+          at = 0;
+          if (batch.length == 0) {
+            return null;
+          }
+        }
+        record.read(batch, at, batch.length);
+        if (record.position() >= position) {
+          return record;
+        }
+        at += record.size();
+      }
+    }
   }
 
   // ---- stores that divide the streams among them

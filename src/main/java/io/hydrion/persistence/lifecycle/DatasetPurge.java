@@ -57,6 +57,7 @@ public final class DatasetPurge {
 
   /** Purges the files, after the snapshots and rewrites of others. */
   public void run() throws IOException {
+    persistence.setAside().purge();
     alone(this::deleteUnfinished); // first, to make room
     alone(this::replaceRdb);
     alone(persistence.durability()::purge);

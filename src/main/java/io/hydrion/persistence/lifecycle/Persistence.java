@@ -5,7 +5,8 @@ public record Persistence(
     DatasetLoader loading,
     SnapshotService snapshots,
     RdbSaver rdbSaver,
-    AppendLogService durability) {
+    AppendLogService durability,
+    SetAsideFiles setAside) {
   /** The file by which a server locks its directory. */
   public static final String LOCK_FILE = "hydrion.lock";
 }

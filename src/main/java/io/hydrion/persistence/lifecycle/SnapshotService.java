@@ -373,12 +373,7 @@ public final class SnapshotService {
    */
   public void writeSlots(BitSet slots, Runnable atMoment, Disk.Output to, BooleanSupplier isAborted)
       throws IOException {
-    while (!copies.tryAcquire()) {
-      LockSupport.parkNanos(WAIT_NANOS);
-      if (isAborted.getAsBoolean()) {
-        throw new IOException("aborted");
-      }
-    }
+    acquireCopy(isAborted);
     Path file = settings.resolve("temp-slots-" + runId + "-" + slots.nextSetBit(0) + ".rdb");
     Object token = new Object();
     copyFiles.put(token, file);
@@ -389,6 +384,47 @@ public final class SnapshotService {
       }
     } finally {
       deleteQuietly(file);
+      copyFiles.remove(token);
+      copies.release();
+    }
+  }
+
+  private void acquireCopy(BooleanSupplier isAborted) throws IOException {
+    while (!copies.tryAcquire()) {
+      LockSupport.parkNanos(WAIT_NANOS);
+      if (isAborted.getAsBoolean() || context.keyspace().shard(0).isHeld()) {
+        throw new IOException("aborted");
+      }
+    }
+  }
+
+  /**
+   * Writes and syncs an RDB file beside the server's own, and returns how many keys it has.
+   *
+   * @param slots whose keys it gets; null: all
+   */
+  long writeCopy(
+      @Nullable BitSet slots, RdbFileWriter.Part rest, Path to, BooleanSupplier isAborted)
+      throws IOException {
+    acquireCopy(isAborted);
+    Object token = new Object();
+    copyFiles.put(token, to);
+    try {
+      disk.delete(to);
+      try (Disk.Output output = disk.create(to)) {
+        Snapshot snapshot = newSnapshot(slots, () -> {});
+        snapshot.setReplicationOffset(Replication.NONE); // nobody may continue from it
+        snapshot.delayKeys(
+            () -> {
+              if (isAborted.getAsBoolean()) {
+                snapshot.abort();
+              }
+              return 0;
+            });
+        write(snapshot, output, false, rest);
+        return snapshot.size();
+      }
+    } finally {
       copyFiles.remove(token);
       copies.release();
     }

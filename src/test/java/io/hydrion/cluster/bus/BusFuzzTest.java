@@ -10,6 +10,7 @@ import io.hydrion.cluster.controller.Heartbeat;
 import io.hydrion.cluster.gossip.Gossip;
 import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
 import io.hydrion.cluster.topology.NodeInfo;
+import io.hydrion.cluster.topology.Topology;
 import io.hydrion.config.Config;
 import io.hydrion.testing.FuzzedServer;
 import io.hydrion.util.Bytes;
@@ -87,6 +88,17 @@ class BusFuzzTest {
     seeds.add(message(Kind.TOPOLOGY, ""));
     seeds.add(message(Kind.HOME, ""));
     seeds.add(json(Kind.MEET, other));
+    Map<String, Object> standing =
+        Map.of(
+            "id",
+            OTHER,
+            "cluster",
+            "x",
+            "known",
+            Map.of("cluster", "", "topology", Topology.EMPTY),
+            "voters",
+            Map.of("ids", List.of()));
+    seeds.add(json(Kind.RECOVER, Map.of("from", standing, "base", Topology.EMPTY)));
     seeds.add(json(Kind.REPORT, Map.of("cluster", cluster, "report", report)));
     seeds.add(json(Kind.VOTE, Map.of("cluster", cluster, "votes", true, "index", 1)));
     seeds.add(message(Kind.GOSSIP, "\0" + greeting(other)));

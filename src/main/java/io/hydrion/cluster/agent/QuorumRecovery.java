@@ -1,0 +1,405 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.agent.ClusterAgent.Progress;
+import io.hydrion.cluster.agent.TopologyFile.Known;
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.cluster.bus.ClusterJson;
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.gossip.ClusterIds;
+import io.hydrion.cluster.gossip.Gossip.MemberMetadata;
+import io.hydrion.cluster.gossip.Membership;
+import io.hydrion.cluster.raft.Voters;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.time.Clock;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Replaces a cluster that has lost the majority of its voters, and fences the nodes of a cluster
+ * that has been replaced. Thread-safe, except as noted.
+ */
+final class QuorumRecovery {
+  /*
+   * The survivor with the lowest id founds a new Raft group, whose log begins with the newest
+   * topology that any survivor knows. The id of the new cluster shows that it replaces the old one,
+   * and a node that sees such an id moves there at once.
+   *
+   * Old voters that return together could elect a leader and serve before they hear of that. But a
+   * recovery begins only after ABSENCE_LEASES without a leader. So a node that has had no leader
+   * for that long, or since its start, asks all nodes for their cluster before it leads.
+   */
+  private static final Logger LOG = LogManager.getLogger(QuorumRecovery.class);
+
+  private static final int ABSENCE_LEASES = 2;
+  private static final long ANSWER_MILLIS = 3000;
+  private static final long FOUNDING_MILLIS = 30_000;
+  private static final long RETRY_MILLIS = 200;
+  private static final long PROBE_NANOS = 1_000_000_000;
+
+  /** How long an election may take, beyond the absence, before a recovery gives up. */
+  private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /**
+   * What a node knows of its cluster.
+   *
+   * @param offset see {@link io.hydrion.cluster.topology.MetadataQuorum#recover}
+   */
+  private record Standing(
+      String id,
+      @Nullable String cluster,
+      Known known,
+      boolean isLeaderless,
+      Voters.Configuration voters,
+      long offset) {}
+
+  /**
+   * Asks a node for its standing.
+   *
+   * @param base the topology with which it is to found a cluster first; null: it founds none
+   */
+  private record Request(Standing from, @Nullable Topology base) {}
+
+  private final String id;
+  private final ClusterBus bus;
+  private final SerialExecutor loop;
+  private final Membership membership;
+  private final Voters voting;
+  private final TopologyFile file;
+  private final Clock clock;
+  private final RandomGenerator random;
+  private final LongSupplier leaseMillis;
+  private final Supplier<Progress> progress;
+  private final Supplier<Stream<MemberMetadata>> nearby;
+  private final BiConsumer<String, Topology> mover;
+  private final Object foundingLock = new Object();
+
+  /** When a leader last answered, or else when this node entered its cluster. */
+  private volatile long heardNanos;
+
+  /** When a leader last answered, or else when this node started. */
+  private volatile long verdictNanos;
+
+  // Confined to the loop:
+  private @Nullable Long clearedNanos;
+  private boolean isClearing;
+  private long probedNanos;
+
+  /**
+   * @param nearby the nodes that gossip or the seeds have found; called on the loop
+   * @param mover moves this node into a cluster that replaces its own; called on the loop
+   */
+  QuorumRecovery(
+      String id,
+      ClusterBus bus,
+      SerialExecutor loop,
+      Membership membership,
+      Voters voting,
+      TopologyFile file,
+      Clock clock,
+      RandomGenerator random,
+      LongSupplier leaseMillis,
+      Supplier<Progress> progress,
+      Supplier<Stream<MemberMetadata>> nearby,
+      BiConsumer<String, Topology> mover) {
+    this.id = id;
+    this.bus = bus;
+    this.loop = loop;
+    this.membership = membership;
+    this.voting = voting;
+    this.file = file;
+    this.clock = clock;
+    this.random = random;
+    this.leaseMillis = leaseMillis;
+    this.progress = progress;
+    this.nearby = nearby;
+    this.mover = mover;
+    heardNanos = clock.nanos();
+    verdictNanos = heardNanos;
+    probedNanos = heardNanos;
+  }
+
+  private long absenceNanos() {
+    return ABSENCE_LEASES * TimeUnit.MILLISECONDS.toNanos(leaseMillis.getAsLong());
+  }
+
+  // ---- fencing, on the loop
+
+  /** Called with each answer of a leader, which may have waited while the process was suspended. */
+  void onVerdict(long askedNanos) {
+    heardNanos = askedNanos;
+    clearedNanos = askedNanos;
+    verdictNanos = askedNanos;
+  }
+
+  /** Whether the cluster cannot have been replaced since this node last made sure. */
+  boolean mayLead() {
+    return clearedNanos != null && clock.nanos() - clearedNanos < absenceNanos();
+  }
+
+  /**
+   * Asks all nodes for their cluster; {@link #mayLead} holds if none has a later one.
+   *
+   * @param seeds where nodes may be that have new addresses; null: not known yet
+   */
+  void seekClearance(@Nullable Set<String> seeds) {
+    if (lastKnown().nodes().stream().allMatch(node -> node.id().equals(id))) {
+      clearedNanos = clock.nanos(); // nobody else could have recovered it
+      return;
+    } else if (isClearing || seeds == null) {
+      return;
+    }
+    isClearing = true;
+    Set<String> all = addresses();
+    all.addAll(seeds);
+    CompletableFuture<?>[] answers =
+        all.stream().map(this::probe).toArray(CompletableFuture<?>[]::new);
+    var unused =
+        CompletableFuture.allOf(answers)
+            .whenCompleteAsync(
+                (done, silence) -> {
+                  isClearing = false;
+                  clearedNanos = clock.nanos();
+                },
+                loop);
+  }
+
+  /** Looks for a later cluster. Without a leader, it also asks nodes that gossip has lost. */
+  void watch() {
+    nearby.get().forEach(this::followIfLater);
+    long now = clock.nanos();
+    if (now - heardNanos > PROBE_NANOS && now - probedNanos > PROBE_NANOS) {
+      probedNanos = now;
+      List<String> all = List.copyOf(addresses());
+      if (!all.isEmpty()) {
+        var unused = probe(all.get(random.nextInt(all.size())));
+      }
+    }
+  }
+
+  private CompletableFuture<Void> probe(String address) {
+    return bus.ask(address, Kind.HELLO, new byte[0], ANSWER_MILLIS)
+        .thenApply(json -> ClusterJson.readUnchecked(json, MemberMetadata.class))
+        .thenAcceptAsync(this::followIfLater, loop);
+  }
+
+  private void followIfLater(MemberMetadata other) {
+    follow(other.cluster(), Topology.EMPTY);
+  }
+
+  private boolean follow(@Nullable String cluster, Topology topology) {
+    if (cluster == null || !ClusterIds.replaces(cluster, membership.cluster())) {
+      return false;
+    }
+    heardNanos = clock.nanos();
+    mover.accept(cluster, topology);
+    return true;
+  }
+
+  private void follow(Standing other) {
+    boolean isOwn = other.known.cluster().equals(other.cluster);
+    follow(other.cluster, isOwn ? other.known.topology() : Topology.EMPTY);
+  }
+
+  /** The newest topology of this cluster or of one that it has replaced, also after a restart. */
+  Topology lastKnown() {
+    return topologyOf(file.newest());
+  }
+
+  private Topology topologyOf(Known known) {
+    return ClusterIds.areRelated(known.cluster(), membership.cluster())
+        ? known.topology()
+        : Topology.EMPTY;
+  }
+
+  private Set<String> addresses() {
+    Map<String, String> byId = new HashMap<>();
+    lastKnown().nodes().forEach(node -> byId.put(node.id(), node.info().busAddress()));
+    nearby.get().forEach(other -> byId.put(other.id(), other.address()));
+    byId.remove(id);
+    return new HashSet<>(byId.values());
+  }
+
+  // ---- recovering
+
+  /** See {@link io.hydrion.cluster.topology.MetadataQuorum#recover}. */
+  Map<String, Long> recover() throws IOException {
+    long began = clock.nanos();
+    while (true) {
+      String own = membership.cluster();
+      if (own == null) {
+        throw new IOException("this node has not found a cluster yet");
+      }
+      Map<String, Standing> survivors = survey(own);
+      if (verdictNanos - began > 0) {
+        Map<String, Long> offsets = new HashMap<>();
+        survivors.values().forEach(node -> offsets.put(node.id, node.offset));
+        return offsets;
+      }
+      String obstacle = obstacle(own, survivors.values());
+      if (clock.nanos() - began > absenceNanos() + PATIENCE_NANOS) {
+        throw new IOException(Objects.requireNonNullElse(obstacle, "no leader has been found"));
+      } else if (obstacle == null) {
+        replace(survivors);
+        continue; // the next survey tells the others
+      }
+      try {
+        Thread.sleep(RETRY_MILLIS);
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new InterruptedIOException("the server is shutting down");
+      }
+    }
+  }
+
+  /** The nodes that answer, by address; this node has the empty one. */
+  private Map<String, Standing> survey(String own) throws IOException {
+    Map<String, Standing> found = new ConcurrentHashMap<>();
+    CompletableFuture<?>[] answers =
+        await(loop.call(this::addresses)).stream()
+            .map(
+                address ->
+                    ask(address)
+                        .thenAccept(answer -> found.put(address, answer))
+                        .exceptionally(silence -> null))
+            .toArray(CompletableFuture<?>[]::new);
+    await(CompletableFuture.allOf(answers));
+    found
+        .values()
+        .removeIf(node -> node.id.equals(id) || !ClusterIds.areRelated(own, node.cluster));
+    found.put("", standing());
+    return found;
+  }
+
+  /** The loop drops its tasks once the node closes, so every wait has a bound. */
+  private static <T> T await(CompletableFuture<T> result) throws IOException {
+    try {
+      return result.orTimeout(FOUNDING_MILLIS, TimeUnit.MILLISECONDS).join();
+    } catch (CompletionException e) {
+      throw new IOException(String.valueOf(e.getCause()), e);
+    }
+  }
+
+  /** Why the cluster must not be replaced now; null: it may be. */
+  private static @Nullable String obstacle(String own, Collection<Standing> survivors) {
+    if (survivors.stream().anyMatch(node -> !node.isLeaderless || !own.equals(node.cluster))) {
+      return "other nodes have a leader, which this node does not reach";
+    }
+    Set<String> voters =
+        survivors.stream()
+            .map(Standing::voters)
+            .max(Comparator.comparingLong(Voters.Configuration::index))
+            .orElseThrow()
+            .ids();
+    long present =
+        survivors.stream()
+            .filter(node -> !node.voters.ids().isEmpty())
+            .map(Standing::id)
+            .distinct()
+            .filter(voters::contains)
+            .count();
+    return present > voters.size() / 2
+        ? "a majority of the voters is running, but elects no leader; see their logs"
+        : null;
+  }
+
+  /** Recoveries that begin on several nodes at once choose the same founder. */
+  private void replace(Map<String, Standing> survivors) throws IOException {
+    Topology base =
+        survivors.values().stream()
+            .map(node -> topologyOf(node.known))
+            .max(Comparator.comparingLong(Topology::epoch))
+            .orElseThrow();
+    String founder =
+        survivors.entrySet().stream()
+            .filter(each -> base.node(each.getValue().id) != null)
+            .min(Comparator.comparing(each -> each.getValue().id))
+            .orElseThrow(() -> new IOException("no node that answers knows the slot map"))
+            .getKey();
+    Request request = new Request(Objects.requireNonNull(survivors.get("")), base);
+    if (founder.isEmpty()) {
+      found(request.from.cluster, base);
+    } else {
+      await(send(founder, request, FOUNDING_MILLIS));
+    }
+  }
+
+  private void found(@Nullable String old, Topology base) throws IOException {
+    synchronized (foundingLock) {
+      if (old == null || !old.equals(membership.cluster())) {
+        return; // another node has asked first
+      }
+      String next = ClusterIds.successor(old, random);
+      LOG.warn("Recovery: this node replaces the voters, from topology {}", base.epoch());
+      Topology first = voting.replace(next, base);
+      if (!await(loop.call(() -> follow(next, first)))) {
+        voting.end(next);
+      }
+    }
+  }
+
+  private Standing standing() {
+    Progress current = progress.get();
+    return new Standing(
+        id,
+        membership.cluster(),
+        file.newest(),
+        clock.nanos() - heardNanos > absenceNanos(),
+        voting.configuration(),
+        current.offset() == 0 && current.hasKeys() ? 1 : current.offset());
+  }
+
+  private CompletableFuture<Standing> ask(String address) {
+    return send(address, new Request(standing(), null), ANSWER_MILLIS);
+  }
+
+  /** Whichever of the two nodes is in an earlier cluster follows the other. */
+  private CompletableFuture<Standing> send(String address, Request request, long timeoutMillis) {
+    return bus.ask(address, Kind.RECOVER, ClusterJson.write(request), timeoutMillis)
+        .thenApplyAsync(
+            json -> {
+              Standing answer = ClusterJson.readUnchecked(json, Standing.class);
+              follow(answer);
+              return answer;
+            },
+            loop);
+  }
+
+  /** Answers another node. */
+  CompletableFuture<byte[]> answer(byte[] question) {
+    return CompletableFuture.supplyAsync(
+        () -> {
+          try {
+            Request request = ClusterJson.read(question, Request.class);
+            if (request.base != null) {
+              found(request.from.cluster, request.base);
+            }
+            await(CompletableFuture.runAsync(() -> follow(request.from), loop));
+            return ClusterJson.write(standing());
+          } catch (IOException e) {
+            throw new CompletionException(e);
+          }
+        },
+        Thread::startVirtualThread);
+  }
+}

@@ -1,0 +1,89 @@
+package io.hydrion.cluster.agent;
+
+import io.hydrion.cluster.bus.JsonFile;
+import io.hydrion.cluster.bus.SerialExecutor;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.util.Uninterruptibles;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The newest topology that a node has seen. It is saved in the background, because a node that does
+ * not vote has no log, and may be the only survivor. Thread-safe.
+ */
+final class TopologyFile {
+  private static final Logger LOG = LogManager.getLogger(TopologyFile.class);
+
+  private static final String NAME = "topology.json";
+  private static final int BYTES_MAX = 16 << 20;
+  private static final long CLOSE_SECONDS_MAX = 10;
+
+  /** A topology, and the id of the cluster that has agreed on it. */
+  record Known(String cluster, Topology topology) {}
+
+  private final Disk disk;
+  private final Path directory;
+  private final SerialExecutor writer = new SerialExecutor("hydrion-topology-file");
+  private volatile Known newest = new Known("", Topology.EMPTY);
+
+  // Guarded by this:
+  private boolean isPending;
+
+  // Confined to the writer:
+  private boolean hasFailed;
+
+  TopologyFile(Disk disk, Path directory) {
+    this.disk = disk;
+    this.directory = directory;
+    try {
+      if (JsonFile.read(disk, directory.resolve(NAME), Known.class, BYTES_MAX)
+          instanceof Known saved) {
+        newest = saved;
+      }
+    } catch (IOException e) {
+      LOG.warn("Cannot read {}; the leader will send the topology: {}", NAME, e.toString());
+    }
+  }
+
+  Known newest() {
+    return newest;
+  }
+
+  /** Ignores older topologies, which a voter sees when it replays its log. */
+  synchronized void remember(@Nullable String cluster, Topology topology) {
+    if (cluster != null
+        && (!cluster.equals(newest.cluster) || topology.epoch() > newest.topology.epoch())) {
+      newest = new Known(cluster, topology);
+      if (!isPending) {
+        isPending = true;
+        writer.execute(this::save);
+      }
+    }
+  }
+
+  private void save() {
+    synchronized (this) {
+      isPending = false;
+    }
+    try {
+      JsonFile.write(disk, directory, NAME, newest);
+      hasFailed = false;
+    } catch (IOException e) {
+      if (!hasFailed) {
+        LOG.warn("Cannot save {}, which a recovery may need: {}", NAME, e.toString());
+      }
+      hasFailed = true;
+    }
+  }
+
+  /** Waits for the last write. */
+  void close() {
+    writer.shutdown();
+    Uninterruptibles.run(() -> writer.awaitTermination(CLOSE_SECONDS_MAX, TimeUnit.SECONDS));
+  }
+}

@@ -1,0 +1,44 @@
+package io.hydrion.cluster.bus;
+
+import io.hydrion.util.io.Disk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/** A file with one value in {@link ClusterJson}, which is replaced atomically. */
+public final class JsonFile {
+  private static final int BUFFER = 4096;
+
+  private JsonFile() {}
+
+  /** Reads about {@code bytesMax} bytes at most; null when there is no file. */
+  public static <T> @Nullable T read(Disk disk, Path file, Class<T> type, int bytesMax)
+      throws IOException {
+    if (!disk.exists(file)) {
+      return null;
+    }
+    ByteArrayOutputStream json = new ByteArrayOutputStream();
+    byte[] buffer = new byte[BUFFER];
+    try (Disk.Input in = disk.open(file)) {
+      for (int n; json.size() < bytesMax && (n = in.read(buffer, 0, BUFFER)) >= 0; ) {
+        json.write(buffer, 0, n);
+      }
+    }
+    return ClusterJson.read(json.toByteArray(), type);
+  }
+
+  public static void write(Disk disk, Path directory, String name, Object value)
+      throws IOException {
+    Path next = directory.resolve(name + ".new");
+    disk.createDirectory(directory);
+    disk.delete(next);
+    byte[] json = ClusterJson.write(value);
+    try (Disk.Output out = disk.create(next)) {
+      out.write(json, 0, json.length);
+      out.sync();
+    }
+    disk.rename(next, directory.resolve(name));
+    disk.syncDirectory(directory);
+  }
+}

@@ -1,0 +1,231 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.Runbook.meet;
+import static io.hydrion.cluster.Runbook.run;
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.call;
+import static io.hydrion.cluster.TwoNodes.id;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.config.Config;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Nodes with real sockets and files are lost, and return at other addresses. No replica takes over
+ * by itself, so a primary that stops leaves the same behind as one that is killed.
+ */
+@Tag("long")
+class ClusterRecoveryTest {
+  @TempDir private Path directory;
+  private final List<Hydrion> servers = new ArrayList<>();
+
+  @AfterEach
+  void closeAll() {
+    servers.parallelStream().forEach(Hydrion::close);
+  }
+
+  private Hydrion start(String name) throws IOException {
+    return start(name, "");
+  }
+
+  private Hydrion start(String name, String seeds) throws IOException {
+    servers.add(
+        Hydrion.start(
+            Config.builder()
+                .port(0)
+                .bind("127.0.0.1")
+                .set("dir", Files.createDirectories(directory.resolve(name)).toString())
+                .set("save", "")
+                .set("cluster-enabled", "yes")
+                .set("cluster-seeds", seeds)
+                .set("cluster-secret", "s3cret")
+                .set("cluster-node-timeout", "1500")
+                .set("cluster-rebalance", "no")
+                .set("cluster-replica-no-failover", "yes")
+                .set("repl-diskless-sync-delay", "0")
+                .build()));
+    return servers.getLast();
+  }
+
+  private static void awaitReply(Hydrion server, String command, String... parts) {
+    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
+  }
+
+  private static void awaitStatus(Hydrion server, String... parts) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(() -> assertThat(run(server, "hydrion cluster status")).contains(parts));
+  }
+
+  /** Makes the first node the primary of all slots, and the second its replica. */
+  private static void form(Hydrion primary, Hydrion replica) {
+    meet(primary, replica);
+    awaitReply(primary, "CLUSTER ADDSLOTSRANGE 0 16383", "OK");
+    awaitReply(replica, "CLUSTER REPLICATE " + id(primary), "OK");
+    awaitReply(primary, "SET a 1", "OK");
+    awaitReply(replica, "INFO keyspace", "keys=1");
+    awaitReply(replica, "CLUSTER INFO", "cluster_replicas_in_sync:1");
+  }
+
+  /** Starts two nodes, and returns their names. The only voter is first, also among the servers. */
+  private List<String> startTwo() throws IOException {
+    Hydrion one = start("one");
+    Hydrion two = start("two");
+    meet(one, two);
+    String either = "(?s).*cluster_known_nodes:2.*cluster_voters:(%s|%s)\r.*";
+    String pattern = either.formatted(id(one), id(two));
+    await().atMost(PATIENCE).until(() -> call(one, "CLUSTER INFO").matches(pattern));
+    await().atMost(PATIENCE).until(() -> call(two, "CLUSTER INFO").matches(pattern));
+    if (call(one, "CLUSTER INFO").contains("cluster_voters:" + id(one))) {
+      return List.of("one", "two");
+    }
+    servers.add(servers.removeFirst());
+    return List.of("two", "one");
+  }
+
+  /** Tries to write until the node redirects; until then it must refuse. */
+  private static void assertFenced(Hydrion old, Hydrion successor) {
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofMillis(5))
+        .until(
+            () -> {
+              String reply = call(old, "SET a fenced");
+              assertThat(reply).matches("(CLUSTERDOWN|MOVED) .*");
+              return reply.endsWith(":" + successor.port());
+            });
+  }
+
+  @Test
+  void twoNodes_theRestartedReplicaTakesOver_andTheVoterSetsItsLastWritesAside() throws Exception {
+    List<String> names = startTwo();
+    Hydrion primary = servers.get(0);
+    Hydrion replica = servers.get(1);
+    form(primary, replica);
+    awaitReply(primary, "ACL SETUSER app on nopass +get", "OK");
+    awaitReply(replica, "ACL USERS", "app");
+    assertThat(call(replica, "SAVE")).isEqualTo("OK");
+    replica.close();
+    awaitReply(primary, "SET late 2", "OK");
+    awaitReply(primary, "EVENT.APPEND orders paid ID 7", "[0, 0]");
+    assertThat(call(primary, "SAVE")).isEqualTo("OK");
+    primary.close();
+    replica = start(names.get(1));
+    awaitStatus(replica, "run hydrion cluster recover", "exit 1");
+
+    assertThat(run(replica, "redis-cli cluster failover takeover")).isEqualTo("OK");
+
+    awaitReply(replica, "GET a", "1");
+    awaitReply(replica, "ACL USERS", "app");
+    primary = start(names.get(0), "127.0.0.1:1@" + replica.clusterPort()); // both have moved
+    assertFenced(primary, replica);
+    awaitReply(primary, "INFO replication", "master_link_status:up");
+    awaitStatus(replica, primary.port() + " has set data aside");
+    Path file;
+    try (Stream<Path> files = Files.list(directory.resolve(names.get(0)).resolve("set-aside"))) {
+      file = files.findFirst().orElseThrow();
+    }
+    Hydrion survivor = replica;
+    await()
+        .atMost(PATIENCE)
+        .until(() -> run(survivor, "hydrion cluster reimport FILE", file).endsWith("exit 0"));
+    awaitReply(replica, "GET late", "2");
+    awaitReply(replica, "EVENT.READ orders", "paid");
+  }
+
+  @Test
+  void lostMajority_isRecovered_andFencedWhenItReturnsTogether() throws Exception {
+    Hydrion primary = start("primary");
+    Hydrion replica = start("replica");
+    Hydrion third = start("third");
+    form(primary, replica);
+    meet(primary, third);
+    awaitReply(replica, "CLUSTER INFO", "cluster_known_nodes:3", "cluster_quorum_tolerance:1");
+    assertThat(call(primary, "SAVE")).isEqualTo("OK");
+    Stream.of(primary, third).parallel().forEach(Hydrion::close);
+    awaitStatus(replica, "run hydrion cluster recover", "exit 1");
+
+    run(replica, "hydrion cluster recover");
+
+    awaitReply(replica, "SET a 2", "OK");
+    primary = start("primary");
+    third = start("third");
+    call(primary, "CLUSTER MEET 127.0.0.1 " + third.port() + " " + third.clusterPort());
+    assertFenced(primary, replica);
+    assertFenced(third, replica);
+    awaitReply(replica, "CLUSTER INFO", "cluster_quorum_tolerance:1", "replicas_in_sync:1");
+    awaitReply(replica, "GET a", "2");
+    assertThat(directory.resolve("primary/set-aside")).doesNotExist();
+  }
+
+  @Test
+  void slotsWithoutACopy_stayDown_untilTheirNodeIsGivenUp() throws Exception {
+    List<String> names = startTwo();
+    Hydrion lost = servers.get(0);
+    Hydrion survivor = servers.get(1);
+    awaitReply(survivor, "CLUSTER ADDSLOTSRANGE 0 8191", "OK");
+    awaitReply(lost, "CLUSTER ADDSLOTSRANGE 8192 16383", "OK");
+    awaitReply(lost, "SET a 1", "OK");
+    awaitReply(survivor, "SET b 1", "OK");
+    assertThat(call(lost, "SAVE")).isEqualTo("OK");
+    lost.close();
+
+    assertThat(run(survivor, "hydrion cluster recover")).endsWith("exit 1");
+    awaitStatus(survivor, "are down", "hydrion cluster recover --forget");
+    run(survivor, "hydrion cluster recover --forget");
+
+    awaitReply(survivor, "CLUSTER INFO", "cluster_state:ok", "cluster_known_nodes:1");
+    awaitReply(survivor, "GET b", "1");
+    Hydrion returned = start(names.get(0));
+    await()
+        .atMost(PATIENCE)
+        .pollInterval(Duration.ofMillis(5))
+        .until(
+            () -> {
+              assertThat(call(returned, "SET a fenced")).matches("(CLUSTERDOWN|MOVED) .*");
+              return call(returned, "CLUSTER INFO").contains("assigned:0\r")
+                  && call(returned, "CLUSTER NODES").contains("myself")
+                  && call(returned, "CLUSTER INFO").contains("cluster_leader:" + id(returned));
+            });
+    assertThat(returned.store().size()).isOne();
+  }
+
+  @Test
+  void replicaThatMayNotTakeOver_isForced_andItsPrimaryForgotten() throws Exception {
+    Hydrion primary = start("primary");
+    Hydrion replica = start("replica");
+    Hydrion third = start("third");
+    form(primary, replica);
+    meet(primary, third);
+    awaitReply(third, "CLUSTER INFO", "cluster_known_nodes:3", "cluster_quorum_tolerance:1");
+    String old = id(primary);
+    primary.close();
+    awaitStatus(third, "CLUSTER FAILOVER FORCE on 127.0.0.1 " + replica.port());
+
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () -> {
+              run(replica, "redis-cli cluster failover force");
+              return call(replica, "ROLE").startsWith("[master");
+            });
+    awaitReply(replica, "GET a", "1");
+
+    await()
+        .atMost(PATIENCE)
+        .until(() -> run(third, "redis-cli cluster forget ID", old).equals("OK"));
+    awaitReply(replica, "CLUSTER INFO", "cluster_known_nodes:2", "cluster_state:ok");
+  }
+}

@@ -1,0 +1,79 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cli.ClusterAdmin;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import redis.clients.jedis.Jedis;
+
+/** Runs the commands of the page on disasters, as they stand there. */
+final class Runbook {
+  private static final Path PAGE = Path.of("docs/operations-disasters.md");
+
+  private Runbook() {}
+
+  /** The lines of the page that are commands, without their comments. */
+  static List<String> commands() {
+    try {
+      return Files.readAllLines(PAGE).stream()
+          .filter(line -> line.matches("(hydrion cluster|redis-cli) .*"))
+          .map(line -> line.replaceFirst(" +#.*", ""))
+          .toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /**
+   * Returns the reply of redis-cli, or the output of hydrion and a line with its exit status.
+   *
+   * @param values replace the words in capitals, in order
+   */
+  static String run(Hydrion node, String command, Object... values) {
+    assertThat(commands()).contains(command);
+    Iterator<Object> next = List.of(values).iterator();
+    List<String> words = new ArrayList<>();
+    for (String word : command.split(" ", -1)) {
+      words.add(word.matches("[A-Z-]+") ? next.next().toString() : word);
+    }
+    if (words.removeFirst().equals("redis-cli")) {
+      try (Jedis client = TwoNodes.direct(node)) {
+        return TwoNodes.call(client, String.join(" ", words));
+      }
+    }
+    words.addAll(List.of("--port", Integer.toString(node.port())));
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    int status =
+        new ClusterAdmin(new PrintStream(out, true, UTF_8)).run(words.subList(1, words.size()));
+    return out.toString(UTF_8) + "exit " + status;
+  }
+
+  /** MEET gives up after some seconds, which a busy machine may need. */
+  static void meet(Hydrion from, Hydrion to) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () -> {
+              run(
+                  from,
+                  "redis-cli cluster meet IP PORT BUS-PORT",
+                  "127.0.0.1",
+                  to.port(),
+                  to.clusterPort());
+              assertThat(TwoNodes.call(from, "CLUSTER NODES"))
+                  .contains(":" + to.port() + "@", ":" + from.port() + "@");
+            });
+  }
+}
