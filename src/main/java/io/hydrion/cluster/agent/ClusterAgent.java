@@ -492,7 +492,7 @@ public final class ClusterAgent implements AutoCloseable {
           discovery.search(now);
         }
       } else {
-        merger.compare(own, voting.voter() != null);
+        merger.compare(own, voting.voter() != null, isNew && recovery.isLeaderless());
         lead();
         report(now);
       }

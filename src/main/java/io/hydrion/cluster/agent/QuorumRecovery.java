@@ -143,6 +143,11 @@ final class QuorumRecovery {
     return ABSENCE_LEASES * TimeUnit.MILLISECONDS.toNanos(leaseMillis.getAsLong());
   }
 
+  /** Whether no leader has answered for longer than an election takes. */
+  boolean isLeaderless() {
+    return clock.nanos() - heardNanos > absenceNanos();
+  }
+
   // ---- fencing, on the loop
 
   /** Called with each answer of a leader, which may have waited while the process was suspended. */
@@ -364,7 +369,7 @@ final class QuorumRecovery {
         id,
         membership.cluster(),
         file.newest(),
-        clock.nanos() - heardNanos > absenceNanos(),
+        isLeaderless(),
         voting.configuration(),
         current.offset() == 0 && current.hasKeys() ? 1 : current.offset());
   }

@@ -57,13 +57,18 @@ public final class ClusterMerger {
     bus.serve(Kind.HOME, question -> loop.call(() -> ClusterJson.write(home.get())));
   }
 
-  /** Compares this node's cluster with another one, if gossip knows of any. */
-  public void compare(String own, boolean isVoter) {
+  /**
+   * Compares this node's cluster with another one, if gossip knows of any.
+   *
+   * @param isStranded whether it is new, and no leader answers: the founder may have moved on
+   */
+  public void compare(String own, boolean isVoter, boolean isStranded) {
     Node self = home.get().topology.node(id);
     String primary = self == null ? null : self.primary();
     if (isAsking
         || (primary != null && stays(primary, own))
-        || (self == null && (isVoter || isThere(own)))) { // it will get its topology
+        || (self == null
+            && (isVoter || (isThere(own) && !isStranded)))) { // it will get its topology
       return;
     }
     List<MemberMetadata> strangers =
