@@ -603,7 +603,9 @@ public final class Controller {
                 node ->
                     current.contains(node.id())
                         ? !isSilent(node.id(), nowNanos, VOTER_LEASES)
-                        : !node.hasFailed() && !isSilent(node.id(), nowNanos, 1))
+                        : !node.hasFailed()
+                            && seen(node.id()).report != null
+                            && !isSilent(node.id(), nowNanos, 1))
             .toList();
     int count = Placement.voterCount(topology.nodes().size());
     Set<String> wanted = Placement.voters(able, current, self, count);
