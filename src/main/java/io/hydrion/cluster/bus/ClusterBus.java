@@ -92,6 +92,7 @@ public final class ClusterBus implements AutoCloseable {
     NODE(9),
     HOME(10),
     MEET(11),
+    RECOVER(13),
     /**
      * The first message in each direction: {@code id oldest newest}, the sender and its {@link
      * ClusterVersions}. Further words are ignored. Without a common version, the connection ends.

@@ -452,7 +452,8 @@ public final class Controller {
     Node best = longest(primary, topology, nowNanos, replica -> true);
     if (primary.hasFailed()) {
       return best == null
-          ? "It has failed, and no replica answers. Start it again."
+          ? "It has failed, and no replica answers. Start it again, or give its data up with"
+              + " hydrion cluster recover --forget."
           : "It has failed, and no replica may take over without loss. Start it again, or accept"
               + " the loss with CLUSTER FAILOVER FORCE on "
               + address(best.info())
@@ -608,7 +609,9 @@ public final class Controller {
                 node ->
                     current.contains(node.id())
                         ? !isSilent(node.id(), nowNanos, VOTER_LEASES)
-                        : !node.hasFailed() && !isSilent(node.id(), nowNanos, 1))
+                        : !node.hasFailed()
+                            && seen(node.id()).report != null
+                            && !isSilent(node.id(), nowNanos, 1))
             .toList();
     int count = Placement.voterCount(topology.nodes().size());
     Set<String> wanted = Placement.voters(able, current, self, count);

@@ -57,18 +57,25 @@ public final class ClusterMerger {
     bus.serve(Kind.HOME, question -> loop.call(() -> ClusterJson.write(home.get())));
   }
 
-  /** Compares this node's cluster with another one, if gossip knows of any. */
-  public void compare(String own, boolean isVoter) {
+  /**
+   * Compares this node's cluster with another one, if gossip knows of any.
+   *
+   * @param isStranded whether it is new, and no leader answers: the founder may have moved on
+   */
+  public void compare(String own, boolean isVoter, boolean isStranded) {
     Node self = home.get().topology.node(id);
     String primary = self == null ? null : self.primary();
     if (isAsking
         || (primary != null && stays(primary, own))
-        || (self == null && (isVoter || isThere(own)))) { // it will get its topology
+        || (self == null
+            && (isVoter || (isThere(own) && !isStranded)))) { // it will get its topology
       return;
     }
     List<MemberMetadata> strangers =
         gossip.others().stream()
-            .filter(metadata -> metadata.cluster() != null && !own.equals(metadata.cluster()))
+            .filter(
+                metadata ->
+                    metadata.cluster() != null && !ClusterIds.areRelated(own, metadata.cluster()))
             .toList();
     if (!strangers.isEmpty()) {
       isAsking = true;
@@ -96,7 +103,7 @@ public final class ClusterMerger {
   private boolean isLarger(Home theirs, String own) {
     int size = theirs.topology.nodes().size();
     int ownSize = home.get().topology.nodes().size();
-    if (theirs.cluster == null || own.equals(theirs.cluster) || size == 0) {
+    if (theirs.cluster == null || ClusterIds.areRelated(own, theirs.cluster) || size == 0) {
       return false;
     } else if (size != ownSize) {
       return size > ownSize;

@@ -394,6 +394,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     Node self = cluster.view().self();
     if (isClosed
         || !sweeping.isEmpty()
+        || server.replication().setAside().isBackingOff()
         || self == null
         || !self.isPrimary()
         || !cluster.hasMajority()) {
@@ -413,7 +414,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           .start(
               () -> {
                 try {
-                  OrphanKeyCleaner.abandon(server, slots);
+                  OrphanKeyCleaner.abandon(server, slots, false);
                 } finally {
                   synchronized (this) {
                     sweeping = new BitSet();
