@@ -47,6 +47,9 @@ public final class Main {
       new Keygen(out),
       new Decrypt(out),
       new Stress(out),
+      new BackupTool(out),
+      new RestoreTool(out),
+      new ImportTool(out, System.in),
       new ClusterAdmin(out)
     };
     System.exit(commandLine(out, tools).execute(words.toArray(String[]::new)));
@@ -60,6 +63,6 @@ public final class Main {
       line.addSubcommand(tool);
     }
     PrintWriter writer = new PrintWriter(out, true, UTF_8);
-    return line.setExpandAtFiles(false).setOut(writer).setErr(writer);
+    return line.setCaseInsensitiveEnumValuesAllowed(true).setExpandAtFiles(false).setOut(writer).setErr(writer);
   }
 }

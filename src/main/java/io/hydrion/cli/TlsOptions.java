@@ -2,6 +2,12 @@ package io.hydrion.cli;
 
 import io.hydrion.tls.CertifiedKey;
 import io.hydrion.tls.Pem;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.SocketNetwork;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslProvider;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLParameters;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import java.io.IOException;
@@ -30,6 +36,17 @@ final class TlsOptions {
 
   private @Nullable SslContext context;
 
+  TlsOptions() {}
+
+  /** For a second server, whose options have other names. */
+  TlsOptions(
+      boolean isOn, @Nullable Path authority, @Nullable Path certificate, @Nullable Path key) {
+    this.isOn = isOn;
+    this.authority = authority;
+    this.certificate = certificate;
+    this.key = key;
+  }
+
   boolean isOn() {
     return isOn;
   }
@@ -45,14 +62,35 @@ final class TlsOptions {
   /** For RESP; null without TLS. Any certificate of an authority that is named is accepted. */
   synchronized @Nullable SslContext context() throws IOException {
     if (isOn && context == null) {
-      context =
-          SslContextBuilder.forClient()
-              .keyManager(keys())
-              .trustManager(trust())
-              .endpointIdentificationAlgorithm(authority == null ? "HTTPS" : null)
-              .build();
+      context = builder().build();
     }
     return context;
+  }
+
+  private SslContextBuilder builder() throws IOException {
+    return SslContextBuilder.forClient()
+        .keyManager(keys())
+        .trustManager(trust())
+        .endpointIdentificationAlgorithm(authority == null ? "HTTPS" : null);
+  }
+
+  /** For blocking connections, which accept the same certificates. */
+  Network network() throws IOException {
+    if (!isOn) {
+      return new SocketNetwork();
+    }
+    JdkSslContext jdk = (JdkSslContext) builder().sslProvider(SslProvider.JDK).build();
+    return new SocketNetwork(
+        (socket, host) -> {
+          SSLSocket secure =
+              (SSLSocket)
+                  jdk.context().getSocketFactory().createSocket(socket, host, socket.getPort(), true);
+          SSLParameters parameters = secure.getSSLParameters();
+          parameters.setEndpointIdentificationAlgorithm(authority == null ? "HTTPS" : null);
+          secure.setSSLParameters(parameters);
+          secure.startHandshake();
+          return secure;
+        });
   }
 
   /** The certificate to present; null: none. */

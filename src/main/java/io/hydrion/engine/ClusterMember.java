@@ -181,7 +181,8 @@ final class ClusterMember implements AutoCloseable {
         ("This new node has keys in slots %d to %d, which cluster-seeds might give to other nodes."
                 + " Start each such node without seeds, give it its slots with CLUSTER"
                 + " ADDSLOTSRANGE, and unite the nodes with CLUSTER MEET; seeds may be set after"
-                + " that. Or start with an empty directory.")
+                + " that. Or start with an empty directory, and use hydrion restore or"
+ + " hydrion import.")
             .formatted(slots.getMin(), slots.getMax()));
   }
 

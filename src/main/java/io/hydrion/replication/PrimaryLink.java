@@ -303,7 +303,7 @@ public final class PrimaryLink implements Runnable {
     if (answer.isFull()) {
       enter(State.SYNC);
       retryMillis = RETRY_MILLIS_MAX; // copies are expensive
-      ReplicationHandshake.Transfer transfer = handshake.transfer();
+      SnapshotTransfer transfer = handshake.transfer();
       copyBytes = transfer.size();
       LOG.info("MASTER <-> REPLICA sync: Loading DB in memory");
       try {

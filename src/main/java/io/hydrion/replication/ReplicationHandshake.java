@@ -14,9 +14,7 @@ import io.hydrion.tls.Tls;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.ConfigText;
-import java.io.EOFException;
 import java.io.IOException;
-import java.util.Arrays;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 
@@ -24,15 +22,7 @@ import org.apache.logging.log4j.Logger;
 final class ReplicationHandshake {
   private static final Logger LOG = LogManager.getLogger(ReplicationHandshake.class);
   private static final int ID_LENGTH = 40;
-  private static final int MARK_LENGTH = 40;
 
-  /**
-   * The most empty lines that a primary sends while it prepares its copy: one a second for days.
-   */
-  private static final int PAUSES_MAX = 1_000_000;
-
-  /** Valkey sends only files that this version of it can read. */
-  private static final String VALKEY_VERSION = "9.1.2";
 
   private final RespClient client;
   private final Replication replication;
@@ -80,7 +70,7 @@ final class ReplicationHandshake {
       configure("ip-address", address);
     }
     configure("capa", "eof", "capa", "psync2", "capa", "events");
-    configure("version", VALKEY_VERSION);
+    configure("version", SnapshotTransfer.VALKEY_VERSION);
     return synchronize(handsOver);
   }
 
@@ -158,18 +148,7 @@ final class ReplicationHandshake {
       client.word(word);
     }
     client.flush();
-    return line();
-  }
-
-  /** Reads the next line. A busy primary sends empty lines as keepalives. */
-  private String line() throws IOException {
-    for (int i = 0; i < PAUSES_MAX; i++) {
-      String line = client.line();
-      if (!line.isEmpty()) {
-        return line;
-      }
-    }
-    throw new IOException("nothing but empty lines");
+    return SnapshotTransfer.line(client);
   }
 
   private static boolean isError(String reply) {
@@ -195,96 +174,11 @@ final class ReplicationHandshake {
 
   /** Everything that the primary sends from here on. */
   Disk.Input stream() {
-    return new Received(Long.MAX_VALUE);
+    return SnapshotTransfer.stream(client, replication::countReceived);
   }
 
   /** Waits for the copy of all keys to begin. */
-  Transfer transfer() throws IOException {
-    String head = line();
-    if (head.startsWith("$EOF:") && head.length() == "$EOF:".length() + MARK_LENGTH) {
-      return new Transfer(0, Bytes.of(head.substring("$EOF:".length())));
-    }
-    byte[] size = Bytes.of(head.substring(1));
-    if (!head.startsWith("$") || !Bytes.isLong(size, 0, size.length) || head.startsWith("$-")) {
-      throw new IOException("Bad protocol from MASTER, a copy was expected: " + head);
-    }
-    return new Transfer(Long.parseLong(head.substring(1)), Bytes.EMPTY);
-  }
-
-  /** The copy of all keys: of a known size, or followed by a mark. */
-  final class Transfer {
-    private final long size;
-    private final byte[] mark;
-
-    private Transfer(long size, byte[] mark) {
-      this.size = size;
-      this.mark = mark;
-    }
-
-    /** The size in bytes; 0: not known. */
-    long size() {
-      return size;
-    }
-
-    Disk.Input input() {
-      return mark.length > 0 ? stream() : new Received(size);
-    }
-
-    /**
-     * Checks that the copy has ended.
-     *
-     * @param rest what follows the keys
-     * @return what follows the copy
-     */
-    Disk.Input end(Disk.Input rest) throws IOException {
-      if (mark.length == 0) {
-        if (rest.read(new byte[1], 0, 1) >= 0) {
-          throw new IOException("The copy is longer than its keys");
-        }
-        return stream();
-      }
-      byte[] found = new byte[MARK_LENGTH];
-      for (int at = 0; at < found.length; ) {
-        int n = rest.read(found, at, found.length - at);
-        if (n < 0) {
-          throw new EOFException("closed by the primary");
-        }
-        at += n;
-      }
-      if (!Arrays.equals(found, mark)) {
-        throw new IOException("The copy does not end with its mark");
-      }
-      return rest;
-    }
-  }
-
-  /** The next bytes from the primary. */
-  private final class Received implements Disk.Input {
-    private final long size;
-    private long left;
-
-    Received(long size) {
-      this.size = size;
-      left = size;
-    }
-
-    @Override
-    public int read(byte[] into, int off, int len) throws IOException {
-      if (left == 0) {
-        return -1;
-      }
-      int n = client.read(into, off, (int) Math.min(len, left));
-      left -= Math.max(0, n);
-      replication.countReceived(Math.max(0, n));
-      return n;
-    }
-
-    @Override
-    public long size() {
-      return size;
-    }
-
-    @Override
-    public void close() {}
+  SnapshotTransfer transfer() throws IOException {
+    return SnapshotTransfer.begin(client, replication::countReceived);
   }
 }

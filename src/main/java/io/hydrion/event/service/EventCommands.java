@@ -17,6 +17,7 @@ import io.hydrion.event.service.EventService.Operation;
 import io.hydrion.event.store.EventStore;
 import io.hydrion.event.store.ReadMemory.Held;
 import io.hydrion.event.store.StoreReads;
+import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Authorization;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Request;
@@ -99,6 +100,10 @@ public final class EventCommands {
             .complexity("O(N), N = events returned")
             .summary("Returns events of all streams, from a position on.")
             .run(this::readAll),
+        row("EVENT.RESTORE", 2, "event", SINCE, WRITE | ADMIN | ALONE, "records")
+            .complexity("O(N), N = records")
+            .summary("Appends events from a backup, with their versions, IDs and times.")
+            .run(this::restore),
         row("EVENT.SCAVENGE", 1, "event", SINCE, ADMIN | ALONE, "")
             .complexity("O(N), N = events on the disk")
             .summary("Takes what was deleted off the disk, and replies when that is done.")
@@ -331,6 +336,18 @@ public final class EventCommands {
   private static void events(RespWriter out, List<Event> events) {
     out.array(events.size());
     events.forEach(event -> EventReplies.event(out, event));
+  }
+
+  private void restore(Request request, RespWriter out) {
+    MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
+    byte[] records = request.copy(1);
+    reply(
+        request,
+        store -> {
+          new StoreReplication(store).restore(records);
+          return true;
+        },
+        (to, done) -> to.ok());
   }
 
   private void scavenge(Request request, RespWriter out) {

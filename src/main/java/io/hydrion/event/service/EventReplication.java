@@ -25,13 +25,13 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A primary propagates appends with {@code REPLCONF EVENTS piece}. A piece consists of a
  * position (u64, little-endian) up to which the replica has everything, followed by zero or more
- * raw records starting there. In a full sync, pieces omit the position and are sent as notes named
+ * raw records, the next ones that the primary has. In a full sync, pieces omit the position and are sent as notes named
  * {@value #AUX_FIELD}.
  */
 public final class EventReplication implements ReplicatedState {
   private static final Logger LOG = LogManager.getLogger(EventReplication.class);
 
-  private static final String AUX_FIELD = "hydrion-events";
+  public static final String AUX_FIELD = "hydrion-events";
   private static final byte[] COMMAND = Bytes.of("*3\r\n$8\r\nREPLCONF\r\n$6\r\nEVENTS\r\n$");
 
   private final EventService events;
@@ -173,7 +173,7 @@ public final class EventReplication implements ReplicatedState {
         throw new AppendException(
             Reason.DIVERGED, "events from " + store.end() + " to " + position + " are missing", -1);
       }
-      new StoreReplication(store).applyRecords(a, off + Long.BYTES, len - Long.BYTES, false);
+      new StoreReplication(store).applyRecords(a, off + Long.BYTES, len - Long.BYTES, true);
     } catch (AppendException e) {
       if (e.reason() == Reason.DIVERGED) {
         LOG.warn(

@@ -50,6 +50,12 @@ final class AppendRequest {
   /** Whether its stream moves here: it keeps the version of the original, but not the position. */
   boolean isMoved;
 
+  /** Whether it moves here from a backup: it keeps its position too, unless that is taken. */
+  boolean isRestored;
+
+  /** Whether the store that it is copied from may have left out positions before it. */
+  boolean mayFollowGap;
+
   /** The location and time of a record in the store it is copied from. */
   record Original(AppendResult where, long timeMillis) {}
 

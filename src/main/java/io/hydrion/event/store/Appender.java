@@ -57,6 +57,9 @@ final class Appender {
 
   private static final int REQUESTS_MAX = 1 << 14;
 
+  /** How far a restored record may be from the start of its segment, which counts in ints. */
+  private static final int SPAN_MAX = 1 << 29;
+
   private final EventIndex index;
   private final EventSegments segments;
   private final SegmentWriter writer;
@@ -184,24 +187,12 @@ final class Appender {
   /**
    * Appends another store's records on the calling thread, to avoid waiting for another thread.
    *
-   * @param mayLeaveOut whether positions may be missing
    * @throws AppendException for the first that can't be appended
    */
-  void applyRecords(List<AppendRequest> requests, boolean mayLeaveOut) {
+  void applyRecords(List<AppendRequest> requests) {
     turns.lock();
     try {
-      long expected = next;
-      int from = 0;
-      for (int i = 0; i < requests.size(); i++) {
-        long position = requests.get(i).position();
-        if (mayLeaveOut && position > expected) {
-          finish(requests.subList(from, i));
-          skipTo(position);
-          from = i;
-        }
-        expected = Math.max(expected, position + 1);
-      }
-      finish(requests.subList(from, requests.size()));
+      finish(requests);
     } finally {
       turns.unlock();
       LockSupport.unpark(parked); // to sync in time
@@ -255,15 +246,6 @@ final class Appender {
       if (request.error != null) {
         throw request.error;
       }
-    }
-  }
-
-  /** Skips ahead to a later position. */
-  private void skipTo(long position) {
-    next = position;
-    end = position;
-    if (index.added(position)) {
-      threads.maintain(this::flushIndex);
     }
   }
 
@@ -403,7 +385,8 @@ final class Appender {
   private void applyRecords(AppendRequest request, AppendRequest.Original original)
       throws IOException {
     long position = original.where().position();
-    if (position > next || (position < next && !hasSame(request, original, position))) {
+    if ((position > next && !request.mayFollowGap)
+ || (position < next && !hasSame(request, original, position))) {
       throw new AppendException(
           Reason.DIVERGED, "position " + position + " does not follow " + (next - 1), -1);
     }
@@ -421,6 +404,10 @@ final class Appender {
 
   /** Appends a record of a stream that moves here, unless an earlier move has left it here. */
   private void adopt(AppendRequest request, AppendRequest.Original original) throws IOException {
+    StreamRouter current = router;
+    if (request.isRestored && current != null && !current.serves(request.streamName)) {
+      throw new AppendException(Reason.BUSY, "this node does not serve the stream now", -1);
+    }
     Digest stream = request.indexed();
     long nextVersion = OpenFiles.read(() -> index.nextVersion(stream));
     long version = original.where().version();
@@ -434,7 +421,11 @@ final class Appender {
     if (isThere) {
       request.where = new AppendResult(next, version, true);
     } else if (version == nextVersion || request.kind.isOfSnapshots()) {
-      accept(request, next, nextVersion, original.timeMillis());
+      long wanted =
+          request.isRestored
+              ? Math.min(request.position(), writer.segment().first() + SPAN_MAX)
+              : next;
+      accept(request, Math.max(next, wanted), nextVersion, original.timeMillis());
     } else {
       throw new AppendException(
           Reason.DIVERGED,

@@ -2,6 +2,7 @@ package io.hydrion.event.store;
 
 import io.hydrion.event.AppendException;
 import io.hydrion.event.AppendResult;
+import io.hydrion.event.Event;
 import io.hydrion.event.segment.Digest;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.util.Bytes;
@@ -82,12 +83,14 @@ public final class StoreReplication {
    * and times. Records that are already present are skipped. On return they are written but not
    * synced: the other store still has whatever a power failure loses here.
    *
-   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged
+   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged or restored
    * @throws AppendException if they do not continue this store's log, or can't be written
    * @throws IOException if the bytes are not valid records
    */
   public void applyRecords(byte[] a, int off, int len, boolean mayLeaveOut) throws IOException {
-    store.appender.applyRecords(requests(a, off, len), mayLeaveOut);
+    List<AppendRequest> requests = requests(a, off, len);
+    requests.forEach(request -> request.mayFollowGap = mayLeaveOut);
+    store.appender.applyRecords(requests);
   }
 
   private List<AppendRequest> requests(byte[] a, int off, int len) throws IOException {
@@ -161,10 +164,38 @@ public final class StoreReplication {
    * @throws AppendException when a stream has other events here, or they can't be written
    */
   public void adopt(byte[] records) throws IOException {
-    List<AppendRequest> requests = requests(records, 0, records.length);
+    adopt(requests(records, 0, records.length));
+  }
+
+  private void adopt(List<AppendRequest> requests) throws IOException {
     requests.forEach(request -> request.isMoved = true);
-    store.appender.applyRecords(requests, false);
+    store.appender.applyRecords(requests);
     store.writer.sync();
+  }
+
+  /**
+   * As {@link #adopt}, for records of a backup: each keeps its position, unless the store is beyond
+   * that.
+   *
+   * @throws IllegalArgumentException if the bytes are not valid records
+   * @throws AppendException also for a stream that this store does not serve
+   */
+  public void restore(byte[] records) throws IOException {
+    List<AppendRequest> requests;
+    try {
+      requests = requests(records, 0, records.length);
+    } catch (IOException e) {
+      throw new IllegalArgumentException(e.getMessage(), e);
+    }
+    for (AppendRequest request : requests) {
+      if (request.streamName.length == 0
+          || request.version < 0
+          || request.data.length > Event.DATA_MAX) {
+        throw new IllegalArgumentException("invalid record of an event");
+      }
+      request.isRestored = true;
+    }
+    adopt(requests);
   }
 
   /**

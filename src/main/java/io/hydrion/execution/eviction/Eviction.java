@@ -103,6 +103,8 @@ public final class Eviction {
   public boolean admitsWrites() {
     if (isWithinLimit()) {
       return true;
+    } else if (flags.isImporting()) {
+      return false;
     }
     boolean allKeys = settings.get(MAXMEMORY_POLICY).allKeys();
     for (int database = 0; isEnabled() && database < keyspace.databases(); database++) {
@@ -146,10 +148,14 @@ public final class Eviction {
    *
    * @param addedBytes about how much the caller will add. The time is not up before twice as much
    *     has been freed, or large writes would outrun the eviction of small keys.
-   * @return false when there is nothing more to evict
+   * @return false when there is nothing more to evict, or import-mode forbids it
    */
   public boolean makeRoom(Worker worker, long addedBytes) {
-    return !isNeeded() || evict(worker, 2 * addedBytes, false) || !isNeeded();
+    if (isWithinLimit()) {
+      return true;
+    }
+    return !flags.isImporting()
+        && (!isNeeded() || evict(worker, 2 * addedBytes, false) || !isNeeded());
   }
 
   /** Evicts this many bytes even within the limit; false when the policy does not yield them. */

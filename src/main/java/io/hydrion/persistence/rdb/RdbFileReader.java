@@ -117,6 +117,11 @@ public final class RdbFileReader {
     return type;
   }
 
+  /** The media type of the key that begins; empty: none. */
+  byte[] contentType() {
+    return contentType;
+  }
+
   public boolean isString() {
     return type == RdbType.STRING;
   }

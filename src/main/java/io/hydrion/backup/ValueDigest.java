@@ -1,0 +1,136 @@
+package io.hydrion.backup;
+
+import io.hydrion.util.ByteRanges;
+import io.hydrion.util.Bytes;
+import io.hydrion.persistence.rdb.RdbReader;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.util.SeededHash;
+import io.hydrion.persistence.rdb.ValueSink;
+
+/**
+ * A hash of what a value contains, whatever its encoding. It leaves out what replication does not
+ * carry exactly: the times and delivery counts of a stream's consumers.
+ */
+final class ValueDigest implements ValueSink {
+  private static final int FOOT = 10;
+  private static final long SEED = SeededHash.newSeed();
+
+  private final long horizon;
+
+  /** The sum over all elements; those that have an order include their place. */
+  private long sum;
+
+  private long elements;
+  private long group;
+  private long consumer;
+
+  private ValueDigest(long horizon) {
+    this.horizon = horizon;
+  }
+
+  /**
+   * The hash of a reply of DUMP; 0 for no value.
+   *
+   * @param horizon fields that expire until this time do not count, in ms since the epoch
+   * @throws RdbFormatException when it is invalid
+   */
+  static long of(byte[] payload, long horizon) {
+    ValueDigest digest = new ValueDigest(horizon);
+    if (payload.length > FOOT) {
+      int end = payload.length - FOOT;
+      new RdbReader(payload, 0, end, Bytes.getShort(payload, end), digest).readValue();
+    }
+    return digest.sum;
+  }
+
+  private static long hash(RdbString text) {
+    return SeededHash.of(text.bytes(), text.offset(), text.length(), SEED);
+  }
+
+  private void add(char kind, long... parts) {
+    long hash = kind;
+    for (long part : parts) {
+      hash = SeededHash.of(SeededHash.of(hash) + part);
+    }
+    sum += hash;
+  }
+
+  @Override
+  public void string(RdbString value) {
+    add('s', hash(value));
+  }
+
+  @Override
+  public void listElement(RdbString element) {
+    add('l', elements++, hash(element));
+  }
+
+  @Override
+  public void setMember(RdbString member) {
+    add('m', hash(member));
+  }
+
+  @Override
+  public void sortedSetMember(RdbString member, double score) {
+    add('z', hash(member), Double.doubleToLongBits(score + 0.0)); // -0 is 0 in some encodings
+  }
+
+  @Override
+  public void hashField(RdbString field, RdbString value, long expireAt) {
+    if (expireAt > horizon) {
+      add('h', hash(field), hash(value), expireAt);
+    }
+  }
+
+  @Override
+  public void arrayElement(long index, RdbString element) {
+    add('a', index, hash(element));
+  }
+
+  @Override
+  public void arrayNext(long index) {
+    add('n', index);
+  }
+
+  @Override
+  public void streamEntry(long ms, long seq, ByteRanges words, int count) {
+    for (int i = 0; i < count; i++) {
+      add('x', ms, seq, i, SeededHash.of(words.bytes(), words.offset(i), words.length(i), SEED));
+    }
+  }
+
+  @Override
+  public void stream(StreamState state) {
+    add('X', state.length(), state.lastMs(), state.lastSeq());
+  }
+
+  @Override
+  public void streamGroup(RdbString name, long lastMs, long lastSeq, long entriesRead) {
+    group = hash(name);
+    add('g', group, lastMs, lastSeq);
+  }
+
+  @Override
+  public void streamConsumer(RdbString name, long seenAt, long activeAt) {
+    consumer = hash(name);
+  }
+
+  @Override
+  public void streamPending(long ms, long seq, long deliveredAt, long deliveries) {
+    add('p', group, consumer, ms, seq);
+  }
+
+  @Override
+  public void streamReleased(long ms, long seq, long deliveries) {
+    add('r', group, ms, seq);
+  }
+
+  @Override
+  public void idempotencySettings(int seconds, int sizeMax) {}
+
+  @Override
+  public void idempotentId(byte[] producer, RdbString mark, long ms, long seq) {}
+
+  @Override
+  public void idempotencyCounts(long added, long duplicates) {}
+}

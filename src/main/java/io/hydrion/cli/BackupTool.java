@@ -1,0 +1,79 @@
+package io.hydrion.cli;
+
+import io.hydrion.backup.Backup;
+import io.hydrion.time.Clock;
+import picocli.CommandLine.Command;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.EncryptionKeys;
+import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import picocli.CommandLine.Mixin;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import io.hydrion.util.io.OsErrors;
+import picocli.CommandLine.Parameters;
+import java.nio.file.Path;
+import java.io.PrintStream;
+import io.hydrion.util.text.Printable;
+import io.hydrion.backup.Progress;
+
+/** Runs a {@link Backup}. */
+@Command(
+    name = "backup",
+    sortOptions = false,
+    description =
+        "Writes the keys, functions, users and events of a running server or cluster into a new"
+            + " or empty folder.")
+public final class BackupTool extends Tool {
+  @Parameters(index = "0", paramLabel = "FOLDER")
+  private Path folder = Path.of("");
+
+  @Mixin private ServerOptions server = new ServerOptions();
+
+  @Option(names = "--key-file", paramLabel = "FILE", description = "encrypt with this key")
+  private @Nullable Path keyFile;
+
+  @Option(names = "--plaintext", description = "do not encrypt, although the server does")
+  private boolean allowsPlaintext;
+
+  @Option(
+      names = "--attempts",
+      description = "how often to begin when the cluster changes; default: ${DEFAULT-VALUE}")
+  private int attempts = 10;
+
+  public BackupTool(PrintStream out) {
+    super(out);
+  }
+
+  @Override
+  @Nullable String validate() {
+    return keyFile != null && allowsPlaintext
+        ? "--key-file and --plaintext exclude each other"
+        : server.validate();
+  }
+
+  @Override
+  int run() {
+    try {
+      Disk disk = new PrivateDisk();
+      Disk contents = keyFile == null ? disk : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
+      Progress progress = new Progress(out::println, Clock.system());
+      new Backup(server.deployment(), disk, contents, folder, allowsPlaintext, progress)
+          .run(attempts);
+      return 0;
+    } catch (IOException e) {
+      out.println("The backup has failed: " + Printable.line(OsErrors.textWithFile(e)));
+      return 1;
+    }
+  }
+
+  /** Creates files that only their owner can read. */
+  private static final class PrivateDisk extends FileDisk {
+    @Override
+    public Output create(Path file) throws IOException {
+      EncryptionKeys.createPrivate(file).close();
+      return append(file);
+    }
+  }
+}

@@ -1,0 +1,132 @@
+package io.hydrion.cli;
+
+import io.hydrion.time.Clock;
+import picocli.CommandLine.Command;
+import io.hydrion.backup.Deployment;
+import java.io.IOException;
+import java.io.InputStream;
+import io.hydrion.backup.LiveImport;
+import picocli.CommandLine.Mixin;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import io.hydrion.util.io.OsErrors;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import java.io.PrintStream;
+import io.hydrion.util.text.Printable;
+import io.hydrion.backup.Progress;
+import io.hydrion.backup.UserRules;
+
+/** Runs a {@link LiveImport}. */
+@Command(
+    name = "import",
+    sortOptions = false,
+    description =
+        "Copies a running Redis or Valkey, or a cluster of them, into an empty server or cluster,"
+            + " and follows its writes. After Enter, it compares all keys and ends.")
+public final class ImportTool extends Tool {
+  private static final Pattern ADDRESS = Pattern.compile(".+:\\d{1,5}");
+
+  @Option(
+      names = "--from",
+      paramLabel = "HOST:PORT",
+      required = true,
+      description = "any node of the source")
+  private String from = "";
+
+  @Option(names = "--from-user", paramLabel = "USER", description = "an ACL user of the source")
+  private @Nullable String fromUser;
+
+  @Option(names = "--from-password", paramLabel = "PASSWORD", description = "default: $REDISCLI_AUTH")
+  private @Nullable String fromPassword = System.getenv("REDISCLI_AUTH");
+
+  @Option(names = "--from-tls", description = "as --tls, for the source")
+  private boolean fromTls;
+
+  @Option(names = "--from-cacert", paramLabel = "FILE", description = "as --cacert")
+  private @Nullable Path fromAuthority;
+
+  @Option(names = "--from-cert", paramLabel = "FILE", description = "as --cert")
+  private @Nullable Path fromCertificate;
+
+  @Option(names = "--from-key", paramLabel = "FILE", description = "as --key")
+  private @Nullable Path fromKey;
+
+  @Mixin private ServerOptions server = new ServerOptions();
+
+  @Option(names = "--users", paramLabel = "add|replace|skip", description = RestoreTool.USERS)
+  private UserRules.Mode users = UserRules.Mode.ADD;
+
+  @Option(
+      names = "--idle-seconds",
+      paramLabel = "N",
+      description = "also end when the source has had no writes for so long")
+  private int idleSeconds;
+
+  private final InputStream in;
+
+  public ImportTool(PrintStream out, InputStream in) {
+    super(out);
+    this.in = in;
+  }
+
+  private TlsOptions sourceTls() {
+    return new TlsOptions(fromTls, fromAuthority, fromCertificate, fromKey);
+  }
+
+  @Override
+  @Nullable String validate() {
+    if (!ADDRESS.matcher(from).matches()) {
+      return "--from needs HOST:PORT";
+    }
+    String problem = sourceTls().validate();
+    return problem == null ? server.validate() : problem.replace("--", "--from-");
+  }
+
+  @Override
+  int run() {
+    int colon = from.lastIndexOf(':');
+    try {
+      Deployment source =
+          new Deployment(
+              sourceTls().network(),
+              from.substring(0, colon),
+              Integer.parseInt(from.substring(colon + 1)),
+              fromUser,
+              fromPassword);
+      run(new LiveImport(source, server.deployment(), new Progress(out::println, Clock.system())));
+      return 0;
+    } catch (IOException e) {
+      out.println("The import has failed: " + Printable.line(OsErrors.textWithFile(e)));
+      return 1;
+    }
+  }
+
+  private void run(LiveImport running) throws IOException {
+    Thread hook = new Thread(running::close);
+    Runtime.getRuntime().addShutdownHook(hook);
+    Thread keyboard = Thread.ofPlatform().daemon().start(() -> awaitEnter(running));
+    try {
+      running.run(users, idleSeconds);
+    } finally {
+      keyboard.interrupt();
+      try {
+        Runtime.getRuntime().removeShutdownHook(hook);
+      } catch (IllegalStateException e) {
+        // The hook is running.
+      }
+    }
+  }
+
+  private void awaitEnter(LiveImport running) {
+    try {
+      for (int c; (c = in.read()) >= 0; ) {
+        if (c == '\n') {
+          running.finish();
+        }
+      }
+    } catch (IOException e) {
+      // As at the end of the input: only --idle-seconds is left.
+    }
+  }
+}

@@ -1,0 +1,76 @@
+package io.hydrion.cli;
+
+import io.hydrion.time.Clock;
+import picocli.CommandLine.Command;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.EncryptionKeys;
+import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import picocli.CommandLine.Mixin;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+import io.hydrion.util.io.OsErrors;
+import picocli.CommandLine.Parameters;
+import java.nio.file.Path;
+import java.io.PrintStream;
+import io.hydrion.util.text.Printable;
+import io.hydrion.backup.Progress;
+import io.hydrion.backup.Restore;
+import io.hydrion.backup.UserRules;
+
+/** Runs a {@link Restore}. */
+@Command(
+    name = "restore",
+    sortOptions = false,
+    description =
+        "Checks a backup, and puts it into a running server or cluster of any size that is empty.")
+public final class RestoreTool extends Tool {
+  static final String USERS =
+      "add: create those that the target lacks (default); replace: also change its own; skip";
+
+  @Parameters(index = "0", paramLabel = "FOLDER")
+  private Path folder = Path.of("");
+
+  @Option(names = "--check", description = "only check the backup; needs no server")
+  private boolean onlyChecks;
+
+  @Mixin private ServerOptions server = new ServerOptions();
+
+  @Option(names = "--key-file", paramLabel = "FILE", description = "of an encrypted backup")
+  private @Nullable Path keyFile;
+
+  @Option(names = "--users", paramLabel = "add|replace|skip", description = USERS)
+  private UserRules.Mode users = UserRules.Mode.ADD;
+
+  @Option(names = "--allow-eviction", description = "for a cache that cannot hold all keys")
+  private boolean allowsEviction;
+
+  public RestoreTool(PrintStream out) {
+    super(out);
+  }
+
+  @Override
+  @Nullable String validate() {
+    return server.validate();
+  }
+
+  @Override
+  int run() {
+    try {
+      Disk disk = new FileDisk();
+      Disk decrypting = keyFile == null ? null : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
+      Restore restore =
+          new Restore(disk, decrypting, folder, new Progress(out::println, Clock.system()));
+      if (!onlyChecks) {
+        restore.into(server.deployment(), users, allowsEviction);
+      }
+      return 0;
+    } catch (IOException e) {
+      out.println(
+          (onlyChecks ? "The check has failed: " : "The restore has failed: ")
+              + Printable.line(OsErrors.textWithFile(e)));
+      return 1;
+    }
+  }
+}

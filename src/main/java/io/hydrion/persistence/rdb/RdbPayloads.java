@@ -1,0 +1,238 @@
+package io.hydrion.persistence.rdb;
+
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the keys of an RDB file as payloads for RESTORE, with each value's bytes as they are. One
+ * value at a time is in memory. Belongs to one thread.
+ */
+public final class RdbPayloads {
+  private static final int VALUE_MAX = Integer.MAX_VALUE - 1024 * 1024;
+  private static final int KEPT_MAX = 8 * RdbFileReader.WINDOW_MAX;
+  private static final int FOOT = 10;
+
+  /** Receives the content of the file in order. */
+  public interface Sink {
+    void key(Key key) throws IOException;
+
+    void function(byte[] code) throws IOException;
+
+    void auxField(String name, RdbString value) throws IOException;
+  }
+
+  /** A key, with the numbers of {@link RdbFileSink#beginKey}. */
+  public record Key(
+      int database, byte[] name, long expireAt, long idleSeconds, int frequency, RdbOutput payload) {
+    private int type() {
+      return payload.array()[0];
+    }
+
+    /** Whether time alone can remove it: it expires, or has fields that do. */
+    public boolean mayExpire() {
+      return expireAt != Partition.NEVER
+          || (type() >= RdbType.HASH_METADATA_DRAFT && type() <= RdbType.HASH_LISTPACK_EX);
+    }
+
+    /** Whether {@link #writeCommands} divides it. */
+    public boolean hasElements() {
+      return type() != RdbType.STRING && type() != RdbType.MODULE_2;
+    }
+
+    /** Writes SELECT 0, and commands that build the key from a few elements at a time. */
+    public void writeCommands(Disk.Output to) throws IOException {
+      int end = payload.size() - FOOT;
+      int version = Bytes.getShort(payload.array(), end);
+      String magic = RdbVersion.isValkey(version) ? "VALKEY%03d" : "REDIS%04d";
+      byte[] head = Bytes.of(String.format(Locale.ROOT, magic, version));
+      RdbOutput file = new RdbOutput(false, payload.size() + name.length + 64, null);
+      file.bytes(head, 0, head.length);
+      file.u8(RdbOpcode.EXPIRY_MS);
+      file.int64(expireAt == Partition.NEVER ? -1 : expireAt);
+      file.u8(type());
+      file.string(name, 0, name.length);
+      file.bytes(payload.array(), 1, end - 1);
+      file.u8(RdbOpcode.END);
+      file.int64(0); // no checksum
+      RdbToCommands.convert(new ArrayInput(file), to, -1, () -> false);
+    }
+  }
+
+  private final Disk.Input file;
+  private final RdbFileReader reader;
+
+  /** The bytes that the reader has fetched, from the offset {@link #keptFrom} on. */
+  private byte[] kept = Bytes.EMPTY;
+
+  private long keptFrom;
+  private int keptLength;
+
+  /** Where the value begins that is being read; -1: none is. */
+  private long valueFrom = -1;
+
+  private boolean isOver;
+
+  private RdbPayloads(Disk.Input file) {
+    this.file = file;
+    reader = new RdbFileReader(new Recorder(), true);
+  }
+
+  /**
+   * Reads to the end of the RDB data.
+   *
+   * @param file is not closed
+   * @param wanted tells by their names which keys the sink gets
+   * @return the rest of the file
+   * @throws IOException also when the data is invalid
+   */
+  public static Disk.Input read(Disk.Input file, Predicate<byte[]> wanted, Sink sink)
+      throws IOException {
+    RdbPayloads payloads = new RdbPayloads(file);
+    try {
+      payloads.reader.read(payloads.new Keys(wanted, sink));
+    } catch (RdbFormatException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    payloads.isOver = true;
+    payloads.kept = Bytes.EMPTY;
+    return payloads.reader.rest();
+  }
+
+  private final class Recorder implements Disk.Input {
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      int n = file.read(into, off, len);
+      if (n > 0 && !isOver) {
+        makeRoom(n);
+        System.arraycopy(into, off, kept, keptLength, n);
+        keptLength += n;
+      }
+      return n;
+    }
+
+    /** Drops the bytes that belong to no open value. */
+    private void makeRoom(int more) throws IOException {
+      int dropped = (int) ((valueFrom < 0 ? reader.offset() : valueFrom) - keptFrom);
+      if (dropped > 0) {
+        keptFrom += dropped;
+        keptLength -= dropped;
+        System.arraycopy(kept, dropped, kept, 0, keptLength);
+      }
+      long needed = (long) keptLength + more;
+      if (needed > VALUE_MAX) {
+        throw new IOException("a single value has more than 2 GB");
+      } else if (needed > kept.length || (kept.length > KEPT_MAX && needed < KEPT_MAX / 2)) {
+        kept = Arrays.copyOf(kept, (int) Math.min(needed + needed / 2, VALUE_MAX));
+      }
+    }
+
+    @Override
+    public long size() {
+      return file.size();
+    }
+
+    @Override
+    public void close() {}
+  }
+
+  private interface Step {
+    void run() throws IOException;
+  }
+
+  private final class Keys implements RdbFileSink {
+    private final Predicate<byte[]> wanted;
+    private final Sink sink;
+    private @Nullable Key key;
+    private byte[] contentType = Bytes.EMPTY;
+
+    Keys(Predicate<byte[]> wanted, Sink sink) {
+      this.wanted = wanted;
+      this.sink = sink;
+    }
+
+    @Override
+    public ValueSink beginKey(
+        int database, RdbString name, long expireAt, long idleSeconds, int frequency) {
+      byte[] copy = name.copy();
+      if (wanted.test(copy)) {
+        key = new Key(database, copy, expireAt, idleSeconds, frequency, new RdbOutput(false));
+        contentType = reader.isString() ? reader.contentType() : Bytes.EMPTY;
+        valueFrom = reader.offset();
+      }
+      return IgnoredValue.INSTANCE;
+    }
+
+    @Override
+    public void endKey() {
+      Key whole = key;
+      if (whole != null) {
+        whole.payload.u8(reader.type());
+        whole.payload.bytes(kept, (int) (valueFrom - keptFrom), (int) (reader.offset() - valueFrom));
+        ContentTypes.write(whole.payload, contentType);
+        RdbWriter.endPayload(whole.payload, reader.version());
+        dropKey();
+        unchecked(() -> sink.key(whole));
+      }
+    }
+
+    @Override
+    public void dropKey() {
+      key = null;
+      valueFrom = -1;
+    }
+
+    @Override
+    public void function(RdbString code) {
+      unchecked(() -> sink.function(code.copy()));
+    }
+
+    @Override
+    public void auxField(RdbString name, RdbString value) {
+      unchecked(() -> sink.auxField(name.text(), value));
+    }
+
+    /** The reader unwraps the exception. */
+    private static void unchecked(Step step) {
+      try {
+        step.run();
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    }
+  }
+
+  private static final class ArrayInput implements Disk.Input {
+    private final RdbOutput bytes;
+    private int at;
+
+    ArrayInput(RdbOutput bytes) {
+      this.bytes = bytes;
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) {
+      int n = Math.min(len, bytes.size() - at);
+      System.arraycopy(bytes.array(), at, into, off, n);
+      at += n;
+      return n == 0 ? -1 : n;
+    }
+
+    @Override
+    public long size() {
+      return bytes.size();
+    }
+
+    @Override
+    public void close() {}
+  }
+}

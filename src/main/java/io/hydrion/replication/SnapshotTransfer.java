@@ -1,0 +1,140 @@
+package io.hydrion.replication;
+
+import io.hydrion.protocol.RespClient;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.EOFException;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.function.IntConsumer;
+
+/**
+ * The copy of all keys that a primary sends in a full sync: of a known size, or followed by a mark.
+ * Belongs to one thread.
+ */
+public final class SnapshotTransfer {
+  /** For REPLCONF VERSION: Valkey sends only files that this version of it can read. */
+  public static final String VALKEY_VERSION = "9.1.2";
+
+  private static final int MARK_LENGTH = 40;
+
+  /**
+   * The most empty lines that a primary sends while it prepares its copy: one a second for days.
+   */
+  private static final int PAUSES_MAX = 1_000_000;
+
+  private final RespClient client;
+  private final IntConsumer counter;
+  private final long size;
+  private final byte[] mark;
+
+  private SnapshotTransfer(RespClient client, IntConsumer counter, long size, byte[] mark) {
+    this.client = client;
+    this.counter = counter;
+    this.size = size;
+    this.mark = mark;
+  }
+
+  /**
+   * Waits for the copy to begin.
+   *
+   * @param counter gets the number of bytes of each read
+   */
+  public static SnapshotTransfer begin(RespClient client, IntConsumer counter) throws IOException {
+    String head = line(client);
+    if (head.startsWith("$EOF:") && head.length() == "$EOF:".length() + MARK_LENGTH) {
+      return new SnapshotTransfer(client, counter, 0, Bytes.of(head.substring("$EOF:".length())));
+    }
+    byte[] size = Bytes.of(head.substring(1));
+    if (!head.startsWith("$") || !Bytes.isLong(size, 0, size.length) || head.startsWith("$-")) {
+      throw new IOException("Bad protocol from MASTER, a copy was expected: " + head);
+    }
+    return new SnapshotTransfer(client, counter, Long.parseLong(head.substring(1)), Bytes.EMPTY);
+  }
+
+  /** Reads the next line. A busy primary sends empty lines as keepalives. */
+  public static String line(RespClient client) throws IOException {
+    for (int i = 0; i < PAUSES_MAX; i++) {
+      String line = client.line();
+      if (!line.isEmpty()) {
+        return line;
+      }
+    }
+    throw new IOException("nothing but empty lines");
+  }
+
+  /** Everything that the primary sends from here on. */
+  public static Disk.Input stream(RespClient client, IntConsumer counter) {
+    return new Received(client, counter, Long.MAX_VALUE);
+  }
+
+  /** The size in bytes; 0: not known. */
+  public long size() {
+    return size;
+  }
+
+  public Disk.Input input() {
+    return new Received(client, counter, mark.length > 0 ? Long.MAX_VALUE : size);
+  }
+
+  /**
+   * Checks that the copy has ended.
+   *
+   * @param rest what follows the keys
+   * @return what follows the copy
+   */
+  public Disk.Input end(Disk.Input rest) throws IOException {
+    if (mark.length == 0) {
+      if (rest.read(new byte[1], 0, 1) >= 0) {
+        throw new IOException("The copy is longer than its keys");
+      }
+      return stream(client, counter);
+    }
+    byte[] found = new byte[MARK_LENGTH];
+    for (int at = 0; at < found.length; ) {
+      int n = rest.read(found, at, found.length - at);
+      if (n < 0) {
+        throw new EOFException("closed by the primary");
+      }
+      at += n;
+    }
+    if (!Arrays.equals(found, mark)) {
+      throw new IOException("The copy does not end with its mark");
+    }
+    return rest;
+  }
+
+  /** The next bytes from the primary. */
+  private static final class Received implements Disk.Input {
+    private final RespClient client;
+    private final IntConsumer counter;
+    private final long size;
+    private long left;
+
+    Received(RespClient client, IntConsumer counter, long size) {
+      this.client = client;
+      this.counter = counter;
+      this.size = size;
+      left = size;
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      if (left == 0) {
+        return -1;
+      }
+      int n = client.read(into, off, (int) Math.min(len, left));
+      left -= Math.max(0, n);
+      counter.accept(Math.max(0, n));
+      return n;
+    }
+
+    @Override
+    public long size() {
+      return size;
+    }
+
+    @Override
+    public void close() {}
+  }
+}

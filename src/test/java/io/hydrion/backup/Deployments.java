@@ -1,0 +1,207 @@
+package io.hydrion.backup;
+
+import org.junit.jupiter.api.AfterEach;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.concurrent.atomic.AtomicInteger;
+import io.hydrion.cli.BackupTool;
+import java.io.ByteArrayOutputStream;
+import io.hydrion.util.Bytes;
+import io.hydrion.time.Clock;
+import org.awaitility.core.ConditionFactory;
+import io.hydrion.config.Config;
+import java.time.Duration;
+import java.nio.file.Files;
+import io.hydrion.Hydrion;
+import java.io.IOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisDataException;
+import java.util.List;
+import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.util.io.Network;
+import java.nio.file.Path;
+import java.io.PrintStream;
+import io.hydrion.cli.RestoreTool;
+import redis.clients.jedis.util.SafeEncoder;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.SocketNetwork;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.io.TempDir;
+import io.hydrion.TestServers;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+/** For tests that run the tools on servers and clusters of their own. */
+abstract class Deployments {
+  static final Duration PATIENCE = Duration.ofSeconds(60);
+  static final String LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+
+  @TempDir Path directory;
+  final List<AutoCloseable> started = new ArrayList<>();
+  final ByteArrayOutputStream printed = new ByteArrayOutputStream();
+  final PrintStream out = new PrintStream(printed, true, UTF_8);
+
+  @AfterEach
+  void stop() throws Exception {
+    for (AutoCloseable each : started.reversed()) {
+      each.close();
+    }
+  }
+
+  private Config.Builder config(String... directives) throws IOException {
+    Config.Builder config =
+        Config.builder()
+            .port(0)
+            .bind("127.0.0.1")
+            .set("dir", Files.createTempDirectory(directory, "node").toString())
+            .set("save", "")
+            .set("enable-debug-command", "yes");
+    for (int i = 0; i < directives.length; i += 2) {
+      config.set(directives[i], directives[i + 1]);
+    }
+    return config;
+  }
+
+  Hydrion server(String... directives) throws IOException {
+    Hydrion server = Hydrion.start(config(directives).build());
+    started.add(server);
+    return server;
+  }
+
+  Hydrion join(LocalQuorum quorum) throws IOException {
+    Hydrion node =
+        TestServers.start(
+            config("cluster-enabled", "yes", "cluster-secret", "s3cret", "cluster-rebalance", "no")
+                .build(),
+            quorum);
+    started.add(node);
+    return node;
+  }
+
+  /** Primaries with equal ranges of slots. */
+  List<Hydrion> cluster(LocalQuorum quorum, int size) throws IOException {
+    List<Hydrion> nodes = new ArrayList<>();
+    for (int i = 0; i < size; i++) {
+      nodes.add(join(quorum));
+      call(
+          nodes.get(i),
+          "CLUSTER ADDSLOTSRANGE %d %d"
+              .formatted(i * Slots.COUNT / size, (i + 1) * Slots.COUNT / size - 1));
+    }
+    for (Hydrion node : nodes) {
+      soon().until(() -> call(node, "CLUSTER INFO").contains("cluster_state:ok"));
+    }
+    return nodes;
+  }
+
+  List<Hydrion> cluster(int size) throws IOException {
+    return cluster(new LocalQuorum(), size);
+  }
+
+  /** Moves the slot of a key, and waits until the old node has none of its keys. */
+  static void move(String key, Hydrion from, Hydrion to) {
+    int slot = ShardMap.slot(key.getBytes(UTF_8));
+    call(
+        from,
+        "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s"
+            .formatted(slot, slot, call(to, "CLUSTER MYID")));
+    soon()
+        .until(
+            () ->
+                call(from, "CLUSTER MOVES").contains("slots_leaving:0")
+                    && direct(from.port(), "EXISTS " + key).startsWith("MOVED")
+                    && call(from, "CLUSTER COUNTKEYSINSLOT " + slot).equals("0"));
+  }
+
+  static ConditionFactory soon() {
+    return await().atMost(PATIENCE).pollInterval(Duration.ofMillis(10));
+  }
+
+  /** The reply as text; in a cluster, that of the key's node. */
+  static String call(Hydrion server, String command) {
+    return String.valueOf(SafeEncoder.encodeObject(server.client().call(command.split(" "))));
+  }
+
+  /** The reply or the error of just this server. */
+  static String direct(int port, String command) {
+    String[] words = command.split(" ");
+    try (Jedis client = new Jedis("127.0.0.1", port, 60_000)) {
+      return String.valueOf(
+          SafeEncoder.encodeObject(
+              client.sendCommand(
+                  () -> words[0].getBytes(UTF_8), Arrays.copyOfRange(words, 1, words.length))));
+    } catch (JedisDataException e) {
+      return e.getMessage();
+    }
+  }
+
+  Path folder() {
+    return directory.resolve("backup");
+  }
+
+  private List<String> arguments(int port, String... options) {
+    return Stream.concat(Stream.of(folder().toString(), "--port", "" + port), Stream.of(options))
+        .toList();
+  }
+
+  int backup(int port, String... options) {
+    return new BackupTool(out).run(arguments(port, options));
+  }
+
+  int restore(int port, String... options) {
+    return new RestoreTool(out).run(arguments(port, options));
+  }
+
+  String output() {
+    return printed.toString(UTF_8);
+  }
+
+  void assertSucceeds(int status) {
+    assertThat(status).as(output()).isZero();
+  }
+
+  void assertFails(int status, String why) {
+    assertThat(output()).contains(why);
+    assertThat(status).isEqualTo(1);
+    printed.reset();
+  }
+
+  Progress progress() {
+    return new Progress(out::println, Clock.system());
+  }
+
+  static Deployment deployment(int port) {
+    return new Deployment(new SocketNetwork(), "127.0.0.1", port, null, null);
+  }
+
+  /** Runs an action before the nth write to any of its nodes that contains a text. */
+  static Deployment intercepted(int port, String text, int nth, Runnable action) {
+    AtomicInteger seen = new AtomicInteger();
+    Network network =
+        (host, to, timeout) -> {
+          Network.Link link = new SocketNetwork().connect(host, to, timeout);
+          InvocationHandler handler =
+              (proxy, method, arguments) -> {
+                if (method.getName().equals("write")
+                    && Bytes.string((byte[]) arguments[0], (int) arguments[1], (int) arguments[2])
+                        .contains(text)
+                    && seen.incrementAndGet() == nth) {
+                  action.run();
+                }
+                try {
+                  return method.invoke(link, arguments);
+                } catch (InvocationTargetException e) {
+                  throw requireNonNull(e.getCause());
+                }
+              };
+          return (Network.Link)
+              java.lang.reflect.Proxy.newProxyInstance(
+                  Network.class.getClassLoader(), new Class<?>[] {Network.Link.class}, handler);
+        };
+    return new Deployment(network, "127.0.0.1", port, null, null);
+  }
+}
