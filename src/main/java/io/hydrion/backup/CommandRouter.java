@@ -1,24 +1,24 @@
 package io.hydrion.backup;
 
+import io.hydrion.backup.ShardMap.Member;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.util.text.Printable;
+import java.io.Closeable;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.io.Closeable;
-import java.util.stream.Collectors;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
-import java.io.IOException;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import io.hydrion.backup.ShardMap.Member;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.util.text.Printable;
-import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.protocol.RespReader.ReplyError;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends commands in pipelines to the primaries of their slots, and follows slots that move. No
@@ -223,6 +223,23 @@ final class CommandRouter implements Closeable {
     }
     Progress.pause(attempt == 0 ? 0 : PAUSE_MILLIS);
     map = deployment.map();
+  }
+
+  /** Keeps idle connections open, and drops those that have broken with nothing on its way. */
+  void ping() throws IOException {
+    flush();
+    clients
+        .values()
+        .removeIf(
+            client -> {
+              try {
+                var unused = client.attempt("PING");
+                return false;
+              } catch (IOException e) {
+                client.close();
+                return true;
+              }
+            });
   }
 
   /** The databases that have keys. */

@@ -1,27 +1,28 @@
 package io.hydrion.backup;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.BitSet;
-import io.hydrion.util.Bytes;
-import java.io.Closeable;
-import io.hydrion.util.io.Disk;
-import java.io.EOFException;
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.io.IOException;
-import java.util.Locale;
 import io.hydrion.backup.ShardMap.Member;
-import org.jspecify.annotations.Nullable;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
-import java.util.Set;
-import io.hydrion.util.Slots;
 import io.hydrion.replication.SnapshotTransfer;
-import static java.util.Objects.requireNonNull;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.Disk;
+import java.io.Closeable;
+import java.io.EOFException;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.Locale;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Follows the primary of some slots as its replica, and repeats its writes on the target. It runs on
- * a thread of its own; others may ask how far it is, acknowledge, and close it.
+ * Follows the primary of some slots as its replica, and repeats its writes on the target. It runs
+ * on a thread of its own; others may ask how far it is, acknowledge, and close it.
  */
 final class ShardFollower implements RdbPayloads.Sink, Closeable {
   private static final int READ_BYTES = 64 * 1024;
@@ -34,7 +35,7 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
 
   /** Transactions arrive as single commands: the target has no other clients yet. */
   private static final Set<String> IGNORED =
-      Set.of("ping", "multi", "exec", "publish", "spublish", "script");
+      Set.of("multi", "exec", "publish", "spublish", "script");
 
   /** The propagated commands whose first key is their second argument. */
   private static final Set<String> KEY_IS_SECOND = Set.of("bitop", "xgroup", "msetex", "pfdebug");
@@ -221,6 +222,8 @@ final class ShardFollower implements RdbPayloads.Sink, Closeable {
       database = Integer.parseInt(lowerCase(words, 1));
     } else if (name.equals("replconf")) {
       isAsked = true;
+    } else if (name.equals("ping")) {
+      router.ping();
     } else if (!IGNORED.contains(name)) {
       writes.addAndGet(DELETIONS.contains(name) ? 0 : 1);
       switch (name) {

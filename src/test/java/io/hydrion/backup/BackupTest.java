@@ -1,38 +1,39 @@
 package io.hydrion.backup;
 
-import java.util.Arrays;
-import io.hydrion.cli.BackupTool;
-import java.io.ByteArrayInputStream;
-import io.hydrion.util.Bytes;
-import io.hydrion.cluster.Certificates;
-import io.hydrion.persistence.rdb.ContentTypes;
-import io.hydrion.util.io.Disk;
-import io.hydrion.util.io.FileDisk;
-import java.nio.file.Files;
-import io.hydrion.Hydrion;
-import java.io.IOException;
-import io.hydrion.cli.ImportTool;
-import redis.clients.jedis.Jedis;
-import io.hydrion.cli.Keygen;
-import java.util.List;
-import io.hydrion.cluster.topology.LocalQuorum;
-import java.util.Map;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Random;
-import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.testing.RealRedis;
-import io.hydrion.cli.RestoreTool;
-import io.hydrion.testing.SimulatedDisk;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
-import io.hydrion.testing.TestKeys;
-import io.hydrion.cli.Tool;
-import org.junit.jupiter.params.provider.ValueSource;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cli.BackupTool;
+import io.hydrion.cli.ImportTool;
+import io.hydrion.cli.Keygen;
+import io.hydrion.cli.RestoreTool;
+import io.hydrion.cli.Tool;
+import io.hydrion.cluster.Certificates;
+import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.persistence.rdb.ContentTypes;
+import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.testing.RealRedis;
+import io.hydrion.testing.SimulatedDisk;
+import io.hydrion.testing.TestKeys;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
 
 class BackupTest extends Deployments {
   private static final List<String> STREAMS = List.of("a", "b", "c", "d", "e");
@@ -87,7 +88,8 @@ class BackupTest extends Deployments {
         STREAMS.stream()
             .flatMap(
                 stream ->
-                    Stream.of("EVENT.READ %s WITHDELETED", "EVENT.INFO %s", "EVENT.SNAPSHOT LOAD %s")
+                    Stream.of(
+                            "EVENT.READ %s WITHDELETED", "EVENT.INFO %s", "EVENT.SNAPSHOT LOAD %s")
                         .map(command -> command.formatted(stream)));
     return Stream.concat(READS.stream(), events)
         .map(command -> call(server, command).replaceAll("position, \\d+", ""))
@@ -126,7 +128,8 @@ class BackupTest extends Deployments {
     assertThat(content(target)).isEqualTo(content(source));
     assertThat(allEvents(target)).isEqualTo(allEvents(source));
     assertThat(call(target, "DEBUG DIGEST")).isEqualTo(call(source, "DEBUG DIGEST"));
-    for (String append : List.of("EVENT.APPEND a x ID id-1", "EVENT.APPEND c x ID id-1", "EVENT.APPEND b x")) {
+    for (String append :
+        List.of("EVENT.APPEND a x ID id-1", "EVENT.APPEND c x ID id-1", "EVENT.APPEND b x")) {
       assertThat(call(target, append)).isEqualTo(call(source, append));
     }
     try (Jedis client = new Jedis("127.0.0.1", target.port(), 60_000)) {
@@ -206,7 +209,11 @@ class BackupTest extends Deployments {
   void whatHasExpiredSinceTheBackup_isLeftOut() throws Exception {
     Hydrion source = server("import-mode", "yes");
     call(source, "CLIENT IMPORT-SOURCE ON");
-    Stream.of("SET stays 1", "SET key 1 PXAT 1000", "HSET hash f 1", "HPEXPIREAT hash 1000 FIELDS 1 f")
+    Stream.of(
+            "SET stays 1",
+            "SET key 1 PXAT 1000",
+            "HSET hash f 1",
+            "HPEXPIREAT hash 1000 FIELDS 1 f")
         .forEach(command -> call(source, command));
     assertSucceeds(backup(source.port()));
     assertThat(output()).contains("3 keys");
@@ -224,7 +231,10 @@ class BackupTest extends Deployments {
     call(source.getFirst(), "SET a 1");
     backUp(
         intercepted(
-            source.getFirst().port(), "PSYNC", 2, () -> move("a", source.getLast(), source.getFirst())));
+            source.getFirst().port(),
+            "PSYNC",
+            2,
+            () -> move("a", source.getLast(), source.getFirst())));
     Hydrion target = server();
     assertSucceeds(restore(target.port()));
     assertThat(call(target, "GET a")).isEqualTo("1");
@@ -242,7 +252,7 @@ class BackupTest extends Deployments {
     Runnable failOver =
         () -> {
           old.close();
-          call(replica, "CLUSTER FAILOVER TAKEOVER");
+          direct(replica.port(), "CLUSTER FAILOVER FORCE"); // unless it was handed over
           soon().until(() -> direct(replica.port(), "SET b 2").equals("OK"));
         };
     backUp(intercepted(old.port(), "PSYNC", 1, failOver));
@@ -348,11 +358,14 @@ class BackupTest extends Deployments {
     assertSucceeds(backup(source.port()));
     Hydrion target = server();
     assertThatThrownBy(
-            () -> restoreInto(intercepted(target.port(), "RESTORE", 1, () -> call(target, "SET a own"))))
+            () ->
+                restoreInto(
+                    intercepted(target.port(), "RESTORE", 1, () -> call(target, "SET a own"))))
         .hasMessageContaining("BUSYKEY");
     assertThat(call(target, "GETDEL a")).isEqualTo("own");
     assertThatThrownBy(
-            () -> restoreInto(intercepted(target.port(), "LOAD", 1, () -> call(target, "FLUSHALL"))))
+            () ->
+                restoreInto(intercepted(target.port(), "LOAD", 1, () -> call(target, "FLUSHALL"))))
         .hasMessageContaining("the target has 0 keys");
   }
 
@@ -365,7 +378,10 @@ class BackupTest extends Deployments {
     List<Hydrion> target = cluster(2);
     restoreInto(
         intercepted(
-            target.getFirst().port(), command, 1, () -> move("a", target.getLast(), target.getFirst())));
+            target.getFirst().port(),
+            command,
+            1,
+            () -> move("a", target.getLast(), target.getFirst())));
     assertThat(content(target.getFirst())).isEqualTo(content(source));
   }
 
@@ -401,7 +417,8 @@ class BackupTest extends Deployments {
     assertSucceeds(backup(source.port(), "--password", "old"));
     Hydrion target = server("requirepass", "new");
     assertSucceeds(restore(target.port(), "--password", "new"));
-    assertThat(output()).contains("keep the target's own rules, without --users replace: [default]");
+    assertThat(output())
+        .contains("keep the target's own rules, without --users replace: [default]");
     assertSucceeds(restore(target.port(), "--password", "new", "--users", "replace"));
     assertThat(direct(target.port(), "AUTH old")).isEqualTo("OK");
     assertThat(direct(target.port(), "AUTH new")).startsWith("WRONGPASS");
@@ -426,7 +443,17 @@ class BackupTest extends Deployments {
     assertFails(backup(source.port()), "--plaintext");
     assertFails(backup(port, "--tls", "--key-file", key), "cannot connect");
     assertSucceeds(
-        backup(port, "--tls", "--cacert", certificate, "--cert", certificate, "--key", privateKey, "--key-file", key));
+        backup(
+            port,
+            "--tls",
+            "--cacert",
+            certificate,
+            "--cert",
+            certificate,
+            "--key",
+            privateKey,
+            "--key-file",
+            key));
     for (String name : List.of("shard-0.rdb", "users.acl")) {
       assertThat(Bytes.string(Files.readAllBytes(folder().resolve(name)))).doesNotContain("reader");
     }
@@ -445,7 +472,10 @@ class BackupTest extends Deployments {
     Files.createDirectory(directory.resolve("keys"));
     List<String> commands =
         Files.readAllLines(Path.of("docs/operations.md")).stream()
-            .filter(line -> line.matches("(./hydrion (backup|restore|import|keygen)|redis-cli -h \\S+ info) .*"))
+            .filter(
+                line ->
+                    line.matches(
+                        "(./hydrion (backup|restore|import|keygen)|redis-cli -h \\S+ info) .*"))
             .map(line -> line.replaceAll(" +#.*", ""))
             .toList();
     assertThat(commands).hasSizeGreaterThanOrEqualTo(10);

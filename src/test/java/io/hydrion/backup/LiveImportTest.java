@@ -1,20 +1,21 @@
 package io.hydrion.backup;
 
-import java.nio.file.Files;
-import java.util.concurrent.FutureTask;
-import io.hydrion.Hydrion;
-import redis.clients.jedis.Jedis;
-import java.util.List;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.hydrion.testing.RealRedis;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.hydrion.Hydrion;
+import io.hydrion.testing.RealRedis;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import redis.clients.jedis.Jedis;
 
 /** Imports from real servers where they are installed, and else only from Hydrion. */
 class LiveImportTest extends Deployments {
@@ -49,6 +50,8 @@ class LiveImportTest extends Deployments {
     assumeTrue(RealRedis.isInstalled(program));
     int port = RealRedis.freePort();
     String arguments = "--port %d --bind 127.0.0.1 --repl-diskless-sync-delay 0".formatted(port);
+    arguments += " --repl-ping-replica-period 3600 --repl-timeout 7200"; // a PING moves offsets
+    arguments += " --enable-debug-command yes";
     if (isCluster) {
       arguments += " --cluster-enabled yes --cluster-port " + RealRedis.freePort();
     }
@@ -65,7 +68,9 @@ class LiveImportTest extends Deployments {
 
   private static void run(int port, String... commands) {
     for (String command : commands) {
-      assertThat(direct(port, command)).as(command).doesNotContainPattern("^(ERR|MOVED|CLUSTERDOWN)");
+      assertThat(direct(port, command))
+          .as(command)
+          .doesNotContainPattern("^(ERR|MOVED|CLUSTERDOWN)");
     }
   }
 
@@ -143,7 +148,9 @@ class LiveImportTest extends Deployments {
         .isEqualTo("[2, 4, null, 2]");
     assertThat(call(target, "FCALL one 1 a")).isEqualTo("1");
     assertThat(call(target, "ACL USERS")).contains("reader");
-    assertThat(output()).contains("Resumed", "all 27 keys are the same").doesNotContain("own rules");
+    assertThat(output())
+        .contains("Resumed", "all 27 keys are the same")
+        .doesNotContain("own rules");
     for (Hydrion node : nodes) {
       assertThat(direct(node.port(), "CONFIG GET import-mode")).isEqualTo("[import-mode, no]");
     }
@@ -175,6 +182,18 @@ class LiveImportTest extends Deployments {
         .forEach(command -> call(source, command));
     running.finish();
     assertThat(call(target, "GET count")).isEqualTo("2");
+  }
+
+  @Test
+  void idleConnectionToTheTarget_isReplacedWhenItBreaks() throws Exception {
+    int source = real("redis-server", false);
+    run(source, "SET a 1");
+    Hydrion target = server();
+    Running running = follow(deployment(source), target);
+    run(target.port(), "CLIENT KILL TYPE normal");
+    run(source, "DEBUG REPLICATE PING", "INCR a");
+    running.finish();
+    assertThat(direct(target.port(), "GET a")).isEqualTo("2");
   }
 
   @Test
