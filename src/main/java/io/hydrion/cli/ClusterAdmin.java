@@ -144,7 +144,7 @@ public final class ClusterAdmin extends Tool {
             pattern,
             replaces)) {
       try {
-        RdbPayloads.read(keyFile.open(new FileDisk(), List.of(from)), from, to);
+        to.read(keyFile.open(new FileDisk(), List.of(from)), from);
         return 0;
       } catch (IOException e) {
         out.println("The import has stopped, and can be repeated: " + OsErrors.textWithFile(e));

@@ -1,5 +1,11 @@
 package io.hydrion.cli;
 
+import io.hydrion.util.io.Disk;
+import java.nio.file.Path;
+import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.IgnoredKeys;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.service.EventReplication;
 import io.hydrion.persistence.rdb.RdbPayloads;
@@ -16,7 +22,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Sends the keys and events of a file that a node has set aside to the nodes of a cluster. */
-final class Reimport implements RdbPayloads.Receiver, AutoCloseable {
+final class Reimport implements RdbPayloads.Sink, AutoCloseable {
   private static final int REDIRECTIONS_MAX = 8;
 
   /** Opens a connection to a node. */
@@ -46,12 +52,25 @@ final class Reimport implements RdbPayloads.Receiver, AutoCloseable {
     this.replaces = replaces;
   }
 
-  @Override
-  public void key(byte[] name, long expireAt, byte[] payload) throws IOException {
-    if (!Glob.matches(pattern, name)) {
-      return;
+  /** Checks all of a file first, so that nothing of a damaged one is sent. */
+  void read(Disk disk, Path path) throws IOException {
+    try (Disk.Input checked = disk.open(path);
+        Disk.Input in = disk.open(path)) {
+      new RdbFileReader(checked, true).read(new IgnoredKeys());
+      RdbPayloads.read(in, name -> Glob.matches(pattern, name), this).close();
+    } catch (RdbFormatException e) {
+      throw new IOException(path + " is damaged: " + e.getMessage(), e);
     }
-    long expiry = expireAt == Partition.NEVER ? 0 : Math.max(1, expireAt);
+  }
+
+  @Override
+  public void function(byte[] code) {} // all nodes of a cluster have the same
+
+  @Override
+  public void key(RdbPayloads.Key key) throws IOException {
+    byte[] name = key.name();
+    byte[] payload = Bytes.copy(key.payload().array(), 0, key.payload().size());
+    long expiry = key.expireAt() == Partition.NEVER ? 0 : Math.max(1, key.expireAt());
     if (expiry > 0 && expiry <= System.currentTimeMillis()) {
       return; // with REPLACE, it would delete the cluster's key
     }
@@ -67,10 +86,11 @@ final class Reimport implements RdbPayloads.Receiver, AutoCloseable {
   }
 
   @Override
-  public void auxField(String name, byte[] value) throws IOException {
+  public void auxField(String name, RdbString field) throws IOException {
     if (!name.equals(EventReplication.AUX_FIELD)) {
       return;
     }
+    byte[] value = field.copy();
     EventRecord record = new EventRecord();
     for (int at = 0; at < value.length; at += record.size()) {
       record.read(value, at, value.length);

@@ -69,7 +69,7 @@ public final class Replication implements AutoCloseable {
   private final ReplicaAckTracker ackTracker;
   private volatile @Nullable PrimaryLink link;
   private volatile Consumer<Boolean> onRole = isReplica -> {};
-  private volatile @Nullable String primaryNode;
+  private volatile @Nullable NodePair nodes;
   private boolean isClosed;
 
   /**
@@ -277,15 +277,21 @@ public final class Replication implements AutoCloseable {
     return replicaOf(host, port, false);
   }
 
-  /** Becomes a replica of a cluster node, and of no other server that appears at its address. */
-  public synchronized void replicaOfNode(String id, String host, int port) {
-    primaryNode = id;
+  /** The ids of two nodes of a cluster. */
+  public record NodePair(String primary, String replica) {}
+
+  /**
+   * Becomes a replica of a cluster node once that agrees, and of no other server that appears at
+   * its address.
+   */
+  public synchronized void replicaOfNode(NodePair ids, String host, int port) {
+    nodes = ids;
     boolean unused = replicaOf(host, port);
   }
 
-  /** The id that the primary must have; null outside clusters. */
-  @Nullable String primaryNode() {
-    return primaryNode;
+  /** The ids of the primary and of this node; null outside clusters. */
+  @Nullable NodePair nodes() {
+    return nodes;
   }
 
   /** Becomes the replica of a replica, which is told to take over. */

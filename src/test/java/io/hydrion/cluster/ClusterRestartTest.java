@@ -229,7 +229,7 @@ class ClusterRestartTest {
   private void upgradeAsDocumented(Server server) throws Exception {
     List<String> steps =
         Pattern.compile("(?s)```sh\n(.*?)```")
-            .matcher(Files.readString(Path.of("docs/operations-upgrade.md")))
+            .matcher(Files.readString(Path.of("docs/operations.md")))
             .results()
             .map(block -> block.group(1))
             .toList();

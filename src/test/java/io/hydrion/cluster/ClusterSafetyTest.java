@@ -63,6 +63,17 @@ class ClusterSafetyTest extends TwoNodes {
     assertThat(replica.store().size()).isOne();
   }
 
+  /** A node that has restarted with an old topology would replace its keys by another shard's. */
+  @Test
+  void primary_refusesAFormerReplica() throws IOException {
+    Hydrion replica = join();
+    String handshake = "REPLCONF cluster-primary " + id(first) + " cluster-replica " + id(replica);
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    await().atMost(PATIENCE).until(() -> call(first, handshake).equals("OK"));
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    await().atMost(PATIENCE).until(() -> call(first, handshake).contains("no replica of this"));
+  }
+
   @Test
   void misdirectedMigration_losesNoKey() throws IOException {
     call(first, "SET b 1");

@@ -258,6 +258,8 @@ public final class ReplicationCommands {
         return cluster != null && cluster.id().equals(request.text(value))
             ? null
             : "ERR This is another node";
+      case "cluster-replica":
+        return hasReplica(request.text(value)) ? null : "ERR That is no replica of this node";
       case "cluster-includes":
         return includes(request.text(value)) ? null : "ERR This node lacks some of that";
       case "version":
@@ -265,6 +267,13 @@ public final class ReplicationCommands {
       default:
         return "ERR Unrecognized REPLCONF option: " + request.textOfC(i);
     }
+  }
+
+  private boolean hasReplica(String id) {
+    Cluster cluster = currentCluster.get();
+    return cluster != null
+        && cluster.view().topology().replicas(cluster.id()).stream()
+            .anyMatch(node -> node.id().equals(id));
   }
 
   /** Whether this server has all changes up to {@code <replication id>:<offset>}. */
