@@ -1,28 +1,28 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.BitSet;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import io.hydrion.util.io.Disk;
-import java.io.EOFException;
-import io.hydrion.util.io.EncryptedDisk;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.io.IOException;
-import java.time.Instant;
-import java.util.List;
-import io.hydrion.backup.ShardMap.Member;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.util.io.OsErrors;
 import io.hydrion.backup.Manifest.Part;
-import java.nio.file.Path;
-import java.util.Queue;
+import io.hydrion.backup.Manifest.ShardFile;
+import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.backup.Manifest.ShardFile;
 import io.hydrion.replication.SnapshotTransfer;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.EncryptedDisk;
+import io.hydrion.util.io.OsErrors;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /** Writes the keys, functions, users and events of a running deployment into a folder. */
 public final class Backup {

@@ -1,11 +1,11 @@
 package io.hydrion.backup;
 
-import java.util.Arrays;
-import io.hydrion.util.Bytes;
 import io.hydrion.protocol.CommandBatch;
+import io.hydrion.protocol.RespDecoder;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
-import io.hydrion.protocol.RespDecoder;
+import java.util.Arrays;
 
 /** Splits the bytes that are written to it into commands. Belongs to one thread. */
 final class CommandSplitter implements Disk.Output {

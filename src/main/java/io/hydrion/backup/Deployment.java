@@ -1,12 +1,12 @@
 package io.hydrion.backup;
 
+import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
 import java.util.List;
-import io.hydrion.backup.ShardMap.Member;
-import io.hydrion.util.io.Network;
 import org.jspecify.annotations.Nullable;
-import io.hydrion.util.io.OsErrors;
 
 /** A server or a cluster, and how to log in to its nodes. Thread-safe. */
 public final class Deployment {

@@ -1,21 +1,21 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.concurrent.atomic.AtomicLong;
+import io.hydrion.backup.ShardMap.Member;
+import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.store.Partition;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.HashMap;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
-import io.hydrion.backup.ShardMap.Member;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.store.Partition;
 import java.util.regex.Pattern;
-import io.hydrion.persistence.rdb.RdbPayloads;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A deployment that gets the data of another. It was empty, and is watched for whatever would lose

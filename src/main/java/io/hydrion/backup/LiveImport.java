@@ -1,23 +1,23 @@
 package io.hydrion.backup;
 
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.BitSet;
-import io.hydrion.time.Clock;
-import java.io.Closeable;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Executors;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.util.HashSet;
+import io.hydrion.backup.ShardMap.Member;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.OsErrors;
+import java.io.Closeable;
 import java.io.IOException;
-import java.util.stream.IntStream;
+import java.util.BitSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import io.hydrion.backup.ShardMap.Member;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.util.io.OsErrors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Copies a running Redis or Valkey, or a cluster of them, into an empty deployment, and repeats its

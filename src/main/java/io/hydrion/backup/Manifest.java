@@ -1,23 +1,23 @@
 package io.hydrion.backup;
 
-import java.io.ByteArrayOutputStream;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import io.hydrion.util.io.Disk;
-import java.util.HexFormat;
-import java.io.IOException;
-import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.annotation.JsonSetter;
-import java.util.List;
-import java.util.function.LongConsumer;
+import com.fasterxml.jackson.annotation.Nulls;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.util.io.Disk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import com.fasterxml.jackson.annotation.Nulls;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.nio.file.Path;
-import io.hydrion.persistence.rdb.RdbFileReader;
-import com.fasterxml.jackson.databind.SerializationFeature;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.function.LongConsumer;
 
 /**
  * What a backup consists of. It is written last: a folder without one has no backup.

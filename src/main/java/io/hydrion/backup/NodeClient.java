@@ -1,26 +1,26 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
-import java.util.Arrays;
-import io.hydrion.util.Bytes;
-import java.io.Closeable;
-import java.util.stream.Collectors;
-import java.io.EOFException;
 import io.hydrion.persistence.rdb.FunctionDump;
-import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import io.hydrion.util.io.Network;
-import org.jspecify.annotations.Nullable;
-import io.hydrion.util.io.OsErrors;
-import java.util.regex.Pattern;
-import io.hydrion.util.text.Printable;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
-import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.protocol.RespReader;
+import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Printable;
+import java.io.Closeable;
+import java.io.EOFException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A connection to one server. Replies have the types of {@link RespReader}; strings that are sent

@@ -1,9 +1,9 @@
 package io.hydrion.backup;
 
 import io.hydrion.time.Clock;
-import java.util.function.Consumer;
-import java.util.Locale;
 import io.hydrion.util.text.Printable;
+import java.util.Locale;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** Tells the operator what happens. Thread-safe. */

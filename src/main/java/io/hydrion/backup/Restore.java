@@ -1,25 +1,25 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
-import java.util.BitSet;
-import java.io.ByteArrayOutputStream;
-import io.hydrion.util.Bytes;
-import io.hydrion.util.io.Disk;
-import io.hydrion.event.segment.EventRecord;
-import java.io.IOException;
-import java.util.IdentityHashMap;
-import java.util.List;
-import java.util.Map;
-import io.hydrion.backup.ShardMap.Member;
-import org.jspecify.annotations.Nullable;
 import io.hydrion.backup.Manifest.Part;
-import java.nio.file.Path;
-import java.util.function.Predicate;
+import io.hydrion.backup.Manifest.ShardFile;
+import io.hydrion.backup.ShardMap.Member;
+import io.hydrion.event.segment.EventRecord;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.protocol.RespReader.ReplyError;
-import io.hydrion.backup.Manifest.ShardFile;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Checks a backup, and sends it to an empty deployment of any size. Belongs to one thread. */
 public final class Restore {
@@ -224,7 +224,9 @@ public final class Restore {
       for (int attempt = 0; !left.isEmpty(); attempt++) {
         Map<Member, List<Entry>> byOwner = new IdentityHashMap<>();
         for (Entry record : left) {
-          byOwner.computeIfAbsent(router.map().owner(record.slot), k -> new ArrayList<>()).add(record);
+          byOwner
+              .computeIfAbsent(router.map().owner(record.slot), k -> new ArrayList<>())
+              .add(record);
         }
         left = new ArrayList<>();
         IOException refusal = null;

@@ -1,24 +1,24 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
-import java.util.BitSet;
-import io.hydrion.util.ByteKey;
-import io.hydrion.util.io.Disk;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.service.EventReplication;
-import java.util.HashMap;
-import java.io.IOException;
 import io.hydrion.persistence.rdb.IgnoredKeys;
 import io.hydrion.persistence.rdb.IgnoredValue;
-import java.util.List;
-import java.util.function.LongConsumer;
-import java.util.Map;
-import java.nio.file.Path;
 import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.ValueSink;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.util.ByteKey;
 import io.hydrion.util.Slots;
-import io.hydrion.persistence.rdb.ValueSink;
+import io.hydrion.util.io.Disk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongConsumer;
 
 /** What a shard's file has in some slots; to find out, all of it is read and checked. */
 final class ShardContent extends IgnoredKeys {

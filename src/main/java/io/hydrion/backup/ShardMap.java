@@ -1,13 +1,13 @@
 package io.hydrion.backup;
 
+import io.hydrion.util.Slots;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import io.hydrion.util.Slots;
 
 /**
  * The nodes of a deployment as one of them sees it. A single server has all slots. Immutable.
@@ -22,7 +22,12 @@ record ShardMap(boolean isCluster, List<ShardMap.Member> nodes) {
    * @param isResharding whether keys move from it or to it one by one; known only if it was asked
    */
   record Member(
-      String host, int port, BitSet slots, boolean hasFailed, boolean isSelf, boolean isResharding) {
+      String host,
+      int port,
+      BitSet slots,
+      boolean hasFailed,
+      boolean isSelf,
+      boolean isResharding) {
     String address() {
       return host + ":" + port;
     }
@@ -141,7 +146,8 @@ record ShardMap(boolean isCluster, List<ShardMap.Member> nodes) {
   /** Fails unless the node that was asked has exactly these slots, each with all of its keys. */
   void requireOwn(Member expected) throws IOException {
     if (nodes.stream()
-        .noneMatch(node -> node.isSelf && !node.isResharding && node.slots.equals(expected.slots))) {
+        .noneMatch(
+            node -> node.isSelf && !node.isResharding && node.slots.equals(expected.slots))) {
       throw new IOException("slots of " + expected.address() + " are moving");
     }
   }

@@ -1,19 +1,20 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.backup.ShardMap.Member;
+import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
-import java.util.Comparator;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import io.hydrion.backup.ShardMap.Member;
-import io.hydrion.protocol.RespReader.ReplyError;
 import java.util.Set;
-import java.util.stream.Stream;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import static java.util.Objects.requireNonNull;
+import java.util.stream.Stream;
 
 /** The users of a deployment, with their rules as ACL LIST shows them. */
 public final class UserRules {

@@ -1,11 +1,11 @@
 package io.hydrion.backup;
 
+import io.hydrion.persistence.rdb.RdbReader;
+import io.hydrion.persistence.rdb.ValueSink;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
-import io.hydrion.persistence.rdb.RdbReader;
-import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.util.SeededHash;
-import io.hydrion.persistence.rdb.ValueSink;
 
 /**
  * A hash of what a value contains, whatever its encoding. It leaves out what replication does not

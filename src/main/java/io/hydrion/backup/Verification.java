@@ -1,15 +1,15 @@
 package io.hydrion.backup;
 
-import java.util.ArrayList;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
-import java.util.HashSet;
-import java.io.IOException;
-import java.util.stream.IntStream;
-import java.util.List;
 import io.hydrion.util.text.Printable;
-import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** Compares all keys, expiry times and functions of two deployments. Belongs to one thread. */
 final class Verification {
@@ -95,7 +95,8 @@ final class Verification {
               .toList();
     }
     for (byte[] key : different) {
-      differs("the key " + Printable.abbreviate(Bytes.string(key), 200) + " in database " + database);
+      differs(
+          "the key " + Printable.abbreviate(Bytes.string(key), 200) + " in database " + database);
     }
   }
 

@@ -1,22 +1,22 @@
 package io.hydrion.cli;
 
 import io.hydrion.backup.Backup;
+import io.hydrion.backup.Progress;
 import io.hydrion.time.Clock;
-import picocli.CommandLine.Command;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
 import io.hydrion.util.io.FileDisk;
-import java.io.IOException;
-import picocli.CommandLine.Mixin;
-import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Option;
 import io.hydrion.util.io.OsErrors;
-import picocli.CommandLine.Parameters;
-import java.nio.file.Path;
-import java.io.PrintStream;
 import io.hydrion.util.text.Printable;
-import io.hydrion.backup.Progress;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** Runs a {@link Backup}. */
 @Command(
@@ -57,7 +57,8 @@ public final class BackupTool extends Tool {
   int run() {
     try {
       Disk disk = new PrivateDisk();
-      Disk contents = keyFile == null ? disk : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
+      Disk contents =
+          keyFile == null ? disk : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
       Progress progress = new Progress(out::println, Clock.system());
       new Backup(server.deployment(), disk, contents, folder, allowsPlaintext, progress)
           .run(attempts);

@@ -2,7 +2,6 @@ package io.hydrion.cli;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;

@@ -1,21 +1,21 @@
 package io.hydrion.cli;
 
-import io.hydrion.time.Clock;
-import picocli.CommandLine.Command;
 import io.hydrion.backup.Deployment;
-import java.io.IOException;
-import java.io.InputStream;
 import io.hydrion.backup.LiveImport;
-import picocli.CommandLine.Mixin;
-import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Option;
-import io.hydrion.util.io.OsErrors;
-import java.nio.file.Path;
-import java.util.regex.Pattern;
-import java.io.PrintStream;
-import io.hydrion.util.text.Printable;
 import io.hydrion.backup.Progress;
 import io.hydrion.backup.UserRules;
+import io.hydrion.time.Clock;
+import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Printable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 
 /** Runs a {@link LiveImport}. */
 @Command(
@@ -37,7 +37,10 @@ public final class ImportTool extends Tool {
   @Option(names = "--from-user", paramLabel = "USER", description = "an ACL user of the source")
   private @Nullable String fromUser;
 
-  @Option(names = "--from-password", paramLabel = "PASSWORD", description = "default: $REDISCLI_AUTH")
+  @Option(
+      names = "--from-password",
+      paramLabel = "PASSWORD",
+      description = "default: $REDISCLI_AUTH")
   private @Nullable String fromPassword = System.getenv("REDISCLI_AUTH");
 
   @Option(names = "--from-tls", description = "as --tls, for the source")

@@ -63,6 +63,9 @@ public final class Main {
       line.addSubcommand(tool);
     }
     PrintWriter writer = new PrintWriter(out, true, UTF_8);
-    return line.setCaseInsensitiveEnumValuesAllowed(true).setExpandAtFiles(false).setOut(writer).setErr(writer);
+    return line.setCaseInsensitiveEnumValuesAllowed(true)
+        .setExpandAtFiles(false)
+        .setOut(writer)
+        .setErr(writer);
   }
 }

@@ -1,21 +1,21 @@
 package io.hydrion.cli;
 
-import io.hydrion.util.io.Disk;
-import java.nio.file.Path;
-import io.hydrion.persistence.rdb.RdbFileReader;
-import io.hydrion.persistence.rdb.IgnoredKeys;
-import io.hydrion.persistence.rdb.encoding.RdbFormatException;
-import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.service.EventReplication;
+import io.hydrion.persistence.rdb.IgnoredKeys;
+import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.Disk;
 import io.hydrion.util.text.Glob;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

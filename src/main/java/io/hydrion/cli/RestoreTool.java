@@ -1,23 +1,23 @@
 package io.hydrion.cli;
 
+import io.hydrion.backup.Progress;
+import io.hydrion.backup.Restore;
+import io.hydrion.backup.UserRules;
 import io.hydrion.time.Clock;
-import picocli.CommandLine.Command;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.EncryptionKeys;
 import io.hydrion.util.io.FileDisk;
-import java.io.IOException;
-import picocli.CommandLine.Mixin;
-import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Option;
 import io.hydrion.util.io.OsErrors;
-import picocli.CommandLine.Parameters;
-import java.nio.file.Path;
-import java.io.PrintStream;
 import io.hydrion.util.text.Printable;
-import io.hydrion.backup.Progress;
-import io.hydrion.backup.Restore;
-import io.hydrion.backup.UserRules;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
 /** Runs a {@link Restore}. */
 @Command(
@@ -59,7 +59,8 @@ public final class RestoreTool extends Tool {
   int run() {
     try {
       Disk disk = new FileDisk();
-      Disk decrypting = keyFile == null ? null : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
+      Disk decrypting =
+          keyFile == null ? null : new EncryptedDisk(disk, EncryptionKeys.read(keyFile));
       Restore restore =
           new Restore(disk, decrypting, folder, new Progress(out::println, Clock.system()));
       if (!onlyChecks) {

@@ -2,8 +2,8 @@ package io.hydrion.cli;
 
 import io.hydrion.backup.Deployment;
 import java.io.IOException;
-import picocli.CommandLine.Mixin;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The options of the tools that reach all nodes of a server or cluster. */

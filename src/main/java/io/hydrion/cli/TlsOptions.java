@@ -5,17 +5,17 @@ import io.hydrion.tls.Pem;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import io.netty.handler.ssl.JdkSslContext;
-import io.netty.handler.ssl.SslProvider;
-import javax.net.ssl.SSLSocket;
-import javax.net.ssl.SSLParameters;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.X509Certificate;
 import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -84,7 +84,9 @@ final class TlsOptions {
         (socket, host) -> {
           SSLSocket secure =
               (SSLSocket)
-                  jdk.context().getSocketFactory().createSocket(socket, host, socket.getPort(), true);
+                  jdk.context()
+                      .getSocketFactory()
+                      .createSocket(socket, host, socket.getPort(), true);
           SSLParameters parameters = secure.getSSLParameters();
           parameters.setEndpointIdentificationAlgorithm(authority == null ? "HTTPS" : null);
           secure.setSSLParameters(parameters);

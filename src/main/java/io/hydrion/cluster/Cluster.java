@@ -577,7 +577,8 @@ public final class Cluster implements AutoCloseable {
     String primary = self == null ? null : self.primary();
     Node leader = primary == null ? null : current.topology().node(primary);
     if (leader != null) {
-      replication.replicaOfNode(new Replication.NodePair(leader.id(), id), leader.info().host(), leader.info().port());
+      replication.replicaOfNode(
+          new Replication.NodePair(leader.id(), id), leader.info().host(), leader.info().port());
     } else if (self != null) {
       replication.lead();
     }

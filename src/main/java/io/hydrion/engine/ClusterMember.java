@@ -182,7 +182,7 @@ final class ClusterMember implements AutoCloseable {
                 + " Start each such node without seeds, give it its slots with CLUSTER"
                 + " ADDSLOTSRANGE, and unite the nodes with CLUSTER MEET; seeds may be set after"
                 + " that. Or start with an empty directory, and use hydrion restore or"
- + " hydrion import.")
+                + " hydrion import.")
             .formatted(slots.getMin(), slots.getMax()));
   }
 

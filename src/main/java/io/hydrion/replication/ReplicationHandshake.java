@@ -24,7 +24,6 @@ final class ReplicationHandshake {
   private static final Logger LOG = LogManager.getLogger(ReplicationHandshake.class);
   private static final int ID_LENGTH = 40;
 
-
   private final RespClient client;
   private final Replication replication;
   private final Settings settings;
@@ -102,7 +101,13 @@ final class ReplicationHandshake {
   private void checkNode() throws IOException {
     Replication.NodePair expected = replication.nodes();
     if (expected != null) {
-      String reply = ask("REPLCONF", "cluster-primary", expected.primary(), "cluster-replica", expected.replica());
+      String reply =
+          ask(
+              "REPLCONF",
+              "cluster-primary",
+              expected.primary(),
+              "cluster-replica",
+              expected.replica());
       if (isError(reply)) {
         throw new IOException("The server is not its primary " + expected.primary() + ": " + reply);
       }

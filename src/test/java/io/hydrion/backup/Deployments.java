@@ -1,44 +1,46 @@
 package io.hydrion.backup;
 
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.concurrent.atomic.AtomicInteger;
-import io.hydrion.cli.BackupTool;
-import java.io.ByteArrayOutputStream;
-import io.hydrion.util.Bytes;
-import io.hydrion.time.Clock;
-import org.awaitility.core.ConditionFactory;
-import io.hydrion.config.Config;
-import java.time.Duration;
-import java.nio.file.Files;
-import io.hydrion.Hydrion;
-import java.io.IOException;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.InvocationTargetException;
-import redis.clients.jedis.Jedis;
-import redis.clients.jedis.exceptions.JedisDataException;
-import java.util.List;
-import io.hydrion.cluster.topology.LocalQuorum;
-import io.hydrion.util.io.Network;
-import java.nio.file.Path;
-import java.io.PrintStream;
-import io.hydrion.cli.RestoreTool;
-import redis.clients.jedis.util.SafeEncoder;
-import io.hydrion.util.Slots;
-import io.hydrion.util.io.SocketNetwork;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.io.TempDir;
-import io.hydrion.TestServers;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.cli.BackupTool;
+import io.hydrion.cli.RestoreTool;
+import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.config.Config;
+import io.hydrion.time.Clock;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import io.hydrion.util.io.Network;
+import io.hydrion.util.io.SocketNetwork;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.util.SafeEncoder;
 
 /** For tests that run the tools on servers and clusters of their own. */
 abstract class Deployments {
   static final Duration PATIENCE = Duration.ofSeconds(60);
-  static final String LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+  static final String LIBRARY =
+      "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 
   @TempDir Path directory;
   final List<AutoCloseable> started = new ArrayList<>();

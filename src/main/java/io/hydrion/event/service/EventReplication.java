@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A primary propagates appends with {@code REPLCONF EVENTS piece}. A piece consists of a
  * position (u64, little-endian) up to which the replica has everything, followed by zero or more
- * raw records, the next ones that the primary has. In a full sync, pieces omit the position and are sent as notes named
- * {@value #AUX_FIELD}.
+ * raw records, the next ones that the primary has. In a full sync, pieces omit the position and are
+ * sent as notes named {@value #AUX_FIELD}.
  */
 public final class EventReplication implements ReplicatedState {
   private static final Logger LOG = LogManager.getLogger(EventReplication.class);

@@ -386,7 +386,7 @@ final class Appender {
       throws IOException {
     long position = original.where().position();
     if ((position > next && !request.mayFollowGap)
- || (position < next && !hasSame(request, original, position))) {
+        || (position < next && !hasSame(request, original, position))) {
       throw new AppendException(
           Reason.DIVERGED, "position " + position + " does not follow " + (next - 1), -1);
     }

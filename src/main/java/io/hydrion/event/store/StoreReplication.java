@@ -84,7 +84,8 @@ public final class StoreReplication {
    * and times. Records that are already present are skipped. On return they are written but not
    * synced: the other store still has whatever a power failure loses here.
    *
-   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged or restored
+   * @param mayLeaveOut whether positions may be missing, because the other store was scavenged or
+   *     restored
    * @throws AppendException if they do not continue this store's log, or can't be written
    * @throws IOException if the bytes are not valid records
    */

@@ -33,7 +33,12 @@ public final class RdbPayloads {
 
   /** A key, with the numbers of {@link RdbFileSink#beginKey}. */
   public record Key(
-      int database, byte[] name, long expireAt, long idleSeconds, int frequency, RdbOutput payload) {
+      int database,
+      byte[] name,
+      long expireAt,
+      long idleSeconds,
+      int frequency,
+      RdbOutput payload) {
     private int type() {
       return payload.array()[0];
     }
@@ -177,7 +182,8 @@ public final class RdbPayloads {
       Key whole = key;
       if (whole != null) {
         whole.payload.u8(reader.type());
-        whole.payload.bytes(kept, (int) (valueFrom - keptFrom), (int) (reader.offset() - valueFrom));
+        whole.payload.bytes(
+            kept, (int) (valueFrom - keptFrom), (int) (reader.offset() - valueFrom));
         ContentTypes.write(whole.payload, contentType);
         RdbWriter.endPayload(whole.payload, reader.version());
         dropKey();
