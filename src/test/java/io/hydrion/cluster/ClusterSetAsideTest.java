@@ -128,13 +128,13 @@ class ClusterSetAsideTest extends TwoNodes {
     call(first, "SET b 1");
     call(first, "EVENT.APPEND {b}s shared");
     Hydrion replica = replicaOf(first, Map.of());
-    call(first, "CONFIG SET repl-timeout 1");
-    call(replica, "CONFIG SET cluster-secret wrong");
-    call(replica, "CLIENT KILL TYPE master");
-    call(first, "SET b 2");
+    assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
+    call(first, "SET b " + "2".repeat(1 << 20)); // more than the paused replica has read
+    assertThat(call(first, "CONFIG SET repl-timeout 1")).isEqualTo("OK");
     assertThat(call(first, "DISK.PURGE")).isEqualTo("OK"); // empties the backlog
     call(first, "CONFIG SET repl-timeout 60");
-    call(replica, "CONFIG SET cluster-secret s3cret");
+    call(replica, "CLIENT KILL TYPE master");
+    assertThat(call(replica, "CLIENT UNPAUSE")).isEqualTo("OK");
 
     awaitReply(first, "INFO stats", "sync_full:2");
     awaitSync(replica);
