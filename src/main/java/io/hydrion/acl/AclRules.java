@@ -216,9 +216,9 @@ public final class AclRules {
   }
 
   /** Whether a command may run that reads keys whose names are not among its arguments. */
-  boolean allowReadingAnyKey(CommandSpec command, Arguments arguments) {
+  boolean allowAnyKey(CommandSpec command, Arguments arguments, boolean writes) {
     return all().stream()
-        .anyMatch(p -> p.allowReadingAllKeys() && p.check(command, arguments) == null);
+        .anyMatch(p -> p.allowAllKeys(writes) && p.check(command, arguments) == null);
   }
 
   private List<AclSelector> all() {

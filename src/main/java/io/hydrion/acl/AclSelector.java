@@ -298,10 +298,10 @@ final class AclSelector {
         pattern, 0, pattern.length, arguments.bytes(), arguments.offset(i), arguments.length(i));
   }
 
-  /** Whether all keys may be read, whatever their names. */
-  boolean allowReadingAllKeys() {
-    return hasAllKeys
-        || keys.stream().anyMatch(p -> p.allows(KeyPattern.READ) && p.text().equals("*"));
+  /** Whether all keys may be read, or also written, whatever their names. */
+  boolean allowAllKeys(boolean writes) {
+    int access = writes ? KeyPattern.READ | KeyPattern.WRITE : KeyPattern.READ;
+    return hasAllKeys || keys.stream().anyMatch(p -> p.allows(access) && p.text().equals("*"));
   }
 
   private @Nullable Denial checkChannels(CommandSpec command, Arguments arguments) {

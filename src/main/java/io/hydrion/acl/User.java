@@ -37,9 +37,12 @@ public final class User {
     return rules.check(command, arguments);
   }
 
-  /** Whether the user may run a command that reads keys whose names are not among its arguments. */
-  public boolean mayReadAnyKey(CommandSpec command, Arguments arguments) {
-    return rules.allowReadingAnyKey(command, arguments);
+  /**
+   * Whether the user may run a command that reads, or also writes, keys whose names are not among
+   * its arguments.
+   */
+  public boolean mayAccessAnyKey(CommandSpec command, Arguments arguments, boolean writes) {
+    return rules.allowAnyKey(command, arguments, writes);
   }
 
   @Override

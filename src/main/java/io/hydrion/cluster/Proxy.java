@@ -11,6 +11,7 @@ import io.hydrion.execution.Blocking;
 import io.hydrion.execution.Request;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.ReplyTooLargeException;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -183,7 +184,14 @@ final class Proxy {
         && forwarder.watchedSlot() != slot) {
       delivery(request, true).accept(CROSS_SLOT);
     } else {
-      forwarder.send(call(request, kind, slot, isAlone), topology, asks);
+      Call call;
+      try {
+        call = call(request, kind, slot, isAlone);
+      } catch (ReplyTooLargeException e) {
+        delivery(request, isAlone).accept(Bytes.of("-" + Errors.OUT_OF_MEMORY + "\r\n"));
+        return;
+      }
+      forwarder.send(call, topology, asks);
     }
   }
 

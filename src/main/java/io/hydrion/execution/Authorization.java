@@ -84,11 +84,13 @@ public final class Authorization {
   }
 
   /**
-   * Whether the client may run its command although that reads keys whose names are not among the
-   * arguments.
+   * Whether the client may run its command although that reads, or also writes, keys whose names
+   * are not among the arguments.
    */
-  public static boolean mayReadAnyKey(Request request) {
+  public static boolean mayAccessAnyKey(Request request, boolean writes) {
     User user = request.session().account();
-    return user == null || !user.isLimited() || user.mayReadAnyKey(request.command(), request);
+    return user == null
+        || !user.isLimited()
+        || user.mayAccessAnyKey(request.command(), request, writes);
   }
 }

@@ -17,6 +17,9 @@ public final class HeapTrimmer {
   /** The heap may exceed what the server holds by this much more than after the last cycle. */
   private static final long SLACK_BYTES = 16L << 20;
 
+  /** Less floating garbage is not worth a second cycle. */
+  private static final long FLOATING_MIN = 3L << 20;
+
   /** The smallest heap, as the launcher sets it. */
   private static final long USUAL_BYTES = 64L << 20;
 
@@ -114,7 +117,8 @@ public final class HeapTrimmer {
 
   private static void cycle() {
     isRequested = false;
-    floating = DROPPED.getAndSet(0);
+    long dropped = DROPPED.getAndSet(0);
+    floating = dropped < FLOATING_MIN ? 0 : dropped;
     long beganNs = System.nanoTime();
     long heldBefore = Heap.heldBytes();
     System.gc(); // concurrent, as run has checked

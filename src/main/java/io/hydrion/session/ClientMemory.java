@@ -3,19 +3,25 @@ package io.hydrion.session;
 import static io.hydrion.config.Directives.AUTH_TIMEOUT;
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
+import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.time.Clock;
 import io.hydrion.util.text.Printable;
+import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -281,9 +287,8 @@ public final class ClientMemory {
             .mapToLong(each -> each.output().pendingBytes())
             .sum();
     boolean readersFirst = !sparing && unsent > total.get() / 2;
-    Comparator<Holder> order =
-        Comparator.comparingLong(holder -> readersFirst ? holder.unsent : holder.bytes);
-    List<Holder> largestFirst =
+    ToLongFunction<Holder> size = holder -> readersFirst ? holder.unsent : holder.bytes;
+    List<Holder> candidates =
         holders()
             .filter(
                 session ->
@@ -292,13 +297,26 @@ public final class ClientMemory {
                 session ->
                     new Holder(session, session.heldBytes.get(), session.output().pendingBytes()))
             .filter(holder -> holder.bytes > 0)
-            .sorted(order.reversed())
+            .sorted(Comparator.comparingLong(size).reversed())
             .toList();
-    for (Holder holder : largestFirst) {
-      if (total.get() <= limit) {
-        return;
+    // A user's many small connections give way before another's large one. Redis's limit does not
+    // know of that.
+    Map<String, Deque<Holder>> byUser = new HashMap<>();
+    Map<String, Long> sums = new HashMap<>();
+    for (Holder holder : candidates) {
+      String user = sparing ? "" : holder.session.user();
+      byUser.computeIfAbsent(user, any -> new ArrayDeque<>()).add(holder);
+      sums.merge(user, size.applyAsLong(holder), Long::sum);
+    }
+    while (total.get() > limit && !sums.isEmpty()) {
+      String user = Collections.max(sums.entrySet(), Map.Entry.comparingByValue()).getKey();
+      Holder largest = requireNonNull(byUser.get(user)).poll();
+      if (largest == null) {
+        sums.remove(user);
+      } else {
+        sums.merge(user, -size.applyAsLong(largest), Long::sum);
+        evict(largest);
       }
-      evict(holder);
     }
   }
 

@@ -408,6 +408,14 @@ class BackupTest extends Deployments {
         .isEqualTo("ERR no record of an event at byte 0");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"~app:*", "%R~*"})
+  void restoringEvents_needsTheRightToWriteAllKeys(String keys) throws Exception {
+    Hydrion server = server();
+    call(server, "ACL SETUSER default resetkeys " + keys);
+    assertThat(direct(server.port(), "EVENT.RESTORE nonsense")).startsWith("NOPERM");
+  }
+
   // ---- secrets
 
   @Test

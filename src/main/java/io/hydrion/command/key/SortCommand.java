@@ -204,7 +204,7 @@ public final class SortCommand {
       if (!by.isConstant() && isElsewhere(by)) {
         throw new CommandError("ERR BY option of SORT" + DENIED);
       }
-      if (!by.isConstant() && !Authorization.mayReadAnyKey(request)) {
+      if (!by.isConstant() && !Authorization.mayAccessAnyKey(request, false)) {
         throw new CommandError("ERR BY option of SORT" + NO_PERMISSION);
       }
       sorts &= !by.isConstant(); // once turned off, sorting stays off
@@ -215,7 +215,7 @@ public final class SortCommand {
       if (!pattern.isElement() && isElsewhere(pattern)) {
         throw new CommandError("ERR GET option of SORT" + DENIED);
       }
-      if (!Authorization.mayReadAnyKey(request)) {
+      if (!Authorization.mayAccessAnyKey(request, false)) {
         throw new CommandError("ERR GET option of SORT" + NO_PERMISSION);
       }
       wanted.add(pattern);

@@ -77,7 +77,7 @@ enum EventPermission {
     Call call =
         new Call(subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
     Denial denial = user.check(command, call);
-    if (denial == null && stream == null && !user.mayReadAnyKey(command, call)) {
+    if (denial == null && stream == null && !user.mayAccessAnyKey(command, call, false)) {
       denial = new Denial(Denial.Reason.KEY, 0);
     }
     if (denial != null) {

@@ -318,13 +318,16 @@ public final class EventCommands {
   }
 
   private void readAll(Request request, RespWriter out) {
-    requireAllKeys(request);
+    requireAllKeys(request, false);
     read(request, null, 1);
   }
 
-  /** Checks that the client may see the events of all streams; replies an error if not. */
-  private static void requireAllKeys(Request request) {
-    boolean isAllowed = Authorization.mayReadAnyKey(request);
+  /**
+   * Checks that the client may see, or also write, the events of all streams; replies an error if
+   * not.
+   */
+  private static void requireAllKeys(Request request, boolean writes) {
+    boolean isAllowed = Authorization.mayAccessAnyKey(request, writes);
     if (!isAllowed) {
       throw new CommandError("NOPERM No permissions to access a key");
     }
@@ -342,6 +345,7 @@ public final class EventCommands {
   }
 
   private void restore(Request request, RespWriter out) {
+    requireAllKeys(request, true);
     MemoryCheck.forBytes((long) Reclaimer.EVENT_COPIES * request.byteCount());
     byte[] records = request.copy(1);
     reply(
@@ -423,7 +427,7 @@ public final class EventCommands {
   }
 
   private void subscribeAll(Request request, RespWriter out) {
-    requireAllKeys(request);
+    requireAllKeys(request, false);
     subscribe(request, null, 1);
   }
 

@@ -13,6 +13,7 @@ import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Transactions;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
+import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.execution.eviction.Reclaimer;
 import io.hydrion.metrics.Monitors;
 import io.hydrion.protocol.Errors;
@@ -31,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  * check.
  */
 final class CommandPreconditions {
+  /** A command for another node is written to an array that grows, and then copied. */
+  private static final int FORWARDED_COPIES = 3;
+
   private static final Logger LOG = LogManager.getLogger(CommandPreconditions.class);
   private static final int QUOTED_MAX = 128;
 
@@ -209,6 +213,10 @@ final class CommandPreconditions {
   /** Replies what the interceptor says, unless another server runs the command. */
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
+    long bytes = request.byteCount() + session.queuedBytes();
+    if (bytes > LargeRequests.BYTES_MIN && executor.mayForward(request, error)) {
+      boolean unused = reclaimer.makeRoomOnHeap(worker, FORWARDED_COPIES * bytes);
+    }
     if (executor.forward(request, error)) {
       return;
     }

@@ -22,10 +22,11 @@ public final class LargeRequests {
   /** A request is in memory up to five times: also in the store, the log and the backlog. */
   private static final int COPIES = 5;
 
-  /** While others wait, a client keeps its turn for so long after each {@link #PROGRESS_BYTES}. */
+  /** How long a turn lasts while others wait. */
   static final long PATIENCE_MILLIS = 2000;
 
-  static final int PROGRESS_BYTES = 1 << 20;
+  /** A client that sends less in its turn has stalled. */
+  static final int PROGRESS_BYTES = 64 * 1024;
 
   private record Waiter(Session session, List<?> flow, long bytes, Runnable resume) {}
 
@@ -106,7 +107,7 @@ public final class LargeRequests {
     }
   }
 
-  /** Resumes the clients that fit now, and ends a turn that stalls. To be called often. */
+  /** Resumes the clients that fit now, and ends a turn that has lasted long. To be called often. */
   synchronized void tick() {
     Session session = current;
     if (session == null) {
@@ -117,14 +118,14 @@ public final class LargeRequests {
         resume(waiter.session);
       }
     }
-    if (session.buffers().queryBytes - progressBytes >= PROGRESS_BYTES) {
-      beginTurn(session);
-    } else if (!waiters.isEmpty() && clock.monotonicMillis() - progressMillis >= PATIENCE_MILLIS) {
-      boolean isSending = session.halt() == Session.Halt.NONE;
-      if (isSending && clients.total() > budget.transientMax()) {
+    if (!waiters.isEmpty() && clock.monotonicMillis() - progressMillis >= PATIENCE_MILLIS) {
+      boolean hasStalled =
+          session.halt() == Session.Halt.NONE
+              && session.buffers().queryBytes - progressBytes < PROGRESS_BYTES;
+      if (hasStalled && session.buffers().queryCapacity > budget.transientMax()) {
         clients.evict(session);
       }
-      passTurn();
+      passTurn(); // it asks again when its buffer is full
     }
   }
 

@@ -345,7 +345,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     byte[] idle = BufferPool.reuse(whole);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
     if (idle == null && whole < backend.context().budget().allowanceMax()) {
-      boolean unused = backend.reclaimer().makeRoomOnHeap(loop.worker, size);
+      backend.reclaimer().makeRoomForBuffer(loop.worker, size);
     }
     session.buffers().queryCapacity = idle == null ? size : whole;
     backend.context().clientMemory().update(session);

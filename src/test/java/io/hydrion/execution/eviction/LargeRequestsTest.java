@@ -84,12 +84,20 @@ class LargeRequestsTest {
   }
 
   @Test
-  void senderThatStalls_isClosed_butNotWhileItMakesProgress() {
+  void slowSender_keepsItsConnection_butNotItsTurn() {
     holdMuch();
     contend();
     first.buffers().queryBytes = PROGRESS_BYTES;
     pass(PATIENCE_MILLIS);
-    first.buffers().queryBytes += PROGRESS_BYTES - 1;
+    assertThat(first.isCutOff()).isFalse();
+    assertThat(resumed).containsExactly(second);
+  }
+
+  @Test
+  void senderThatStalls_isClosed() {
+    holdMuch();
+    contend();
+    first.buffers().queryBytes = PROGRESS_BYTES - 1;
     pass(PATIENCE_MILLIS - 1);
     assertThat(resumed).isEmpty();
     pass(1);
