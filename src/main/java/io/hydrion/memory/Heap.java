@@ -110,6 +110,20 @@ public final class Heap {
     return fits(bytes - reserve());
   }
 
+  /**
+   * Whether this many bytes fit with half of the margin, without waiting for a collection. If not,
+   * one is asked for.
+   */
+  public static boolean hasReserveNowFor(long bytes) {
+    if (!HeapTrimmer.isRunning()) {
+      return hasReserveFor(bytes);
+    } else if (bytes < SMALL || fitsBesideGarbage(bytes - reserve())) {
+      return true;
+    }
+    HeapTrimmer.request();
+    return false;
+  }
+
   /** Whether little is on the heap besides what servers count, and the young generation. */
   public static boolean isMostlyAccountedFor() {
     return usedBytes() - heldBytes() < Math.min(UNACCOUNTED_USUAL, capacity() / 4);

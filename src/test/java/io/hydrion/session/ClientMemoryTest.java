@@ -187,6 +187,18 @@ class ClientMemoryTest {
   }
 
   @Test
+  void manySmallClientsOfOneUser_areClosedBeforeALargeOneOfAnother() throws Exception {
+    memory.setAvailable(3 * 1000);
+    List<Client> crowd = Stream.generate(() -> new Client(100)).limit(9).toList();
+    Client other = new Client(0);
+    other.session.login(engine.context().users().guest("other", "+@all"));
+    other.pending = 300;
+    memory.update(other.session);
+    assertThat(other.closed).isFalse();
+    assertThat(crowd).filteredOn(each -> each.closed).hasSize(2);
+  }
+
+  @Test
   void slowReaders_areClosedBeforeALargerClientThatIsSendingAValue() {
     memory.setAvailable(3 * 1000);
     List<Client> readers = Stream.generate(() -> new Client(100)).limit(9).toList();

@@ -11,6 +11,7 @@ import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.LargeRequests;
 import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
@@ -343,8 +344,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     }
     // Nothing is allocated by a declared length, but an idle array of that length saves copies.
     byte[] idle = BufferPool.reuse(whole);
+    boolean isCrowded = idle == null && backend.reclaimer().isCrowded(size);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
-    if (idle == null && whole < backend.context().budget().allowanceMax()) {
+    if (idle == null && !isCrowded && whole < backend.context().budget().allowanceMax()) {
       backend.reclaimer().makeRoomForBuffer(loop.worker, size);
     }
     session.buffers().queryCapacity = idle == null ? size : whole;
@@ -352,8 +354,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     if (session.isCutOff()) {
       return null;
     }
-    byte[] array = idle == null ? BufferPool.tryTake(size) : idle;
+    byte[] array = idle;
+    if (array == null && (!isCrowded || Heap.hasReserveNowFor(size))) {
+      array = BufferPool.tryTake(size);
+    }
     if (array == null
+        && !isCrowded
         && size < SlabAllocator.SMALL_MAX
         && backend.reclaimer().makeRoomOnHeap(loop.worker, SlabAllocator.SMALL_MAX)) {
       array = BufferPool.tryTake(size); // short arrays are not checked in advance
