@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -97,15 +98,26 @@ class ClusterRecoveryTest {
 
   /** Tries to write until the node redirects; until then it must refuse. */
   private static void assertFenced(Hydrion old, Hydrion successor) {
-    await()
-        .atMost(PATIENCE)
-        .pollInterval(Duration.ofMillis(5))
-        .until(
-            () -> {
-              String reply = call(old, "SET a fenced");
-              assertThat(reply).matches("(CLUSTERDOWN|MOVED) .*");
-              return reply.endsWith(":" + successor.port());
-            });
+    try {
+      await()
+          .atMost(PATIENCE)
+          .pollInterval(Duration.ofMillis(5))
+          .until(
+              () -> {
+                String reply = call(old, "SET a fenced");
+                assertThat(reply).matches("(CLUSTERDOWN|MOVED) .*");
+                return reply;
+              },
+              reply -> reply.endsWith(":" + successor.port()));
+    } catch (ConditionTimeoutException e) { // its message has the last reply
+      throw new AssertionError(
+          "%s%nOld node:%n%s%nSuccessor:%n%s".formatted(e.getMessage(), view(old), view(successor)),
+          e);
+    }
+  }
+
+  private static String view(Hydrion server) {
+    return call(server, "CLUSTER INFO") + call(server, "CLUSTER NODES");
   }
 
   @Test

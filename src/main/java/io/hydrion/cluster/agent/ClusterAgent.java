@@ -45,6 +45,7 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -745,19 +746,24 @@ public final class ClusterAgent implements AutoCloseable {
         });
   }
 
-  /** The address of any node of this cluster: it may know the leader. */
+  /**
+   * The address of any node of this cluster: it may know the leader. Nodes that have moved may have
+   * found only each other, so one without a lease to lose also tries those that gossip has lost.
+   */
   private @Nullable String anyAddress() {
-    List<String> others =
-        nearby()
-            .filter(
-                metadata ->
-                    !metadata.id().equals(id)
-                        && Objects.equals(metadata.cluster(), membership.cluster()))
-            .map(MemberMetadata::address)
-            .toList();
-    if (others.isEmpty()) {
-      others = recovery.lastKnown().nodes().stream().map(node -> node.info().busAddress()).toList();
+    Map<String, String> byId = new HashMap<>();
+    nearby()
+        .filter(
+            other ->
+                !other.id().equals(id) && Objects.equals(other.cluster(), membership.cluster()))
+        .forEach(other -> byId.put(other.id(), other.address()));
+    if (byId.isEmpty() || !hasMajority()) {
+      for (Node node : recovery.lastKnown().nodes()) {
+        byId.putIfAbsent(node.id(), node.info().busAddress());
+      }
+      byId.remove(id);
     }
+    List<String> others = List.copyOf(byId.values());
     return others.isEmpty() ? null : others.get(random.nextInt(others.size()));
   }
 

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.CLUSTER_SEEDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.cluster.gossip.NodeIdentity;
 import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
@@ -13,6 +14,7 @@ import io.hydrion.time.Clock;
 import io.hydrion.util.Slots;
 import io.hydrion.util.io.FileDisk;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -52,12 +54,16 @@ class ClusterAgentTest {
   }
 
   private ClusterAgent start(String name, String seeds) throws IOException {
+    return start(name, seeds, 4000);
+  }
+
+  private ClusterAgent start(String name, String seeds, int leaseMillis) throws IOException {
     Settings own =
         new Settings(
             Config.builder()
                 .set("cluster-seeds", seeds)
                 .bind("127.0.0.1")
-                .set("cluster-node-timeout", "4000")
+                .set("cluster-node-timeout", Integer.toString(leaseMillis))
                 .build());
     // All replicas are in sync: there is no data.
     ClusterAgent[] self = new ClusterAgent[1];
@@ -166,6 +172,51 @@ class ClusterAgentTest {
     awaitSix();
     assertThat(nodes.get(0).topology().nodes()).hasSize(6);
     assertThat(owners()).hasSameSizeAs(before);
+  }
+
+  @Test
+  void returnedNodes_thatGossipOnlyWithEachOther_findTheRecoveredCluster() throws Exception {
+    ClusterAgent survivor = start("survivor", "127.0.0.1:1@1", 1500);
+    List<String> names = List.of("one", "two");
+    for (String name : names) {
+      start(name, "127.0.0.1:1@1", 1500);
+    }
+    seedAll();
+    await()
+        .atMost(PATIENCE)
+        .until(() -> nodes.stream().allMatch(node -> node.health().voters().size() == 3));
+    String old = clusterOf("survivor");
+    while (nodes.size() > 1) {
+      nodes.removeLast().close();
+    }
+    await().atMost(PATIENCE).until(() -> survivor.health().voters().isEmpty());
+    survivor.recover();
+    String successor = clusterOf("survivor");
+    assertThat(successor).isNotEqualTo(old);
+    String leader = "127.0.0.1:" + survivor.port();
+    for (String name : names) { // each hears of the successor, and nothing after that
+      start(name, "", 1500)
+          .reachOnly(address -> !address.equals(leader) || clusterOf(name).equals(old));
+    }
+    await()
+        .atMost(PATIENCE)
+        .until(() -> names.stream().allMatch(name -> clusterOf(name).equals(successor)));
+    nodes.get(1).meet("127.0.0.1", 1, nodes.get(2).port()).exceptionally(slow -> null).join();
+
+    nodes.forEach(node -> node.reachOnly(address -> true));
+
+    await().atMost(PATIENCE).until(() -> nodes.stream().allMatch(ClusterAgent::hasMajority));
+  }
+
+  /** The cluster that a node has saved as its own. */
+  private String clusterOf(String name) {
+    try {
+      return NodeIdentity.loadOrCreate(
+              new FileDisk(), directory.resolve(name), new SplittableRandom(0))
+          .cluster();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** The ids of the nodes that serve slots. */
