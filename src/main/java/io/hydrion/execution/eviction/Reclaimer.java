@@ -14,7 +14,6 @@ import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.memory.SlabAllocator;
 import io.hydrion.persistence.log.Journal;
-import io.hydrion.session.ClientMemory;
 import io.hydrion.store.Defragmenter;
 import io.hydrion.store.Defragmenter.Progress;
 import io.hydrion.util.Scheduler;
@@ -241,16 +240,6 @@ public final class Reclaimer implements DirectReclaim {
   @Override
   public boolean makeRoomOnHeap(Worker worker, long bytes) {
     return makeRoom(worker, 0, bytes);
-  }
-
-  /**
-   * Whether a query buffer is one of so many small ones that it gets only the room that there is.
-   * Closed clients leave garbage that a concurrent cycle does not free, so keys would be evicted,
-   * and event loops stopped, in vain.
-   */
-  public boolean isCrowded(int bytes) {
-    ClientMemory clients = context.clientMemory();
-    return bytes < LargeRequests.BYTES_MIN && clients.total() > clients.bound() / 2;
   }
 
   /**

@@ -338,15 +338,16 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private byte @Nullable [] newQueryBuffer(long needed) {
     int size = Math.clamp(session.decoder().bufferLength(0, needed), 1024, QUERY_BUFFER_MAX);
     int whole = Math.clamp(session.decoder().declaredLength(), size, QUERY_BUFFER_MAX);
+    // Netty reads on when a waiting client hangs up. That gets only the room that there is.
+    boolean isOutOfTurn = awaitsMemory && !isEncrypted;
     if (whole >= LargeRequests.BYTES_MIN && !isAdmitted(whole)) {
       size = (int) Math.min(size, needed + needed / 8); // for what has been read already
       whole = size;
     }
     // Nothing is allocated by a declared length, but an idle array of that length saves copies.
     byte[] idle = BufferPool.reuse(whole);
-    boolean isCrowded = idle == null && backend.reclaimer().isCrowded(size);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
-    if (idle == null && !isCrowded && whole < backend.context().budget().allowanceMax()) {
+    if (idle == null && !isOutOfTurn && whole < backend.context().budget().allowanceMax()) {
       backend.reclaimer().makeRoomForBuffer(loop.worker, size);
     }
     session.buffers().queryCapacity = idle == null ? size : whole;
@@ -355,11 +356,11 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       return null;
     }
     byte[] array = idle;
-    if (array == null && (!isCrowded || Heap.hasReserveNowFor(size))) {
+    if (array == null && (!isOutOfTurn || Heap.hasReserveNowFor(size))) {
       array = BufferPool.tryTake(size);
     }
     if (array == null
-        && !isCrowded
+        && !isOutOfTurn
         && size < SlabAllocator.SMALL_MAX
         && backend.reclaimer().makeRoomOnHeap(loop.worker, SlabAllocator.SMALL_MAX)) {
       array = BufferPool.tryTake(size); // short arrays are not checked in advance
