@@ -479,6 +479,10 @@ public final class ClusterAgent implements AutoCloseable {
     boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
     ClusterHealth known = isFresh ? health : ClusterHealth.NO_LEADER;
+    String diskProblem = voting.problem();
+    if (diskProblem != null) {
+      known = known.withDiskProblem(info, diskProblem);
+    }
     return refusal == null ? known : known.with(refusal);
   }
 
@@ -492,6 +496,7 @@ public final class ClusterAgent implements AutoCloseable {
     try {
       long now = clock.nanos();
       recovery.watch();
+      voting.watch(now);
       String own = membership.cluster();
       if (own == null) {
         if (!mayLackSlotsForItsKeys()) {

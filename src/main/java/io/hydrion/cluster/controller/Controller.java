@@ -475,9 +475,15 @@ public final class Controller {
     return node.host() + ':' + node.port();
   }
 
-  /** How many more failures the cluster can take, and who leads it. */
-  public ClusterHealth health(Topology topology, String leader, Set<String> voters, long nowNanos) {
-    long alive = voters.stream().filter(id -> !isSilent(id, nowNanos, 1)).count();
+  /**
+   * How many more failures the cluster can take, and who leads it.
+   *
+   * @param unable the voters that cannot vote, even if they report
+   */
+  public ClusterHealth health(
+      Topology topology, String leader, Set<String> voters, Set<String> unable, long nowNanos) {
+    long alive =
+        voters.stream().filter(id -> !unable.contains(id) && !isSilent(id, nowNanos, 1)).count();
     Map<String, Integer> shards = new TreeMap<>();
     for (String id : topology.slots().keySet()) {
       long successors =

@@ -33,7 +33,13 @@ public final class Heartbeats {
   /** After this many reports without a verdict, a node doubts its voter's idea of the leader. */
   private static final int MISSES_MAX = 3;
 
-  private record Request(String cluster, Heartbeat report, boolean wantsOffsets) {}
+  /**
+   * A report.
+   *
+   * @param diskProblem see {@link Voters#problem}
+   */
+  private record Request(
+      String cluster, Heartbeat report, boolean wantsOffsets, @Nullable String diskProblem) {}
 
   /**
    * The response to a report.
@@ -155,7 +161,7 @@ public final class Heartbeats {
     Leader leading = leadership.get();
     if (leading != null) {
       refuted = null;
-      take.accept(judge(leading, new Request(own, report.get(), wantsOffsets)));
+      take.accept(judge(leading, new Request(own, report.get(), wantsOffsets, voting.problem())));
       return;
     }
     String known = leaderAddress();
@@ -164,7 +170,8 @@ public final class Heartbeats {
     }
     String to = known == null ? anybody.get() : known;
     if (to != null) {
-      byte[] question = ClusterJson.write(new Request(own, report.get(), wantsOffsets));
+      byte[] question =
+          ClusterJson.write(new Request(own, report.get(), wantsOffsets, voting.problem()));
       isReporting = true;
       if (++misses > MISSES_MAX) {
         refuted = voted();
@@ -211,6 +218,7 @@ public final class Heartbeats {
     if (!topology.get().admits(question.report.info().versions())) {
       return new Verdict(topology.get(), 0, false, null, null); // it counts as silent
     }
+    leading.onDiskProblem(question.report.id(), question.diskProblem);
     long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();

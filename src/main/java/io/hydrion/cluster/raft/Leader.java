@@ -8,6 +8,7 @@ import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.time.Clock;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -54,6 +55,10 @@ public final class Leader {
   private final Clock clock;
   private final ScheduledExecutorService loop;
   private final Controller controller;
+
+  /** By the ids of voters. */
+  private final Map<String, String> diskProblems = new HashMap<>();
+
   private long progressNanos;
   private boolean isChanging;
   private boolean isChangingVoters;
@@ -101,6 +106,15 @@ public final class Leader {
         heartbeat, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
   }
 
+  /** Records what a node says about its voter's disk; null: it works. */
+  void onDiskProblem(String node, @Nullable String problem) {
+    if (problem == null) {
+      diskProblems.remove(node);
+    } else if (voter.voters().contains(node)) {
+      diskProblems.put(node, problem);
+    }
+  }
+
   /** Whether a node has been removed, and the cluster can do without its vote. */
   boolean hasReleased(String node) {
     Topology current = topology.get();
@@ -119,7 +133,18 @@ public final class Leader {
   }
 
   ClusterHealth health() {
-    return controller.health(topology.get(), id, voter.voters(), clock.nanos());
+    Topology current = topology.get();
+    Set<String> voters = voter.voters();
+    diskProblems.keySet().retainAll(voters);
+    ClusterHealth health =
+        controller.health(current, id, voters, diskProblems.keySet(), clock.nanos());
+    for (Node node : current.nodes()) {
+      String problem = diskProblems.get(node.id());
+      if (problem != null) {
+        health = health.withDiskProblem(node.info(), problem);
+      }
+    }
+    return health;
   }
 
   /** Lets another voter lead; completes when it does, or cannot. */

@@ -37,6 +37,7 @@ final class TopologyStateMachine extends BaseStateMachine {
   private final RaftEncryption encryption;
   private final Consumer<Topology> listener;
   private volatile Topology topology = Topology.EMPTY;
+  private volatile @Nullable Throwable diskError;
 
   TopologyStateMachine(RaftEncryption encryption, Consumer<Topology> listener) {
     this.encryption = encryption;
@@ -45,6 +46,16 @@ final class TopologyStateMachine extends BaseStateMachine {
 
   Topology topology() {
     return topology;
+  }
+
+  /** What has ended the writing of the log, or the loading of a snapshot; null: nothing. */
+  @Nullable Throwable diskError() {
+    return diskError;
+  }
+
+  @Override
+  public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto entry) {
+    diskError = cause;
   }
 
   Message message(TopologyChange change) throws IOException {
@@ -67,7 +78,13 @@ final class TopologyStateMachine extends BaseStateMachine {
 
   @Override
   public void reinitialize() throws IOException {
-    getLifeCycle().startAndTransition(() -> load(storage.loadLatestSnapshot()), IOException.class);
+    try {
+      getLifeCycle()
+          .startAndTransition(() -> load(storage.loadLatestSnapshot()), IOException.class);
+    } catch (IOException e) {
+      diskError = e;
+      throw e;
+    }
   }
 
   private void load(@Nullable SingleFileSnapshotInfo snapshot) throws IOException {

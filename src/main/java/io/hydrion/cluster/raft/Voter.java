@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.util.io.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,6 +38,7 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
+import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.util.FileUtils;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
@@ -58,6 +60,7 @@ public final class Voter implements AutoCloseable {
   private final RaftGroupId group;
   private final TopologyStateMachine machine;
   private final RaftServer server;
+  private final Path termFile;
   private final FollowerAcks acknowledgements;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
@@ -93,6 +96,7 @@ public final class Voter implements AutoCloseable {
     acknowledgements = link.acknowledgements();
     machine = new TopologyStateMachine(link.encryption(), listener);
     Path files = directory.resolve(cluster.toString());
+    termFile = files.resolve(cluster.toString()).resolve("current").resolve("raft-meta");
     if (start != Start.CONTINUE) {
       delete(directory, cluster); // left by a removed voter
     }
@@ -108,7 +112,44 @@ public final class Voter implements AutoCloseable {
                     : RaftGroup.valueOf(group))
             .setOption(start == Start.CONTINUE ? StartupOption.RECOVER : StartupOption.FORMAT)
             .build();
-    server.start();
+    try {
+      server.start();
+    } catch (IOException | RuntimeException e) {
+      server.close(); // unlocks the files for the next attempt
+      throw e;
+    }
+  }
+
+  /** Fails if a directory has no room for a voter to extend its log. */
+  static void requireRoom(Path directory) throws IOException {
+    // Some file systems report no space, and root may use more than they report.
+    if (directory.toFile().getUsableSpace() < BUFFER.getSize()) {
+      Path probe = directory.resolve("voter-probe.tmp");
+      try {
+        Files.write(probe, new byte[BUFFER.getSizeInt()]);
+      } finally {
+        Files.deleteIfExists(probe);
+      }
+    }
+  }
+
+  /** The error after which Ratis no longer writes or applies the log; null: none. */
+  @Nullable Throwable diskError() {
+    return machine.diskError();
+  }
+
+  /**
+   * Whether its term is in its files. Ratis neither reports nor repeats a failed write of it, and a
+   * candidate then never asks for votes again.
+   */
+  boolean hasSavedTerm() {
+    long term = term();
+    try {
+      return saved().getTerm() >= term;
+    } catch (IOException e) {
+      LOG.debug("No saved term of the voter", e);
+      return false;
+    }
   }
 
   /** Whether a directory has the log of a voter of this cluster. */
@@ -326,10 +367,27 @@ public final class Voter implements AutoCloseable {
     }
   }
 
+  private RaftStorageMetadata saved() throws IOException {
+    return server.getDivision(group).getRaftStorage().getMetadataFile().getMetadata();
+  }
+
+  /**
+   * On a full disk, Ratis replaces the file with the term and the vote by an empty one, on which it
+   * cannot start. It still remembers what it has last saved.
+   */
+  private void restoreTermFile() throws IOException {
+    if (Files.exists(termFile) && Files.size(termFile) == 0) {
+      RaftStorageMetadata last = saved();
+      String text = "term=" + last.getTerm() + "\nvotedFor=" + last.getVotedFor() + "\n";
+      AtomicFile.write(termFile, text.getBytes(UTF_8));
+    }
+  }
+
   @Override
   public void close() {
     try {
       server.close();
+      restoreTermFile();
     } catch (IOException e) {
       LOG.warn("The voter did not end properly", e);
     }

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -31,6 +32,14 @@ public final class Voters {
   private static final long VOTER_MILLIS = 20_000;
 
   private static final long POLL_MILLIS = 10;
+
+  private static final long CHECK_NANOS = 1_000_000_000;
+
+  /** After this many checks, a term that is not saved is no longer put down to a slow disk. */
+  private static final int UNSAVED_CHECKS_MAX = 5;
+
+  /** The longest back-off between restarts, in checks. */
+  private static final int BACKOFF_MAX = 16;
 
   /**
    * Tells a node to start or stop voting.
@@ -59,6 +68,17 @@ public final class Voters {
   private volatile @Nullable Voter voter;
   private boolean isClosed;
 
+  private final AtomicBoolean isChecking = new AtomicBoolean();
+  private volatile long checkedNanos;
+  private volatile @Nullable String problem;
+
+  /** Why the voter needs a restart; null: it does not. */
+  private @Nullable String damage;
+
+  private int unsavedChecks;
+  private int checksSinceRestart;
+  private int backoff;
+
   public Voters(
       String id,
       Path directory,
@@ -78,6 +98,7 @@ public final class Voters {
     this.cluster = cluster;
     this.leaseMillis = leaseMillis;
     this.listener = listener;
+    checkedNanos = clock.nanos();
   }
 
   /** The voter of this cluster; null when this node has none. */
@@ -88,26 +109,103 @@ public final class Voters {
 
   public synchronized void start(String of, Voter.Start start) throws IOException {
     if (voter == null && !isClosed) {
-      voter =
-          new Voter(
-              id,
-              UUID.fromString(of),
-              directory,
-              start,
-              leaseMillis.getAsLong() / 3,
-              new RaftTransport.Link(
-                  bus,
-                  addresses,
-                  leaseMillis.getAsLong() / 2,
-                  clock,
-                  new FollowerAcks(),
-                  encryption),
-              next -> {
-                if (of.equals(cluster.get())) {
-                  listener.accept(next);
-                }
-              });
+      open(of, start);
+      problem = null;
     }
+  }
+
+  private void open(String of, Voter.Start start) throws IOException {
+    voter =
+        new Voter(
+            id,
+            UUID.fromString(of),
+            directory,
+            start,
+            leaseMillis.getAsLong() / 3,
+            new RaftTransport.Link(
+                bus, addresses, leaseMillis.getAsLong() / 2, clock, new FollowerAcks(), encryption),
+            next -> {
+              if (of.equals(cluster.get())) {
+                listener.accept(next);
+              }
+            });
+    damage = null;
+    unsavedChecks = 0;
+  }
+
+  /** The disk error that keeps this node's voter from voting; null: none. */
+  public @Nullable String problem() {
+    return voter() == null ? null : problem;
+  }
+
+  /** Runs {@link #check} in the background, once a second if it is called that often. */
+  public void watch(long nowNanos) {
+    if (voter != null
+        && nowNanos - checkedNanos >= CHECK_NANOS
+        && isChecking.compareAndSet(false, true)) {
+      checkedNanos = nowNanos;
+      Thread.startVirtualThread(
+          () -> {
+            try {
+              check();
+            } finally {
+              isChecking.set(false);
+            }
+          });
+    }
+  }
+
+  /** Restarts a voter that a disk error has stopped, from its own files, once there is room. */
+  synchronized void check() {
+    Voter current = voter();
+    if (current == null || isClosed) {
+      return;
+    }
+    if (damage == null) {
+      damage = diagnose(current);
+    }
+    checksSinceRestart = Math.min(checksSinceRestart + 1, 2 * BACKOFF_MAX);
+    String found;
+    try {
+      Voter.requireRoom(directory);
+      if (damage != null && checksSinceRestart >= backoff) {
+        restart(current);
+      }
+      found = damage;
+    } catch (IOException e) {
+      found = rootCause(e);
+    }
+    if (found != null && !found.equals(problem)) {
+      LOG.warn("This node cannot vote because of its disk: {}", found);
+    }
+    problem = found;
+  }
+
+  private @Nullable String diagnose(Voter current) {
+    Throwable error = current.diskError();
+    if (error != null) {
+      return rootCause(error);
+    }
+    unsavedChecks = current.isAlive() && !current.hasSavedTerm() ? unsavedChecks + 1 : 0;
+    return unsavedChecks < UNSAVED_CHECKS_MAX ? null : "the term cannot be saved";
+  }
+
+  /** If this fails, the closed voter keeps its place, so that no new one replaces its log. */
+  private void restart(Voter damaged) {
+    backoff = checksSinceRestart > BACKOFF_MAX ? 2 : Math.clamp(2L * backoff, 2, BACKOFF_MAX);
+    checksSinceRestart = 0;
+    LOG.warn("The voter restarts from its files after a disk error: {}", damage);
+    try {
+      damaged.close();
+      open(damaged.cluster(), Voter.Start.CONTINUE);
+    } catch (IOException | RuntimeException e) {
+      damage = rootCause(e);
+    }
+  }
+
+  private static String rootCause(Throwable error) {
+    Throwable cause = error.getCause();
+    return cause == null ? error.toString() : rootCause(cause);
   }
 
   public Configuration configuration() {
@@ -188,12 +286,15 @@ public final class Voters {
     Voter old = voter;
     if (old != null
         && !isClosed
-        && (!old.isAlive()
+        && ((!old.isAlive() && damage == null && old.diskError() == null)
             || !old.cluster().equals(ballot.cluster)
             || (!ballot.votes && old.votersIndex() <= ballot.index))) {
       end(old.cluster());
     }
     if (ballot.votes) {
+      if (voter != null && damage != null) {
+        throw new IOException(damage);
+      }
       start(ballot.cluster, Voter.Start.JOIN);
     }
   }

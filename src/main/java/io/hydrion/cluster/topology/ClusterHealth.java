@@ -48,6 +48,15 @@ public record ClusterHealth(
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
 
+  /** Names a voter's disk error, unless it is named already. */
+  public ClusterHealth withDiskProblem(NodeInfo voter, String error) {
+    String problem =
+        Printable.line(
+            "%s:%s cannot vote because of its disk. Make room or repair it, and it goes on by itself. The error is %s"
+                .formatted(voter.host(), voter.port(), error));
+    return problems.contains(problem) ? this : with(problem);
+  }
+
   /** How many more nodes may fail in the weakest shard. */
   public int leastShardTolerance() {
     return shardTolerance.values().stream().mapToInt(count -> count).min().orElse(0);

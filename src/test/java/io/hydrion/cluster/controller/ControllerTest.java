@@ -397,7 +397,9 @@ class ControllerTest {
     controller.voters(topology, voters, "node0", now);
     run(1);
     assertThat(topology.slots()).hasSize(3);
-    ClusterHealth health = controller.health(topology, "node0", voters, now);
+    ClusterHealth health = controller.health(topology, "node0", voters, Set.of(), now);
+    assertThat(controller.health(topology, "node0", voters, Set.of("node0"), now).quorumTolerance())
+        .isEqualTo(health.quorumTolerance() - 1);
     assertThat(health.quorumTolerance()).isEqualTo(2);
     assertThat(health.leastShardTolerance()).isOne();
   }

@@ -20,8 +20,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import org.apache.ratis.util.FileUtils;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -75,6 +78,93 @@ class VotersTest {
 
     node.start(CLUSTER.toString(), Voter.Start.JOIN);
     assertThat(node.voter().isAlive()).isTrue();
+  }
+
+  @Test
+  void candidateThatCannotSaveItsTerm_restartsWithItsLog() throws IOException {
+    Voters first = node("a");
+    Voters second = node("b");
+    first.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter leader = requireNonNull(first.voter());
+    await().atMost(PATIENCE).until(leader::isLeader);
+    long epoch = leader.propose(share("early", "kept")).join().epoch();
+    first.ballots(leader).begin("b").join();
+    leader.setVoters(Set.of("a", "b")).join();
+
+    Path obstacle = obstruct("b", "raft-meta.tmp");
+    Voter candidate = requireNonNull(second.voter());
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () -> {
+              var unused = leader.transferLeadership("b");
+              return !candidate.hasSavedTerm();
+            });
+    Files.write(files("b").resolve("raft-meta"), new byte[0]); // as Ratis leaves it on a full disk
+    checkUntil(() -> second.problem() != null);
+    // Its restart has failed, and a late ballot must not take the log of the closed voter.
+    assertThat(second.problem()).contains("raft-meta.tmp");
+    assertThatThrownBy(() -> first.ballots(leader).begin("b").join())
+        .isInstanceOf(CompletionException.class);
+    assertThat(holding("b", "kept")).isNotEmpty();
+
+    FileUtils.deleteFully(obstacle);
+    epochs.clear();
+    checkUntil(() -> second.problem() == null && epochs.getOrDefault("b", 0L) == epoch);
+  }
+
+  @Test
+  void voterThatCannotWriteItsLog_restartsWithItsLog() throws IOException {
+    Voters node = node("a");
+    node.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter old = requireNonNull(node.voter());
+    await().atMost(PATIENCE).until(old::isLeader);
+    old.propose(share("early", "kept")).join();
+
+    // The next segment cannot be created, at whichever index it begins.
+    List<Path> obstacles = new ArrayList<>();
+    for (int i = 1; i < 100; i++) {
+      obstacles.add(
+          Files.createSymbolicLink(
+              files("a").resolve("log_inprogress_" + i), directory.resolve("no/file")));
+    }
+    for (int i = 0; i < 15; i++) {
+      var unused = old.propose(share("large", i + "x".repeat(100_000)));
+    }
+    await().atMost(PATIENCE).until(() -> old.diskError() != null);
+    for (Path obstacle : obstacles) {
+      Files.deleteIfExists(obstacle);
+    }
+
+    checkUntil(() -> node.voter() != old);
+    Voter restarted = requireNonNull(node.voter());
+    await().atMost(PATIENCE).until(restarted::isLeader);
+    assertThat(restarted.propose(share("late", "new")).join().shared())
+        .containsEntry("early", "kept");
+    assertThat(node.problem()).isNull();
+  }
+
+  private void checkUntil(Callable<Boolean> condition) {
+    await()
+        .atMost(PATIENCE)
+        .until(
+            () -> {
+              nodes.forEach(Voters::check);
+              return condition.call();
+            });
+  }
+
+  private Path files(String id) {
+    return directory
+        .resolve(id)
+        .resolve(CLUSTER.toString())
+        .resolve(CLUSTER.toString())
+        .resolve("current");
+  }
+
+  /** Makes writes of a voter's file fail, even for root. */
+  private Path obstruct(String id, String name) throws IOException {
+    return Files.createDirectories(files(id).resolve(name).resolve("child")).getParent();
   }
 
   @Test
