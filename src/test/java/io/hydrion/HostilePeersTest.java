@@ -522,6 +522,19 @@ class HostilePeersTest {
   }
 
   @Test
+  void clientsThatHangUpWhileTheyWaitForTheirTurn_leaveTheCache() throws IOException {
+    startFullCache();
+    long keys = client.dbSize();
+    String head = "AUTH secret\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$250000\r\n";
+    attack(port, 600, send(head + "x".repeat(240_000)));
+    for (Socket socket : sockets) {
+      socket.close();
+    }
+    await().until(() -> info("connected_clients") == 1);
+    assertThat(client.dbSize()).isGreaterThan(keys / 2);
+  }
+
+  @Test
   void largeAppendsAtOnce_overResp() throws IOException {
     startFullCache();
     long keys = client.dbSize();
