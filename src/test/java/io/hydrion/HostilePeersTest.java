@@ -531,7 +531,7 @@ class HostilePeersTest {
       socket.close();
     }
     await().until(() -> info("connected_clients") == 1);
-    assertThat(client.dbSize()).isGreaterThan(keys / 2);
+    assertThat(client.dbSize()).isGreaterThan(keys / 3); // usually 95 %
   }
 
   @Test

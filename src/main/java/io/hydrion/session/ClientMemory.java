@@ -130,6 +130,14 @@ public final class ClientMemory {
     return Math.min(bufferLimit, budget.allowance(Part.CLIENTS));
   }
 
+  /**
+   * Whether clients are about to be closed. They leave garbage that a concurrent cycle does not
+   * free, so evicting keys for more buffers would be in vain.
+   */
+  public boolean isNearlyFull() {
+    return total.get() > bound() / 4 * 3;
+  }
+
   /** How many bytes all clients hold, as last reported. */
   public long total() {
     return total.get();

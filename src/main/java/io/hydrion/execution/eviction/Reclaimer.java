@@ -248,7 +248,7 @@ public final class Reclaimer implements DirectReclaim {
    */
   public void makeRoomForBuffer(Worker worker, int bytes) {
     if (!Heap.hasRoomFor(bytes)) {
-      long ahead = bytes < LargeRequests.BYTES_MIN ? context.clientMemory().total() / 4 : 0;
+      long ahead = bytes < LargeRequests.BYTES_MIN ? context.clientMemory().total() / 16 : 0;
       boolean unused = makeRoom(worker, 0, bytes + ahead);
     }
   }

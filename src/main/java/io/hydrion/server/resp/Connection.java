@@ -344,6 +344,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       size = (int) Math.min(size, needed + needed / 8); // for what has been read already
       whole = size;
     }
+    isOutOfTurn |=
+        (awaitsMemory || whole < LargeRequests.BYTES_MIN)
+            && backend.context().clientMemory().isNearlyFull();
     // Nothing is allocated by a declared length, but an idle array of that length saves copies.
     byte[] idle = BufferPool.reuse(whole);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
