@@ -113,8 +113,10 @@ public final class LargeRequests {
     if (session == null) {
       return;
     }
+    long promised = 0; // each reads on before it asks again, so not all may count on the same room
     for (Waiter waiter : List.copyOf(waiters.values())) {
-      if (fits(waiter.session, waiter.bytes)) {
+      if (fits(waiter.session, promised + waiter.bytes)) {
+        promised += waiter.bytes;
         resume(waiter.session);
       }
     }

@@ -84,6 +84,14 @@ class LargeRequestsTest {
   }
 
   @Test
+  void roomForOneWaiter_resumesOnlyOne() {
+    contend();
+    budget.register(Part.QUERIES, () -> budget.spare() / 5 - BYTES * 3L / 2);
+    pass(0);
+    assertThat(resumed).hasSize(1);
+  }
+
+  @Test
   void slowSender_keepsItsConnection_butNotItsTurn() {
     holdMuch();
     contend();
