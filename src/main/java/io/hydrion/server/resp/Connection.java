@@ -308,7 +308,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       }
       runPending();
     }
-    reads.record(n, session.decoder().declaredLength(), pendingTo - pendingFrom);
+    long declared = session.decoder().declaredLength();
+    reads.record(n, declared, Math.min(declared + pendingFrom, pending.length) - pendingTo);
     checkQueryBuffer();
   }
 
@@ -384,6 +385,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         .reclaimer()
         .largeRequests()
         .admits(session, bytes, () -> execute(this::readLarge))) {
+      reads.setExact(true); // it asks again when its buffer is full
       return true;
     }
     awaitsMemory = true;

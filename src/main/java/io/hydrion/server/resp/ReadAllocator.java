@@ -22,24 +22,26 @@ final class ReadAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
   private boolean isExact;
 
-  /** How many bytes the incomplete command is known to lack. */
+  /** How many bytes the incomplete command is known to lack, and has room for. */
   private long missing;
 
   ReadAllocator() {
     super(READS_MAX);
   }
 
-  /** Sets whether to read little beyond a request's end, because the next may have to wait. */
+  /**
+   * Sets whether to read little beyond a request's end or its buffer: the rest may have to wait.
+   */
   void setExact(boolean value) {
     isExact = value;
   }
 
   /**
    * Records the size of a read, and of the command that it has left incomplete the declared length
-   * and how much has been received.
+   * and how much more of it fits into its buffer.
    */
-  void record(int bytes, long incomplete, long received) {
-    missing = incomplete - received;
+  void record(int bytes, long incomplete, long missing) {
+    this.missing = missing;
     boolean wasWithinValue = isWithinValue;
     isWithinValue = incomplete >= SMALL_BYTES / 2;
     isLarge = isWithinValue || wasWithinValue || (isLarge && bytes >= SMALL_BYTES / 2);
