@@ -373,6 +373,14 @@ public final class Controller {
     }
   }
 
+  /**
+   * Whether a node has reported within half a lease. A replica that was killed with its primary may
+   * not be silent for a whole one yet, and would return as a primary without its keys.
+   */
+  private boolean isResponsive(String id, long nowNanos) {
+    return nowNanos - seen(id).heardNanos <= rules.leaseNanos / 2;
+  }
+
   /** The most up-to-date replica that loses nothing by taking over; null if none is available. */
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
     boolean areAllKnown =
@@ -383,6 +391,7 @@ public final class Controller {
         nowNanos,
         replica ->
             replica.isInSync()
+                && isResponsive(replica.id(), nowNanos)
                 && !replica.info().refusesFailover()
                 && (!isSuspect(replica.id()) || (areAllKnown && hasMore(replica, primary))));
   }

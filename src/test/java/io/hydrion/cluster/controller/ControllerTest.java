@@ -57,44 +57,48 @@ class ControllerTest {
   /** Lets all nodes report, and does what is decided, for some leases. */
   private void run(int leases) throws Exception {
     for (int i = 0; i < 4 * leases; i++) {
-      now += LEASE / 4;
-      for (String id : alive) {
-        Set<String> inSync =
-            topology.replicas(id).stream()
-                .map(Node::id)
-                .filter(following::contains)
-                .collect(Collectors.toSet());
-        NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
-        Data its = data.getOrDefault(id, new Data(100, true));
-        boolean isRestarted = restarted.contains(id);
-        Heartbeat heartbeat =
-            new Heartbeat(
-                id,
-                info,
-                topology.epoch(),
-                !isRestarted,
-                its.offset,
-                inSync,
-                false,
-                isRestarted,
-                its.hasKeys,
-                suspect.contains(id),
-                acceptsLoss);
-        if (controller.onHeartbeat(heartbeat, topology, now, now) > 0) {
-          restarted.remove(id);
-          if (!topology.node(id).isInSync()) {
-            suspect.remove(id);
-          }
-        }
-      }
-      for (TopologyChange change : controller.decide(topology, now)) {
-        if (!(change instanceof TopologyChange.Promote promote)
-            || controller.mayPromote(promote.id(), false, topology, now)) {
-          topology = topology.with(change);
-        }
-      }
-      topology.nodes().forEach(node -> controller.endPromotion(node.id()));
+      step();
     }
+  }
+
+  private void step() throws Exception {
+    now += LEASE / 4;
+    for (String id : alive) {
+      Set<String> inSync =
+          topology.replicas(id).stream()
+              .map(Node::id)
+              .filter(following::contains)
+              .collect(Collectors.toSet());
+      NodeInfo info = infos.getOrDefault(id, new NodeInfo(id, 1, 2, "", "", 1));
+      Data its = data.getOrDefault(id, new Data(100, true));
+      boolean isRestarted = restarted.contains(id);
+      Heartbeat heartbeat =
+          new Heartbeat(
+              id,
+              info,
+              topology.epoch(),
+              !isRestarted,
+              its.offset,
+              inSync,
+              false,
+              isRestarted,
+              its.hasKeys,
+              suspect.contains(id),
+              acceptsLoss);
+      if (controller.onHeartbeat(heartbeat, topology, now, now) > 0) {
+        restarted.remove(id);
+        if (!topology.node(id).isInSync()) {
+          suspect.remove(id);
+        }
+      }
+    }
+    for (TopologyChange change : controller.decide(topology, now)) {
+      if (!(change instanceof TopologyChange.Promote promote)
+          || controller.mayPromote(promote.id(), false, topology, now)) {
+        topology = topology.with(change);
+      }
+    }
+    topology.nodes().forEach(node -> controller.endPromotion(node.id()));
   }
 
   private long primaries() {
@@ -173,6 +177,16 @@ class ControllerTest {
     run(5);
     assertThat(topology.node("new").isInSync()).isTrue();
     assertThat(topology.node(old.id()).isInSync()).isFalse();
+  }
+
+  @Test
+  void replicaThatIsKilledJustAfterItsPrimary_isNotPromoted() throws Exception {
+    Node replica = startPair();
+    alive.remove(replica.primary());
+    step();
+    alive.clear();
+    run(3);
+    assertThat(topology.node(replica.id()).isPrimary()).isFalse();
   }
 
   @Test
