@@ -22,6 +22,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -136,7 +140,11 @@ class FullCacheTest {
   }
 
   private long info(String field) {
-    return Long.parseLong(client.info().replaceAll("(?s).*\n" + field + ":(\\d+).*", "$1"));
+    return info(client, field);
+  }
+
+  private static long info(Jedis asker, String field) {
+    return Long.parseLong(asker.info().replaceAll("(?s).*\n" + field + ":(\\d+).*", "$1"));
   }
 
   @ParameterizedTest
@@ -607,6 +615,72 @@ class FullCacheTest {
       }
       assertThat(Bytes.string((byte[]) primary.client().call("INFO", "stats")))
           .contains("sync_full:1\r");
+    }
+  }
+
+  /** The log is rewritten meanwhile, which used to keep the slabs of evicted keys on the heap. */
+  @ParameterizedTest
+  @CsvSource({"1, false", "1, true", "300, true"})
+  void burstOfLargeWrites_withALog_isNotRefused_andLeavesTheCacheFull(
+      int commands, boolean isTransaction) throws Exception {
+    start(
+        true,
+        "--maxmemory 100mb --maxmemory-policy allkeys-lru --appendonly yes"
+            + " --auto-aof-rewrite-percentage 1");
+    write(110 * MB, 2000);
+    write(100 * MB, 5 * MB);
+    List<Callable<Long>> writers = new ArrayList<>();
+    for (int i = 0; i < 80; i++) {
+      int first = keys + i * commands;
+      int size = (2 * MB + i * 37 % 80 * MB / 16) / commands;
+      writers.add(
+          () -> {
+            try (Jedis writer = new Jedis("127.0.0.1", port, (int) TIMEOUT.toMillis())) {
+              if (isTransaction) {
+                Transaction transaction = writer.multi();
+                for (int key = first; key < first + commands; key++) {
+                  transaction.set(key(key), value(key, size));
+                }
+                assertThat(transaction.exec()).containsOnly("OK");
+              } else {
+                writer.set(key(first), value(first, size));
+              }
+              return info(writer, "used_memory_dataset");
+            }
+          });
+    }
+    try (ExecutorService threads = Executors.newFixedThreadPool(40)) {
+      for (Future<Long> dataset : threads.invokeAll(writers)) {
+        assertThat(dataset.get()).isGreaterThan(75L * MB); // usually 95, less one value
+      }
+    }
+  }
+
+  @Test
+  void slowWriters_thatTogetherExceedTheClientsAllowance_wait() throws Exception {
+    start(true, "--maxmemory 100mb --maxmemory-policy allkeys-lru");
+    write(110 * MB, 10_000);
+    byte[] head = Bytes.of("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$240000\r\n" + "x".repeat(70_000));
+    byte[] rest = Bytes.of("x".repeat(170_000) + "\r\n");
+    List<Socket> sockets = new ArrayList<>();
+    try {
+      for (int i = 0; i < 450; i++) {
+        sockets.add(new Socket("127.0.0.1", port));
+        sockets.getLast().setSoTimeout((int) TIMEOUT.toMillis());
+      }
+      for (byte[] part : List.of(head, rest)) {
+        for (Socket socket : sockets) {
+          socket.getOutputStream().write(part);
+        }
+        assertThat(info("evicted_clients")).isZero();
+      }
+      for (Socket socket : sockets) {
+        assertThat(socket.getInputStream().readNBytes(5)).asString().isEqualTo("+OK\r\n");
+      }
+    } finally {
+      for (Socket socket : sockets) {
+        socket.close();
+      }
     }
   }
 

@@ -414,14 +414,17 @@ public final class Engine implements AutoCloseable {
 
   /** Access to keys for threads of the embedding application. */
   public DirectAccess directAccess() {
-    return new DirectAccess(
-        context,
-        executor,
-        eviction,
-        reclaimer,
-        pause,
-        persistence.durability()::await,
-        replication.ackTracker()::await);
+    DirectAccess access =
+        new DirectAccess(
+            context,
+            executor,
+            eviction,
+            reclaimer,
+            pause,
+            persistence.durability()::await,
+            replication.ackTracker()::await);
+    memoryThread.every(Worker.FORGET_MILLIS, access::forgetValues);
+    return access;
   }
 
   /** How MIGRATE connects: as in Redis, {@code tls-cluster} decides, also without a cluster. */

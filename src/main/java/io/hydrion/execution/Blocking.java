@@ -118,6 +118,7 @@ public final class Blocking {
     worker.readClock();
     worker.changes().addReady(key);
     executor.settle(worker);
+    worker.forgetValues();
   }
 
   /** Schedules the next check of the clock for the earliest deadline, or earlier. */

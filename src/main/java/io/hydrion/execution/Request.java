@@ -44,6 +44,8 @@ public final class Request implements Arguments {
   /** The maximum length of a subcommand's name. */
   private static final int NAME_MAX = 128;
 
+  private static final int POOLED_COPY_MIN = 256 * 1024;
+
   private static final int UNKNOWN = -1;
 
   private final Worker worker;
@@ -765,7 +767,8 @@ public final class Request implements Arguments {
       copyLengths[i] = other == null ? length(i) : other.length;
       size += copyLengths[i];
     }
-    byte[] copy = BufferPool.take(size);
+    // An array from the pool may be twice as long, which would not be counted.
+    byte[] copy = size < POOLED_COPY_MIN ? new byte[size] : BufferPool.take(size);
     for (int i = 0; i < argc; i++) {
       byte[] other = others[i];
       System.arraycopy(

@@ -5,7 +5,6 @@ import static io.hydrion.config.Directives.CLIENT_QUERY_BUFFER_LIMIT;
 import io.hydrion.acl.AclLog;
 import io.hydrion.acl.Denial;
 import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClientMemory;
@@ -64,7 +63,7 @@ public final class Transactions {
       return true;
     }
     if (transaction.memory() + request.byteCount() > LARGE
-        && !Heap.hasRoomFor(request.byteCount())) {
+        && !executor.makeRoomOnHeap(request.worker(), request.byteCount())) {
       return false;
     }
     transaction.add(request.queue());

@@ -18,8 +18,11 @@ import org.jspecify.annotations.Nullable;
  * locks, and the counters. Belongs to that thread; others only read the counters.
  */
 public final class Worker implements MessageSender {
-  /** How often to call {@link #forgetValues}. A busy worker does it by itself. */
+  /** How often to call {@link #forgetValues} for an idle worker. */
   public static final long FORGET_MILLIS = 1000;
+
+  /** How often a busy worker calls it by itself: another may be waiting for a slab to be freed. */
+  private static final long BUSY_FORGET_MILLIS = 5;
 
   private final ServerContext context;
   private final CommandBatch batch = new CommandBatch();
@@ -240,7 +243,7 @@ public final class Worker implements MessageSender {
     } finally {
       locks.release();
       request.clear();
-      if (nowMillis - forgotMillis >= FORGET_MILLIS) {
+      if (nowMillis - forgotMillis >= BUSY_FORGET_MILLIS) {
         forgetValues();
       }
       current = null;

@@ -89,6 +89,7 @@ public final class Heap {
       if (!fitsBesideGarbage(bytes)) { // floating garbage takes a second cycle
         HeapTrimmer.awaitCycle(usedBytes() + bytes - capacity());
       }
+      HeapTrimmer.awaitMixedCollections(() -> fitsBesideGarbage(bytes) || isMostlyAccountedFor());
       return fitsBesideGarbage(bytes);
     }
     return liveBytes() + bytes <= Math.min(capacity(), OldGeneration.capacity());

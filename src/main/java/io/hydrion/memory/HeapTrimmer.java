@@ -2,8 +2,11 @@ package io.hydrion.memory;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import java.lang.management.ManagementFactory;
+import java.lang.ref.WeakReference;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Returns unused heap to the operating system, in a server that has the JVM to itself. G1 does that
@@ -26,6 +29,11 @@ public final class HeapTrimmer {
   /** Cycles take at most this share (one nth) of the time, unless the excess is a multiple. */
   private static final int TIME_SHARE = 20;
 
+  /** G1 prepares its mixed collections in one, and aims for eight. */
+  private static final int MIXED_MAX = 9;
+
+  private static final int FILLER_BYTES = 64 * 1024;
+
   private static final AtomicLong DROPPED = new AtomicLong();
   private static volatile boolean isRunning;
   private static volatile boolean isRequested;
@@ -41,6 +49,12 @@ public final class HeapTrimmer {
    * object keeps a young one alive, and young objects are roots of the marking.
    */
   private static long floating;
+
+  /** How many collections may still follow the last cycle. */
+  private static int mixedLeft;
+
+  @SuppressWarnings("unused") // so that the compiler keeps the allocation
+  private static volatile byte @Nullable [] filler;
 
   private HeapTrimmer() {}
 
@@ -85,6 +99,27 @@ public final class HeapTrimmer {
     }
   }
 
+  /**
+   * Lets the last cycle finish its work. Garbage that shares regions with live objects is freed by
+   * the mixed collections that follow a cycle, and these happen only as the young generation fills.
+   * A server that waits for memory does not fill it, so this does.
+   *
+   * @param isEnough asked after each collection
+   */
+  static synchronized void awaitMixedCollections(BooleanSupplier isEnough) {
+    long least = Long.MAX_VALUE;
+    for (int futile = 0; mixedLeft > 0 && futile < 2 && !isEnough.getAsBoolean(); mixedLeft--) {
+      WeakReference<Object> young = new WeakReference<>(new Object());
+      for (long filled = 0; !young.refersTo(null) && filled < USUAL_BYTES; filled += FILLER_BYTES) {
+        filler = new byte[FILLER_BYTES];
+      }
+      long used = Heap.usedBytes();
+      futile = used < least - FILLER_BYTES * 16 ? 0 : futile + 1;
+      least = Math.min(least, used);
+    }
+    mixedLeft = isEnough.getAsBoolean() ? mixedLeft : 0;
+  }
+
   private static void run() {
     HotSpotDiagnosticMXBean vm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
     isRunning =
@@ -122,6 +157,7 @@ public final class HeapTrimmer {
     long beganNs = System.nanoTime();
     long heldBefore = Heap.heldBytes();
     System.gc(); // concurrent, as run has checked
+    mixedLeft = MIXED_MAX;
     endNs = System.nanoTime();
     durationNs = endNs - beganNs;
     long held = Math.max(heldBefore, Heap.heldBytes());

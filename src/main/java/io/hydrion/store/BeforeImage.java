@@ -123,6 +123,7 @@ public final class BeforeImage {
   public synchronized void close() {
     isClosed = true;
     value = null;
+    imageEntry.clear();
     record = BufferPool.release(record);
     if (blocks != null) {
       blocks.close();

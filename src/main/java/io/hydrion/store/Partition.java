@@ -591,6 +591,7 @@ public final class Partition {
     if (find(entry)) {
       shard.captureForSnapshot(snapshot, this, entry);
     }
+    entry.clear();
   }
 
   /** Whether encoding an entry's record takes so long that it should be done without the lock. */
@@ -748,6 +749,7 @@ public final class Partition {
     do {
       next = keys.scan(slot & slotMask, next, showing);
     } while (next != 0 && wantsMore.getAsBoolean());
+    entry.clear();
     return next;
   }
 

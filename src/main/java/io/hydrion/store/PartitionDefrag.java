@@ -65,6 +65,7 @@ final class PartitionDefrag {
         return true;
       }
     }
+    entry.clear();
     return false;
   }
 

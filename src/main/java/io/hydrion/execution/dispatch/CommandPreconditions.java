@@ -214,7 +214,7 @@ final class CommandPreconditions {
   private void refuse(Session session, Worker worker, Request request, String error) {
     CommandSpec command = request.command();
     long bytes = request.byteCount() + session.queuedBytes();
-    if (bytes > LargeRequests.BYTES_MIN && executor.mayForward(request, error)) {
+    if (bytes > LargeRequests.LARGE_BYTES && executor.mayForward(request, error)) {
       boolean unused = reclaimer.makeRoomOnHeap(worker, FORWARDED_COPIES * bytes);
     }
     if (executor.forward(request, error)) {

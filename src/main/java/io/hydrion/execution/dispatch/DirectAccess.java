@@ -115,6 +115,21 @@ public final class DirectAccess {
     }
   }
 
+  /** Drops references into the store, which would keep freed slabs in memory. Never waits. */
+  public void forgetValues() {
+    for (int i = 0; i < callers.length(); i++) {
+      Caller caller = callers.get(i);
+      if (caller != null && keyspace.shard(i).tryLock()) {
+        try {
+          caller.entry.clear();
+          caller.worker.forgetValues();
+        } finally {
+          caller.shard.unlock();
+        }
+      }
+    }
+  }
+
   /** Locks the shard of a key and points at it; {@link #end} must follow. */
   private Caller begin(byte[] key) {
     int slot = Slots.of(key, 0, key.length);
@@ -172,7 +187,7 @@ public final class DirectAccess {
       }
     } finally {
       if (caller.entry.valueLength() > Reclaimer.LARGE_BYTES) {
-        caller.entry.clear();
+        caller.entry.clear(); // at once: the next write may need the room
       }
       caller.shard.unlock();
     }

@@ -243,17 +243,6 @@ public final class Reclaimer implements DirectReclaim {
   }
 
   /**
-   * Makes room for a query buffer. Those that take no turns may come by the thousand, and each
-   * attempt stops an event loop for a collection. So the room grows with what clients hold.
-   */
-  public void makeRoomForBuffer(Worker worker, int bytes) {
-    if (!Heap.hasRoomFor(bytes)) {
-      long ahead = bytes < LargeRequests.BYTES_MIN ? context.clientMemory().total() / 16 : 0;
-      boolean unused = makeRoom(worker, 0, bytes + ahead);
-    }
-  }
-
-  /**
    * Makes room for copies of a large request. No key is evicted while other requests and responses
    * take the room.
    *

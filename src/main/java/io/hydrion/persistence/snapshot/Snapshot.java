@@ -520,7 +520,6 @@ public final class Snapshot {
             enqueueBuffer();
           }
           shard.endSnapshot(number);
-          current.clear();
         }
       } finally {
         shard.unlock();

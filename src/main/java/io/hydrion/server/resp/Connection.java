@@ -9,10 +9,6 @@ import io.hydrion.acl.User;
 import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.execution.Worker;
-import io.hydrion.execution.eviction.LargeRequests;
-import io.hydrion.memory.BufferPool;
-import io.hydrion.memory.Heap;
-import io.hydrion.memory.SlabAllocator;
 import io.hydrion.protocol.ReplySink;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.ReplicaAckTracker;
@@ -51,7 +47,7 @@ import org.jspecify.annotations.Nullable;
 final class Connection extends ChannelInboundHandlerAdapter implements ClientOutput, ReplySink {
   /*
    * A read is copied once, from Netty's buffer into the loop's scratch array, and parsed and run
-   * there. Only an incomplete command at its end moves to an array that belongs to the connection,
+   * there. Only an incomplete command at its end moves to the QueryBuffer,
    * which then takes further reads until the command is complete.
    *
    * If a client's commands have run for long, or have produced large replies, the rest of its input
@@ -67,11 +63,6 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
    * Replies that wait for replicas do so in the ReplyQueue, because they may still become errors.
    */
   private static final Logger LOG = LogManager.getLogger(Connection.class);
-
-  /** Arrays of the connection smaller than this are kept when empty. */
-  private static final int KEPT_MAX = 32 * 1024;
-
-  private static final int QUERY_BUFFER_MAX = Integer.MAX_VALUE - 128;
 
   /** A large value is sent in pieces of this size, which stay in the processor's cache. */
   private static final int PIECE_BYTES = 256 * 1024;
@@ -109,10 +100,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
   private final AtomicLong messageBytes = new AtomicLong();
   private final AtomicBoolean scheduled = new AtomicBoolean();
-  private byte[] pending = new byte[0];
-  private int pendingFrom;
-  private int pendingTo;
-  private final ReadAllocator reads = new ReadAllocator();
+  private final QueryBuffer input;
   private long turnReplies;
 
   /** Commands have been received that run in the loop's next round. */
@@ -129,12 +117,6 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   /** No commands run and nothing is read until replies have been sent. */
   private boolean stalled;
-
-  /** The pending input is that of a large request, of which {@link LargeRequests} knows. */
-  private boolean isLarge;
-
-  /** Nothing is read until there is memory for the request. */
-  private boolean awaitsMemory;
 
   private volatile boolean isEncrypted;
 
@@ -175,7 +157,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       session.cluster().setDirect(proxyPort == 0 || !addresses.local().endsWith(":" + proxyPort));
     }
     backend.admission().begin(session);
-    channel.config().setRecvByteBufAllocator(reads);
+    input = new QueryBuffer(backend, loop.worker, session, channel, this::readOn);
   }
 
   /** Creates a connection whose client is counted until the channel becomes inactive. */
@@ -196,16 +178,12 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       runTurn(); // the input before the end has been processed
     }
     session.closeAfterReply();
-    pending = BufferPool.release(pending);
-    pendingFrom = 0;
-    pendingTo = 0;
+    input.close();
     messages.clear();
     if (order != null) {
       order.clear();
     }
-    session.buffers().queryCapacity = 0;
     backend.clients().disconnected(session);
-    endLarge();
   }
 
   @Override
@@ -273,149 +251,41 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     int n = in.readableBytes();
     loop.worker.stats().netInputBytes += n;
     loop.worker.stats().reads++;
-    if (session.isClosing()) {
-      in.release();
-      return;
-    }
-    if (pendingTo == pendingFrom && session.halt() == Session.Halt.NONE) {
-      // Nothing is pending, so nothing is unfinished either.
-
-      byte[] scratch = loop.scratch(n);
-      in.getBytes(in.readerIndex(), scratch, 0, n);
-      in.release();
-      int consumed = run(scratch, 0, n);
-      if (consumed < n && !session.isClosing() && append(n - consumed)) {
-        System.arraycopy(scratch, consumed, pending, pendingTo, n - consumed);
-        pendingTo += n - consumed;
-      }
-      session.buffers().queryBytes = pendingTo - pendingFrom;
-      if (unfinished) {
-        continueLater();
-      }
-    } else {
-      try {
-        if (!append(n)) {
-          return;
-        }
-        in.getBytes(in.readerIndex(), pending, pendingTo, n);
-      } finally {
-        in.release();
-      }
-      pendingTo += n;
-      checkQueryBuffer(); // a command that has become too long does not run either
-      if (session.isCutOff()) {
+    try {
+      if (session.isClosing() || !receive(in, n)) {
         return;
       }
-      runPending();
+    } finally {
+      in.release();
     }
-    long declared = session.decoder().declaredLength();
-    reads.record(n, declared, Math.min(declared + pendingFrom, pending.length) - pendingTo);
+    input.endRead(n);
     checkQueryBuffer();
   }
 
-  /** Makes room for more bytes after the pending ones; false when there is no memory. */
-  private boolean append(int more) {
-    int length = pendingTo - pendingFrom;
-
-    if (pending.length - pendingTo >= more) {
+  /** Runs the commands of a read, and keeps the rest; false when the client has been closed. */
+  private boolean receive(ByteBuf in, int n) {
+    if (input.length() == 0 && session.halt() == Session.Halt.NONE) {
+      // Nothing is pending, so nothing is unfinished either.
+      byte[] scratch = loop.scratch(n);
+      in.getBytes(in.readerIndex(), scratch, 0, n);
+      int rest = n - run(scratch, 0, n);
+      if (rest > 0 && !session.isClosing() && !input.append(in, rest)) {
+        return false;
+      }
+      session.buffers().queryBytes = input.length();
+      if (unfinished) {
+        continueLater();
+      }
       return true;
     }
-    boolean fits = pending.length - length >= more && pendingFrom >= length;
-    byte[] target = fits ? pending : newQueryBuffer((long) length + more);
-    if (target == null) {
+    if (input.append(in, n)) {
+      checkQueryBuffer(); // a command that has become too long does not run either
+    }
+    if (session.isCutOff()) {
       return false;
     }
-    System.arraycopy(pending, pendingFrom, target, 0, length);
-    if (!fits) {
-      BufferPool.release(pending);
-      pending = target;
-    }
-    pendingFrom = 0;
-    pendingTo = length;
+    runPending();
     return true;
-  }
-
-  /** An array for at least this many bytes; null when the client has been closed instead. */
-  private byte @Nullable [] newQueryBuffer(long needed) {
-    int size = Math.clamp(session.decoder().bufferLength(0, needed), 1024, QUERY_BUFFER_MAX);
-    int whole = Math.clamp(session.decoder().declaredLength(), size, QUERY_BUFFER_MAX);
-    // Netty reads on when a waiting client hangs up. That gets only the room that there is.
-    boolean isOutOfTurn = awaitsMemory && !isEncrypted;
-    if (whole >= LargeRequests.BYTES_MIN && !isAdmitted(whole)) {
-      size = (int) Math.min(size, needed + needed / 8); // for what has been read already
-      whole = size;
-    }
-    isOutOfTurn |=
-        (awaitsMemory || whole < LargeRequests.BYTES_MIN)
-            && backend.context().clientMemory().isNearlyFull();
-    // Nothing is allocated by a declared length, but an idle array of that length saves copies.
-    byte[] idle = BufferPool.reuse(whole);
-    // No key is evicted for a request that will exceed the clients' allowance anyway.
-    if (idle == null && !isOutOfTurn && whole < backend.context().budget().allowanceMax()) {
-      backend.reclaimer().makeRoomForBuffer(loop.worker, size);
-    }
-    session.buffers().queryCapacity = idle == null ? size : whole;
-    backend.context().clientMemory().update(session);
-    if (session.isCutOff()) {
-      return null;
-    }
-    byte[] array = idle;
-    if (array == null && (!isOutOfTurn || Heap.hasReserveNowFor(size))) {
-      array = BufferPool.tryTake(size);
-    }
-    if (array == null
-        && !isOutOfTurn
-        && size < SlabAllocator.SMALL_MAX
-        && backend.reclaimer().makeRoomOnHeap(loop.worker, SlabAllocator.SMALL_MAX)) {
-      array = BufferPool.tryTake(size); // short arrays are not checked in advance
-    }
-    if (array == null || array.length < needed) {
-      LOG.warn("Closing client {}: no room for its query buffer", session.address());
-      session.cutOff();
-      channel.close();
-      return null;
-    }
-    return array;
-  }
-
-  /** Whether there is memory for a large request; if not, nothing is read until there is. */
-  private boolean isAdmitted(int bytes) {
-    isLarge = true;
-    if (backend
-        .reclaimer()
-        .largeRequests()
-        .admits(session, bytes, () -> execute(this::readLarge))) {
-      reads.setExact(true); // it asks again when its buffer is full
-      return true;
-    }
-    awaitsMemory = true;
-    reads.setExact(true);
-    channel.config().setAutoRead(false);
-    return false;
-  }
-
-  private void readLarge() {
-    awaitsMemory = false;
-    readOn();
-  }
-
-  /** Lets other large requests have their turn, and the buffer if they need it. */
-  private void endLarge() {
-    int length = pendingTo - pendingFrom;
-    if (!isLarge) {
-      return;
-    }
-    boolean isShort = backend.reclaimer().largeRequests().leave(session);
-    reads.setExact(isShort);
-    if (isShort && length < pending.length / 2) {
-      byte[] rest = Bytes.copy(pending, pendingFrom, length);
-      BufferPool.release(pending);
-      pending = rest;
-      pendingFrom = 0;
-      pendingTo = length;
-      session.buffers().queryCapacity = length;
-    }
-    isLarge = length > 0;
   }
 
   /** Runs pending commands, unless they have to wait for the loop's next round. */
@@ -426,7 +296,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
         continueLater();
       }
     }
-    session.buffers().queryBytes = pendingTo - pendingFrom;
+    session.buffers().queryBytes = input.length();
   }
 
   private void continueLater() {
@@ -451,9 +321,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   private void readOn() {
-    if (!unfinished && !ended && !stalled && !awaitsMemory) {
+    if (!unfinished && !ended && !stalled && !input.isWaiting()) {
       boolean waits = session.halt() != Session.Halt.NONE;
-      channel.config().setAutoRead(!waits || pendingTo - pendingFrom <= HALTED_MAX);
+      channel.config().setAutoRead(!waits || input.length() <= HALTED_MAX);
     }
   }
 
@@ -480,20 +350,8 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
 
   private void runTurn() {
     unfinished = false;
-    if (session.halt() == Session.Halt.NONE && pendingTo > pendingFrom) {
-      int from = pendingFrom;
-      pendingFrom = run(pending, from, pendingTo);
-      if (pendingFrom > from && !session.isServedInBackground()) {
-        endLarge();
-      }
-    }
-    if (pendingFrom == pendingTo) {
-      pendingFrom = 0;
-      pendingTo = 0;
-      if (pending.length >= KEPT_MAX) {
-        pending = BufferPool.release(pending);
-        session.buffers().queryCapacity = 0;
-      }
+    if (session.halt() == Session.Halt.NONE && input.length() > 0) {
+      input.consume(run(input.array(), input.from(), input.to()));
     }
   }
 
@@ -806,7 +664,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
   }
 
   private void checkQueryBuffer() {
-    int waiting = pendingTo - pendingFrom;
+    int waiting = input.length();
     if (waiting + session.queuedBytes() > backend.settings().get(CLIENT_QUERY_BUFFER_LIMIT)) {
       LOG.warn("Closing client {} that reached max query buffer length", session.address());
       backend.context().sessions().countClosedForInput();
@@ -948,7 +806,7 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
     execute(
         () -> {
           if (session.resume()) {
-            endLarge();
+            input.endRequest();
             runPending();
             flush();
             if (session.halt() == Session.Halt.NONE) {

@@ -1,5 +1,7 @@
 package io.hydrion.execution.eviction;
 
+import static io.hydrion.execution.eviction.LargeRequests.MEDIUM_BYTES;
+import static io.hydrion.execution.eviction.LargeRequests.MEDIUM_WAIT_MILLIS;
 import static io.hydrion.execution.eviction.LargeRequests.PATIENCE_MILLIS;
 import static io.hydrion.execution.eviction.LargeRequests.PROGRESS_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -12,6 +14,7 @@ import io.hydrion.testing.ManualClock;
 import io.hydrion.testing.TestClient;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -119,6 +122,44 @@ class LargeRequestsTest {
     pass(PATIENCE_MILLIS);
     assertThat(first.isCutOff()).isFalse();
     assertThat(resumed).containsExactly(second);
+  }
+
+  private boolean admitsMedium(Session session) {
+    return requests.admits(session, MEDIUM_BYTES, () -> resumed.add(session));
+  }
+
+  private void holdHalfOfTheAllowance() {
+    first.buffers().queryCapacity = engine.context().clientMemory().bound() / 2;
+    engine.context().clientMemory().update(first);
+  }
+
+  @Test
+  void mediumRequests_waitOnlyWhenClientsHoldHalfOfTheirAllowance() {
+    contend();
+    Session other = new TestClient(engine).session;
+    assertThat(admitsMedium(other)).isTrue();
+    holdHalfOfTheAllowance();
+    assertThat(admitsMedium(other)).isFalse();
+  }
+
+  @Test
+  void turnOfAMediumRequest_endsWithTheNextTick() {
+    holdHalfOfTheAllowance();
+    assertThat(admitsMedium(second)).isTrue();
+    assertThat(admitsMedium(third)).isFalse();
+    pass(0);
+    assertThat(resumed).containsExactly(third);
+  }
+
+  @Test
+  void mediumRequests_behindACrowd_waitForABoundedTime() {
+    holdHalfOfTheAllowance();
+    List<Session> crowd = Stream.generate(() -> new TestClient(engine).session).limit(9).toList();
+    crowd.forEach(this::admitsMedium);
+    pass(MEDIUM_WAIT_MILLIS - 1);
+    assertThat(resumed).hasSize(1);
+    pass(1);
+    assertThat(resumed).containsExactlyElementsOf(crowd.subList(1, 9));
   }
 
   @Test

@@ -26,6 +26,13 @@ final class LzfCompressor {
     return out;
   }
 
+  /** Gives up the output of a long string. */
+  void release() {
+    if (out.length > 2 * KEPT_MAX) {
+      out = BufferPool.release(out);
+    }
+  }
+
   /**
    * Compresses a string.
    *
@@ -91,7 +98,7 @@ final class LzfCompressor {
     if (len > Integer.MAX_VALUE - 64) {
       return false;
     }
-    if (out.length < len || out.length / 4 > Math.max(len, KEPT_MAX)) {
+    if (out.length < len) {
       byte[] room = BufferPool.tryTake(len > KEPT_MAX ? len : Math.min(KEPT_MAX, 2 * len));
       if (room == null) {
         return false;

@@ -178,14 +178,14 @@ public final class RdbOutput {
 
   private boolean compressed(byte[] from, int off, int len) {
     int n = compressor.compress(from, off, len);
-    if (n == 0) {
-      return false;
+    if (n > 0) {
+      u8(0xc3);
+      length(n);
+      length(len);
+      bytes(compressor.output(), 0, n);
     }
-    u8(0xc3);
-    length(n);
-    length(len);
-    bytes(compressor.output(), 0, n);
-    return true;
+    compressor.release();
+    return n > 0;
   }
 
   /** Drains the output as if the array were full; only with a drain. */

@@ -1,0 +1,240 @@
+package io.hydrion.server.resp;
+
+import io.hydrion.execution.Worker;
+import io.hydrion.execution.eviction.LargeRequests;
+import io.hydrion.memory.BufferPool;
+import io.hydrion.memory.Heap;
+import io.hydrion.memory.SlabAllocator;
+import io.hydrion.server.Backend;
+import io.hydrion.session.ClientMemory;
+import io.hydrion.session.Session;
+import io.hydrion.util.Bytes;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a client has sent and has not been run yet. It stops reading from the socket while {@link
+ * LargeRequests} has no memory for the request. Belongs to the connection's event loop.
+ */
+final class QueryBuffer {
+  private static final Logger LOG = LogManager.getLogger(QueryBuffer.class);
+
+  /** A shorter array is kept when it is empty. */
+  private static final int KEPT_MAX = 32 * 1024;
+
+  private static final int LENGTH_MIN = 1024;
+  private static final int LENGTH_MAX = Integer.MAX_VALUE - 128;
+
+  private final Backend backend;
+  private final Worker worker;
+  private final Session session;
+  private final Channel channel;
+  private final Runnable readOn;
+  private final ReadAllocator reads = new ReadAllocator();
+  private byte[] array = Bytes.EMPTY;
+  private int from;
+  private int to;
+
+  /** Whether {@link LargeRequests} may know of the current request. */
+  private boolean hasAsked;
+
+  private boolean hasWaited;
+  private boolean isWaiting;
+
+  /**
+   * @param readOn runs on the event loop when the request may go on
+   */
+  QueryBuffer(Backend backend, Worker worker, Session session, Channel channel, Runnable readOn) {
+    this.backend = backend;
+    this.worker = worker;
+    this.session = session;
+    this.channel = channel;
+    this.readOn = readOn;
+    channel.config().setRecvByteBufAllocator(reads);
+  }
+
+  byte[] array() {
+    return array;
+  }
+
+  int from() {
+    return from;
+  }
+
+  int to() {
+    return to;
+  }
+
+  int length() {
+    return to - from;
+  }
+
+  /** Whether nothing may be read until there is memory for the request. */
+  boolean isWaiting() {
+    return isWaiting;
+  }
+
+  /** Adds the last bytes of a read; false when the client has been closed instead. */
+  boolean append(ByteBuf read, int count) {
+    if (array.length - to < count && !makeRoom(count)) {
+      return false;
+    }
+    read.getBytes(read.writerIndex() - count, array, to, count);
+    to += count;
+    return true;
+  }
+
+  /** Drops the bytes before an offset in the array: their commands have run. */
+  void consume(int upTo) {
+    boolean hasRun = upTo > from;
+    from = upTo;
+    if (hasRun && !session.isServedInBackground()) {
+      endRequest();
+    }
+    if (from == to) {
+      from = 0;
+      to = 0;
+      if (array.length >= KEPT_MAX) {
+        replace(Bytes.EMPTY);
+        session.buffers().queryCapacity = 0;
+      }
+    }
+  }
+
+  /** Prepares the next read, after the commands of one with this many bytes have run. */
+  void endRead(int count) {
+    long declared = session.decoder().declaredLength();
+    reads.record(count, declared, Math.min(declared + from, array.length) - to);
+    if (session.queuedBytes() > 0) { // a transaction is one request
+      boolean unused = isAdmitted(Math.max(declared, length()));
+    } else if (from == to && !session.isServedInBackground()) {
+      endRequest();
+    }
+  }
+
+  /** Lets other requests have their turn, and the array if they need it. */
+  void endRequest() {
+    if (!hasAsked || session.queuedBytes() > 0) {
+      return;
+    }
+    boolean isShort = backend.reclaimer().largeRequests().leave(session);
+    reads.setExact(isShort);
+    if (isShort && length() < array.length / 2) {
+      replace(new byte[length()]);
+      session.buffers().queryCapacity = length();
+    }
+    hasAsked = from < to;
+    hasWaited = false;
+  }
+
+  /** Releases everything: the connection has ended. */
+  void close() {
+    from = to;
+    replace(Bytes.EMPTY);
+    session.buffers().queryCapacity = 0;
+    if (hasAsked) {
+      boolean unused = backend.reclaimer().largeRequests().leave(session);
+    }
+  }
+
+  /** Moves the bytes to the start of an array, which may be the same. */
+  private void replace(byte[] target) {
+    System.arraycopy(array, from, target, 0, length());
+    if (target != array) {
+      BufferPool.release(array);
+      array = target;
+    }
+    to -= from;
+    from = 0;
+  }
+
+  private boolean makeRoom(int more) {
+    boolean fits = array.length - length() >= more && from >= length();
+    byte[] target = fits ? array : newArray((long) length() + more);
+    if (target != null) {
+      replace(target);
+    }
+    return target != null;
+  }
+
+  /** An array for at least this many bytes; null when the client has been closed instead. */
+  private byte @Nullable [] newArray(long needed) {
+    ClientMemory clients = backend.context().clientMemory();
+    int size = Math.clamp(session.decoder().bufferLength(0, needed), LENGTH_MIN, LENGTH_MAX);
+    int whole = Math.clamp(session.decoder().declaredLength(), size, LENGTH_MAX);
+    // Netty reads on when a waiting client hangs up. That gets only the room that there is.
+    boolean hasHungUp = isWaiting && !session.output().isEncrypted();
+    if (!isAdmitted(whole)) {
+      size = (int) Math.min(size, needed + needed / 8); // for what has been read already
+      whole = size;
+    }
+    boolean hasTurn = !isWaiting && whole >= LargeRequests.LARGE_BYTES;
+    boolean mayEvict = !hasHungUp && (hasTurn || !clients.isNearlyFull());
+    // Nothing is allocated by a declared length, but an idle array of that length saves copies.
+    byte[] larger = BufferPool.reuse(whole);
+    // No key is evicted for a request that will exceed the clients' allowance anyway.
+    if (larger == null && mayEvict && whole < backend.context().budget().allowanceMax()) {
+      boolean unused = backend.reclaimer().makeRoomOnHeap(worker, size);
+    }
+    session.buffers().queryCapacity = larger == null ? size : whole;
+    clients.update(session);
+    if (session.isCutOff()) {
+      return null;
+    }
+    if (larger == null) {
+      larger = allocate(size, mayEvict);
+    }
+    if (larger == null || larger.length < needed) {
+      LOG.warn("Closing client {}: no room for its query buffer", session.address());
+      session.cutOff();
+      channel.close();
+      return null;
+    }
+    return larger;
+  }
+
+  private byte @Nullable [] allocate(int size, boolean mayEvict) {
+    if (!mayEvict) {
+      return Heap.hasReserveNowFor(size) ? BufferPool.tryTake(size) : null;
+    }
+    byte[] taken = BufferPool.tryTake(size);
+    boolean triesAgain = // short arrays are not checked in advance
+        taken == null
+            && size < SlabAllocator.SMALL_MAX
+            && backend.reclaimer().makeRoomOnHeap(worker, SlabAllocator.SMALL_MAX);
+    return triesAgain ? BufferPool.tryTake(size) : taken;
+  }
+
+  /** Whether there is memory for a command this long; if not, nothing is read until there is. */
+  private boolean isAdmitted(long commandBytes) {
+    long bytes = commandBytes + session.queuedBytes();
+    if (bytes < LargeRequests.MEDIUM_BYTES || (hasWaited && bytes < LargeRequests.LARGE_BYTES)) {
+      return true;
+    }
+    hasAsked = true;
+    boolean isAdmitted = backend.reclaimer().largeRequests().admits(session, bytes, this::resume);
+    if (!isAdmitted || bytes >= LargeRequests.LARGE_BYTES) {
+      reads.setExact(true); // it asks again when its array is full
+    }
+    if (!isAdmitted) {
+      isWaiting = true;
+      channel.config().setAutoRead(false);
+    }
+    return isAdmitted;
+  }
+
+  /** For any thread. */
+  private void resume() {
+    session
+        .output()
+        .execute(
+            () -> {
+              isWaiting = false;
+              hasWaited = hasAsked;
+              readOn.run();
+            });
+  }
+}
