@@ -371,11 +371,11 @@ public final class SlabAllocator {
     int ideal = Math.clamp(Math.max((long) length * SPANS_PER_SLAB, least), SLAB_USUAL, most);
     int wanted = Math.clamp(reservedBytes / 4, SLAB_MIN, ideal);
     return length <= SMALL_MAX
-        ? wholeRegions(Math.max(wanted, 3 * length))
-        : fitted(Math.max(wholeRegions(wanted), 3 * length), length);
+        ? powerOfTwo(Math.max(wanted, 3 * length))
+        : fitted(Math.max(powerOfTwo(wanted), 3 * length), length);
   }
 
-  private static int wholeRegions(int bytes) {
+  private static int powerOfTwo(int bytes) {
     return Integer.highestOneBit(2 * bytes - 1) - Heap.ARRAY_HEADER;
   }
 
