@@ -534,6 +534,32 @@ class HostilePeersTest {
     assertThat(client.dbSize()).isGreaterThan(keys / 3); // usually 95 %
   }
 
+  /** With a turn of two seconds for each of them, it would take minutes. */
+  @ParameterizedTest
+  @ValueSource(ints = {256, 2048})
+  void crowdThatStalls_holdsUpTheSameUsersLargeWriteBriefly(int heapMb) throws IOException {
+    start(heapMb, "--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru");
+    fill(110);
+    String head = "AUTH secret\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1000000\r\n";
+    attack(port, 200, send(head + "x".repeat(300_000)));
+    await().until(() -> info("clients_waiting_for_memory") > 0);
+    assertThat(client.set("large", "x".repeat(400_000))).isEqualTo("OK");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"WATCH", "SUBSCRIBE"})
+  void longNamesThatClientsKeep_onAFullCache(String command) throws IOException {
+    start(256, "--maxmemory", "128mb", "--maxmemory-policy", "allkeys-lru");
+    fill(140);
+    StringBuilder commands = new StringBuilder("AUTH secret\r\n");
+    for (int i = 0; i < 50; i++) {
+      commands.append(command + " " + i + "x".repeat(20_000) + "\r\n");
+    }
+    attack(port, 300, send(commands.toString()));
+    assertClientsAreClosed();
+    assertThat(info("used_memory")).isLessThan(info("heap_max") - 56 * MB);
+  }
+
   @Test
   void largeAppendsAtOnce_overResp() throws IOException {
     startFullCache();

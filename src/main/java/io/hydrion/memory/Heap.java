@@ -127,7 +127,12 @@ public final class Heap {
 
   /** Whether little is on the heap besides what servers count, and the young generation. */
   public static boolean isMostlyAccountedFor() {
-    return usedBytes() - heldBytes() < Math.min(UNACCOUNTED_USUAL, capacity() / 4);
+    return usedBytes() - heldBytes() < unaccountedMax();
+  }
+
+  /** {@link #UNACCOUNTED_USUAL}, or less in a small heap. */
+  static long unaccountedMax() {
+    return Math.min(UNACCOUNTED_USUAL, capacity() / 4);
   }
 
   private static long reserve() {

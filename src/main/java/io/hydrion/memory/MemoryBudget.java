@@ -238,7 +238,9 @@ public final class MemoryBudget implements AutoCloseable {
     long others =
         sampledTransient
             - (part == Part.CLIENTS ? bytes(Part.HTTP) : part.isExact() ? 0 : bytes(part));
-    long left = heap - storeBytes() - sampledResident - others;
+    // Clients must fit without evictions, or each eviction would admit more of them.
+    long unaccounted = part == Part.CLIENTS ? Heap.unaccountedMax() : 0;
+    long left = heap - unaccounted - storeBytes() - sampledResident - others;
     return Math.min(Math.max(left, heap / 8), allowanceMax());
   }
 

@@ -10,6 +10,12 @@ public final class BufferStats {
 
   public volatile long queryCapacity;
 
+  /**
+   * When the unfinished request has stalled unless more of it arrives, by the monotonic clock in
+   * ms; {@link Long#MAX_VALUE} while the server is not waiting for one.
+   */
+  public volatile long stallsAtMillis = Long.MAX_VALUE;
+
   /** What the TLS layer holds of the input. */
   public volatile long tlsBytes;
 

@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
+import io.hydrion.memory.Heap;
 import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.time.Clock;
@@ -21,6 +22,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
@@ -166,6 +169,23 @@ public final class ClientMemory {
     }
   }
 
+  /**
+   * Closes clients that hold more than may displace keys, if the heap is about to overflow. Their
+   * allowance rests on estimates, and most of what they keep is allocated without a check.
+   */
+  public void closeIfHeapIsExhausted() {
+    if (total.get() > budget.transientMax() && Heap.isExhausted()) {
+      ToLongFunction<Holder> onHeap = holder -> holder.bytes - holder.unsent;
+      synchronized (this) {
+        evict(
+            Math.max(total.get() / 8 * 7, budget.transientMax()),
+            session -> session.namesBytes() + session.queuedBytes() > CLIENT_BYTES,
+            onHeap,
+            Session::user);
+      }
+    }
+  }
+
   /** Whether evicted clients hold so much that no other should block on many keys yet. */
   public boolean isEvictionBehind() {
     long bytes =
@@ -296,33 +316,50 @@ public final class ClientMemory {
             .sum();
     boolean readersFirst = !sparing && unsent > total.get() / 2;
     ToLongFunction<Holder> size = holder -> readersFirst ? holder.unsent : holder.bytes;
+    Predicate<Session> isCandidate =
+        session -> !sparing || (!session.isNoEvict() && session.peer() == Session.Peer.CLIENT);
+    // Redis's limit does not know of users.
+    evict(limit, isCandidate, size, sparing ? session -> "" : Session::user);
+  }
+
+  /** Closes clients whose requests have stalled, until this many bytes are free. */
+  public synchronized void closeStalled(long bytes) {
+    long now = clock.monotonicMillis();
+    evict(total.get() - bytes, session -> session.hasStalled(now), Holder::bytes, Session::user);
+  }
+
+  /**
+   * Closes the largest candidates of the group that holds most: a user's many small connections
+   * give way before another's large one.
+   */
+  private void evict(
+      long limit,
+      Predicate<Session> isCandidate,
+      ToLongFunction<Holder> size,
+      Function<Session, String> groupOf) {
     List<Holder> candidates =
         holders()
-            .filter(
-                session ->
-                    !sparing || (!session.isNoEvict() && session.peer() == Session.Peer.CLIENT))
+            .filter(isCandidate)
             .map(
                 session ->
                     new Holder(session, session.heldBytes.get(), session.output().pendingBytes()))
             .filter(holder -> holder.bytes > 0)
             .sorted(Comparator.comparingLong(size).reversed())
             .toList();
-    // A user's many small connections give way before another's large one. Redis's limit does not
-    // know of that.
-    Map<String, Deque<Holder>> byUser = new HashMap<>();
+    Map<String, Deque<Holder>> groups = new HashMap<>();
     Map<String, Long> sums = new HashMap<>();
     for (Holder holder : candidates) {
-      String user = sparing ? "" : holder.session.user();
-      byUser.computeIfAbsent(user, any -> new ArrayDeque<>()).add(holder);
-      sums.merge(user, size.applyAsLong(holder), Long::sum);
+      String group = groupOf.apply(holder.session);
+      groups.computeIfAbsent(group, any -> new ArrayDeque<>()).add(holder);
+      sums.merge(group, size.applyAsLong(holder), Long::sum);
     }
     while (total.get() > limit && !sums.isEmpty()) {
-      String user = Collections.max(sums.entrySet(), Map.Entry.comparingByValue()).getKey();
-      Holder largest = requireNonNull(byUser.get(user)).poll();
+      String group = Collections.max(sums.entrySet(), Map.Entry.comparingByValue()).getKey();
+      Holder largest = requireNonNull(groups.get(group)).poll();
       if (largest == null) {
-        sums.remove(user);
+        sums.remove(group);
       } else {
-        sums.merge(user, -size.applyAsLong(largest), Long::sum);
+        sums.merge(group, -size.applyAsLong(largest), Long::sum);
         evict(largest);
       }
     }

@@ -123,7 +123,7 @@ public final class ClusterState {
     return forwarding;
   }
 
-  long heldBytes() {
+  public long heldBytes() {
     Forwarding current = forwarding;
     return current == null ? 0 : current.heldBytes();
   }

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Dispatcher {
   /** What a client keeps of fewer bytes is counted by the periodic check of all clients. */
-  private static final int COUNTED_FROM = 64 << 10;
+  private static final int COUNTED_FROM = 8 << 10;
 
   private final ServerContext context;
   private final CommandExecutor executor;
@@ -136,6 +136,7 @@ public final class Dispatcher {
       worker.end();
       if (end - from > COUNTED_FROM) {
         context.clientMemory().update(session); // it may have kept some of that
+        context.clientMemory().closeIfHeapIsExhausted();
       }
       if (worker.stats().dirty != changes) {
         reclaimer.assist(worker, end - from);

@@ -8,9 +8,12 @@ import io.hydrion.session.ClientMemory;
 import io.hydrion.session.Session;
 import io.hydrion.time.Clock;
 import io.hydrion.util.FairQueue;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,26 +21,39 @@ import org.jspecify.annotations.Nullable;
  * other requests take turns, so that keys are evicted for one of them at most. Thread-safe.
  */
 public final class LargeRequests {
+  private static final Logger LOG = LogManager.getLogger(LargeRequests.class);
+
   /** Smaller requests never wait. */
   public static final int MEDIUM_BYTES = 32 * 1024;
 
-  /** Smaller requests wait only when clients are about to be closed, and only once. */
+  /** Smaller requests wait only when clients are about to be closed. */
   public static final int LARGE_BYTES = 256 * 1024;
 
-  /** How long a medium request waits at most: a crowd that stalls has to be read to be closed. */
-  static final long MEDIUM_WAIT_MILLIS = 5000;
+  /** A request has stalled when less than this arrives within {@link #PATIENCE_MILLIS}. */
+  public static final int PROGRESS_BYTES = 64 * 1024;
 
   /** A request is in memory up to five times: also in the store, the log and the backlog. */
   private static final int COPIES = 5;
 
   /** How long the turn of a large request lasts while others wait. */
-  static final long PATIENCE_MILLIS = 2000;
+  public static final long PATIENCE_MILLIS = 2000;
 
-  /** A client that sends less in its turn has stalled. */
-  static final int PROGRESS_BYTES = 64 * 1024;
+  /** A client is overdue when it has waited through turns that ran out for so long in all. */
+  static final long OVERDUE_MILLIS = 2 * PATIENCE_MILLIS;
+
+  private static final long WARNING_MILLIS = 60_000;
+
+  /** Told on any thread when a client that had to wait may go on; must not block. */
+  @FunctionalInterface
+  public interface Resume {
+    /**
+     * @param isExempt whether it need not ask again for this request; it then evicts no keys
+     */
+    void run(boolean isExempt);
+  }
 
   private record Waiter(
-      Session session, List<?> flow, long bytes, long sinceMillis, Runnable resume) {}
+      Session session, List<?> flow, long bytes, long wastedBefore, Resume resume) {}
 
   private final MemoryBudget budget;
   private final ClientMemory clients;
@@ -53,10 +69,17 @@ public final class LargeRequests {
   private volatile @Nullable Session current;
 
   @GuardedBy("this")
-  private long progressBytes;
+  private long turnBeganMillis;
 
   @GuardedBy("this")
-  private long turnEndMillis;
+  private long turnMillis;
+
+  /** The total length of the turns that have run out before their requests had arrived. */
+  @GuardedBy("this")
+  private long wastedMillis;
+
+  @GuardedBy("this")
+  private long nextWarningMillis = Long.MIN_VALUE;
 
   LargeRequests(MemoryBudget budget, ClientMemory clients, Clock clock) {
     this.budget = budget;
@@ -67,10 +90,8 @@ public final class LargeRequests {
   /**
    * Whether a client may go on sending a request of this size, which includes what it has queued in
    * a transaction. Other nodes never wait: they have admitted it. {@link #leave} must follow.
-   *
-   * @param resume runs on any thread when a client that may not should ask again; must not block
    */
-  public boolean admits(Session session, long bytes, Runnable resume) {
+  public boolean admits(Session session, long bytes, Resume resume) {
     if (session.peer() != Session.Peer.CLIENT || fits(session, bytes, 0)) {
       return true;
     }
@@ -78,7 +99,7 @@ public final class LargeRequests {
       if (current == null) {
         beginTurn(session, bytes);
       } else if (current != session && !waiters.containsKey(session)) {
-        Waiter waiter = new Waiter(session, session.flow(), bytes, clock.monotonicMillis(), resume);
+        Waiter waiter = new Waiter(session, session.flow(), bytes, wastedMillis, resume);
         waiters.put(session, waiter);
         queue.add(waiter.flow, session);
       }
@@ -94,7 +115,7 @@ public final class LargeRequests {
    * @param promised the bytes of other requests that are about to go on
    */
   private boolean fits(Session session, long bytes, long promised) {
-    long more = promised + bytes - session.buffers().queryCapacity - session.queuedBytes();
+    long more = promised + bytes - held(session);
     if (bytes < LARGE_BYTES) {
       return clients.total() + more <= clients.bound() / 2;
     }
@@ -115,10 +136,15 @@ public final class LargeRequests {
       if (current == session) {
         passTurn();
       } else {
-        resume(session);
+        resume(session, false);
       }
       return current != null;
     }
+  }
+
+  /** How many clients are not read from until there is memory for their requests. */
+  public synchronized int waiting() {
+    return waiters.size();
   }
 
   /** Resumes the clients that fit now, and ends a turn that has lasted long. To be called often. */
@@ -127,32 +153,74 @@ public final class LargeRequests {
     if (session == null) {
       return;
     }
-    long now = clock.monotonicMillis();
     long promised = 0; // each reads on before it asks again, so not all may count on the same room
     for (Waiter waiter : List.copyOf(waiters.values())) {
-      boolean isOverdue =
-          waiter.bytes < LARGE_BYTES && now - waiter.sinceMillis >= MEDIUM_WAIT_MILLIS;
-      if (isOverdue || fits(waiter.session, waiter.bytes, promised)) {
+      if (fits(waiter.session, waiter.bytes, promised)) {
         promised += waiter.bytes;
-        resume(waiter.session);
+        resume(waiter.session, false);
       }
     }
-    if (!waiters.isEmpty() && now >= turnEndMillis) {
-      boolean hasStalled =
-          session.halt() == Session.Halt.NONE
-              && session.buffers().queryBytes - progressBytes < PROGRESS_BYTES;
-      if (hasStalled && session.buffers().queryCapacity > budget.transientMax()) {
+    long now = clock.monotonicMillis();
+    if (!waiters.isEmpty() && now - turnBeganMillis >= turnMillis) {
+      if (session.hasStalled(now) && session.buffers().queryCapacity > budget.transientMax()) {
         clients.evict(session);
       }
+      wastedMillis += session.halt() == Session.Halt.NONE ? now - turnBeganMillis : 0;
       passTurn(); // it asks again when its buffer is full
     }
+    resumeOverdue(promised, now);
+  }
+
+  /**
+   * Lets those go on who have waited in vain, the smallest first, and closes stalled clients for
+   * them. Else a crowd that stalls would hold up the others for a turn each.
+   */
+  @GuardedBy("this")
+  private void resumeOverdue(long promised, long now) {
+    long wasted = wastedMillis;
+    List<Waiter> overdue =
+        waiters.values().stream()
+            .filter(waiter -> wasted - waiter.wastedBefore >= OVERDUE_MILLIS)
+            .sorted(Comparator.comparingLong(Waiter::bytes))
+            .toList();
+    if (overdue.isEmpty()) {
+      return;
+    }
+    if (now >= nextWarningMillis) {
+      nextWarningMillis = now + WARNING_MILLIS;
+      LOG.warn(
+          "{} clients wait for memory that slow senders of large requests hold. Those that have"
+              + " stalled may be closed.",
+          waiters.size());
+    }
+    // The waiters' own buffers may be all that there is, so they do not count here.
+    long buffered = waiters.keySet().stream().mapToLong(LargeRequests::held).sum();
+    long most =
+        Math.min(
+            budget.spare() + buffered,
+            Math.max(clients.bound() / 4 * 3, buffered + clients.bound() / 8));
+    long wanted = overdue.stream().mapToLong(waiter -> waiter.bytes).sum();
+    if (clients.total() + promised + wanted > most) {
+      clients.closeStalled(clients.total() + promised + wanted - most);
+    }
+    long room = most - clients.total() - promised;
+    for (Waiter waiter : overdue) {
+      room -= waiter.bytes;
+      if (room >= 0) {
+        resume(waiter.session, true);
+      }
+    }
+  }
+
+  private static long held(Session session) {
+    return session.buffers().queryCapacity + session.queuedBytes();
   }
 
   @GuardedBy("this")
   private void beginTurn(Session session, long bytes) {
     current = session;
-    progressBytes = session.buffers().queryBytes;
-    turnEndMillis = clock.monotonicMillis() + (bytes < LARGE_BYTES ? 0 : PATIENCE_MILLIS);
+    turnBeganMillis = clock.monotonicMillis();
+    turnMillis = bytes < LARGE_BYTES ? 0 : PATIENCE_MILLIS;
   }
 
   @GuardedBy("this")
@@ -162,16 +230,16 @@ public final class LargeRequests {
       current = null;
     } else {
       beginTurn(next, requireNonNull(waiters.get(next)).bytes);
-      resume(next);
+      resume(next, false);
     }
   }
 
   @GuardedBy("this")
-  private void resume(Session session) {
+  private void resume(Session session, boolean isExempt) {
     Waiter waiter = waiters.remove(session);
     if (waiter != null) {
       queue.remove(waiter.flow, session);
-      waiter.resume.run();
+      waiter.resume.run(isExempt);
     }
   }
 }

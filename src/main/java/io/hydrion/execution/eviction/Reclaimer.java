@@ -214,6 +214,9 @@ public final class Reclaimer implements DirectReclaim {
     if (isOutOfSlabs() && (budget.isWithinLimit() || eviction.makeRoom(worker))) {
       boolean unused = makeRoom(worker, LARGE_BYTES, 0);
     }
+    if (budget.bytes(Part.REPLICAS) > LARGE_BYTES) { // without room, the backlog drops its replicas
+      boolean unused = makeRoom(worker, 0, 2L * LARGE_BYTES);
+    }
     if (needsAssistance()) {
       runSteps(Math.min(ASSISTS_MAX, bytes / BYTES_PER_ASSIST));
     }

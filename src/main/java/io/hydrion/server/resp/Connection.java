@@ -561,6 +561,9 @@ final class Connection extends ChannelInboundHandlerAdapter implements ClientOut
       current.fill(item, Unpooled.wrappedBuffer(reply), this::writeNow);
       loop.sendLater(this, channel.eventLoop());
       if (current.isEmpty()) {
+        if (input.length() == 0) {
+          input.endRequest();
+        }
         closeIfEnded();
       }
     }

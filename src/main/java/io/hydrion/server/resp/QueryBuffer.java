@@ -41,8 +41,13 @@ final class QueryBuffer {
   /** Whether {@link LargeRequests} may know of the current request. */
   private boolean hasAsked;
 
-  private boolean hasWaited;
   private boolean isWaiting;
+
+  /** Whether it has waited for so long that it need not ask again. */
+  private boolean isExempt;
+
+  /** How much has arrived since the request was last found not to have stalled. */
+  private int progressBytes;
 
   /**
    * @param readOn runs on the event loop when the request may go on
@@ -91,7 +96,7 @@ final class QueryBuffer {
   void consume(int upTo) {
     boolean hasRun = upTo > from;
     from = upTo;
-    if (hasRun && !session.isServedInBackground()) {
+    if (hasRun && !isStillRunning()) {
       endRequest();
     }
     if (from == to) {
@@ -108,11 +113,20 @@ final class QueryBuffer {
   void endRead(int count) {
     long declared = session.decoder().declaredLength();
     reads.record(count, declared, Math.min(declared + from, array.length) - to);
+    if (hasAsked && (progressBytes += count) >= LargeRequests.PROGRESS_BYTES) {
+      awaitProgress();
+    }
     if (session.queuedBytes() > 0) { // a transaction is one request
       boolean unused = isAdmitted(Math.max(declared, length()));
-    } else if (from == to && !session.isServedInBackground()) {
+    } else if (from == to && !isStillRunning()) {
       endRequest();
     }
+  }
+
+  /** Whether another thread or node has the request. The connection then ends it. */
+  private boolean isStillRunning() {
+    return session.isServedInBackground()
+        || (hasAsked && session.cluster().heldBytes() >= LargeRequests.MEDIUM_BYTES);
   }
 
   /** Lets other requests have their turn, and the array if they need it. */
@@ -127,7 +141,17 @@ final class QueryBuffer {
       session.buffers().queryCapacity = length();
     }
     hasAsked = from < to;
-    hasWaited = false;
+    isExempt = false;
+    awaitProgress();
+  }
+
+  /** Gives the client more time for its request, which does not count while it has to wait. */
+  private void awaitProgress() {
+    progressBytes = 0;
+    session.buffers().stallsAtMillis =
+        hasAsked && !isWaiting
+            ? backend.context().clock().monotonicMillis() + LargeRequests.PATIENCE_MILLIS
+            : Long.MAX_VALUE;
   }
 
   /** Releases everything: the connection has ended. */
@@ -172,7 +196,8 @@ final class QueryBuffer {
       whole = size;
     }
     boolean hasTurn = !isWaiting && whole >= LargeRequests.LARGE_BYTES;
-    boolean mayEvict = !hasHungUp && (hasTurn || !clients.isNearlyFull());
+    boolean mayWait = !hasHungUp && (hasTurn || isExempt || !clients.isNearlyFull());
+    boolean mayEvict = mayWait && !isExempt;
     // Nothing is allocated by a declared length, but an idle array of that length saves copies.
     byte[] larger = BufferPool.reuse(whole);
     // No key is evicted for a request that will exceed the clients' allowance anyway.
@@ -185,7 +210,7 @@ final class QueryBuffer {
       return null;
     }
     if (larger == null) {
-      larger = allocate(size, mayEvict);
+      larger = mayWait || Heap.hasReserveNowFor(size) ? allocate(size, mayEvict) : null;
     }
     if (larger == null || larger.length < needed) {
       LOG.warn("Closing client {}: no room for its query buffer", session.address());
@@ -197,12 +222,10 @@ final class QueryBuffer {
   }
 
   private byte @Nullable [] allocate(int size, boolean mayEvict) {
-    if (!mayEvict) {
-      return Heap.hasReserveNowFor(size) ? BufferPool.tryTake(size) : null;
-    }
     byte[] taken = BufferPool.tryTake(size);
     boolean triesAgain = // short arrays are not checked in advance
         taken == null
+            && mayEvict
             && size < SlabAllocator.SMALL_MAX
             && backend.reclaimer().makeRoomOnHeap(worker, SlabAllocator.SMALL_MAX);
     return triesAgain ? BufferPool.tryTake(size) : taken;
@@ -211,9 +234,10 @@ final class QueryBuffer {
   /** Whether there is memory for a command this long; if not, nothing is read until there is. */
   private boolean isAdmitted(long commandBytes) {
     long bytes = commandBytes + session.queuedBytes();
-    if (bytes < LargeRequests.MEDIUM_BYTES || (hasWaited && bytes < LargeRequests.LARGE_BYTES)) {
+    if (bytes < LargeRequests.MEDIUM_BYTES || isExempt) {
       return true;
     }
+    boolean isFirst = !hasAsked;
     hasAsked = true;
     boolean isAdmitted = backend.reclaimer().largeRequests().admits(session, bytes, this::resume);
     if (!isAdmitted || bytes >= LargeRequests.LARGE_BYTES) {
@@ -223,17 +247,21 @@ final class QueryBuffer {
       isWaiting = true;
       channel.config().setAutoRead(false);
     }
+    if (isFirst || !isAdmitted) {
+      awaitProgress();
+    }
     return isAdmitted;
   }
 
   /** For any thread. */
-  private void resume() {
+  private void resume(boolean exempts) {
     session
         .output()
         .execute(
             () -> {
               isWaiting = false;
-              hasWaited = hasAsked;
+              isExempt = exempts && hasAsked;
+              awaitProgress();
               readOn.run();
             });
   }

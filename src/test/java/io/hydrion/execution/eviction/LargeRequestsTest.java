@@ -1,9 +1,8 @@
 package io.hydrion.execution.eviction;
 
 import static io.hydrion.execution.eviction.LargeRequests.MEDIUM_BYTES;
-import static io.hydrion.execution.eviction.LargeRequests.MEDIUM_WAIT_MILLIS;
+import static io.hydrion.execution.eviction.LargeRequests.OVERDUE_MILLIS;
 import static io.hydrion.execution.eviction.LargeRequests.PATIENCE_MILLIS;
-import static io.hydrion.execution.eviction.LargeRequests.PROGRESS_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.engine.Engine;
@@ -30,6 +29,7 @@ class LargeRequestsTest {
   private final Session second = new TestClient(engine).session;
   private final Session third = new TestClient(engine).session;
   private final List<Session> resumed = new ArrayList<>();
+  private final List<Session> exempt = new ArrayList<>();
 
   @AfterEach
   void stop() {
@@ -37,7 +37,14 @@ class LargeRequestsTest {
   }
 
   private boolean admits(Session session) {
-    return requests.admits(session, BYTES, () -> resumed.add(session));
+    return requests.admits(session, BYTES, isExempt -> resume(session, isExempt));
+  }
+
+  private void resume(Session session, boolean isExempt) {
+    resumed.add(session);
+    if (isExempt) {
+      exempt.add(session);
+    }
   }
 
   private void contend() {
@@ -50,6 +57,7 @@ class LargeRequestsTest {
   /** Lets the first client hold more than may displace keys. */
   private void holdMuch() {
     new TestClient(engine).call("CONFIG", "SET", "maxmemory", "100mb");
+    first.buffers().queryBytes = 1;
     first.buffers().queryCapacity = BYTES;
     engine.context().clientMemory().update(first);
   }
@@ -98,7 +106,7 @@ class LargeRequestsTest {
   void slowSender_keepsItsConnection_butNotItsTurn() {
     holdMuch();
     contend();
-    first.buffers().queryBytes = PROGRESS_BYTES;
+    first.buffers().stallsAtMillis = clock.monotonicMillis() + PATIENCE_MILLIS + 1;
     pass(PATIENCE_MILLIS);
     assertThat(first.isCutOff()).isFalse();
     assertThat(resumed).containsExactly(second);
@@ -108,7 +116,7 @@ class LargeRequestsTest {
   void senderThatStalls_isClosed() {
     holdMuch();
     contend();
-    first.buffers().queryBytes = PROGRESS_BYTES - 1;
+    first.buffers().stallsAtMillis = clock.monotonicMillis() + PATIENCE_MILLIS;
     pass(PATIENCE_MILLIS - 1);
     assertThat(resumed).isEmpty();
     pass(1);
@@ -125,7 +133,7 @@ class LargeRequestsTest {
   }
 
   private boolean admitsMedium(Session session) {
-    return requests.admits(session, MEDIUM_BYTES, () -> resumed.add(session));
+    return requests.admits(session, MEDIUM_BYTES, isExempt -> resume(session, isExempt));
   }
 
   private void holdHalfOfTheAllowance() {
@@ -151,21 +159,57 @@ class LargeRequestsTest {
     assertThat(resumed).containsExactly(third);
   }
 
-  @Test
-  void mediumRequests_behindACrowd_waitForABoundedTime() {
-    holdHalfOfTheAllowance();
+  private List<Session> crowd() {
     List<Session> crowd = Stream.generate(() -> new TestClient(engine).session).limit(9).toList();
-    crowd.forEach(this::admitsMedium);
-    pass(MEDIUM_WAIT_MILLIS - 1);
-    assertThat(resumed).hasSize(1);
+    assertThat(crowd).noneMatch(this::admits);
+    return crowd;
+  }
+
+  @Test
+  void waiters_sitThroughTwoWastedTurnsAtMost() {
+    contend();
+    List<Session> crowd = crowd();
+    pass(PATIENCE_MILLIS);
+    assertThat(exempt).isEmpty();
+    pass(OVERDUE_MILLIS - PATIENCE_MILLIS);
+    assertThat(exempt).containsExactlyElementsOf(crowd);
+    assertThat(requests.waiting()).isZero();
+  }
+
+  @Test
+  void waiters_behindRequestsThatEndInTheirTurns_areNeverOverdue() {
+    contend();
+    List<Session> crowd = crowd();
+    for (Session session : List.of(first, second, third, crowd.getFirst())) {
+      pass(PATIENCE_MILLIS - 1);
+      requests.leave(session);
+    }
+    pass(0);
+    assertThat(exempt).isEmpty();
+  }
+
+  @Test
+  void clientsThatHaveStalled_areClosedForOverdueOnes() {
+    contend();
+    List<Session> crowd = crowd();
+    Session stalled = new TestClient(engine).session;
+    stalled.buffers().queryBytes = 1;
+    stalled.buffers().queryCapacity = engine.context().clientMemory().bound() / 4 * 3;
+    engine.context().clientMemory().update(stalled);
+    stalled.buffers().stallsAtMillis = clock.monotonicMillis() + OVERDUE_MILLIS + 1;
+    pass(OVERDUE_MILLIS);
+    assertThat(stalled.isCutOff()).isFalse();
+    assertThat(exempt).isEmpty();
     pass(1);
-    assertThat(resumed).containsExactlyElementsOf(crowd.subList(1, 9));
+    assertThat(stalled.isCutOff()).isTrue();
+    assertThat(exempt).containsAll(crowd);
   }
 
   @Test
   void commandThatRunsForLong_onlyLosesItsTurn() {
     holdMuch();
     contend();
+    first.buffers().stallsAtMillis = clock.monotonicMillis();
     first.setHalt(Session.Halt.BLOCKED);
     pass(PATIENCE_MILLIS);
     assertThat(first.isCutOff()).isFalse();
