@@ -279,6 +279,8 @@ def main():
     p.add_argument("--acks", choices=["async", "in-sync"], default="in-sync", help="of a history (default: in-sync)")
     p.add_argument("--faults", choices=["single", "operator", "overlapping"], default="single",
                    help="of a history: one at a time (default); what operators do to directories; two at once, on nodes with a log")
+    p.add_argument("--pause", type=float, default=0.5, metavar="MS", help="of a history's writers after each command (default: 0.5)")
+    p.add_argument("--logs", metavar="FOLDER", help="where a history that finds a problem leaves the logs of its nodes")
     p.add_argument("--quick", action="store_true", help="tiny sizes, to check that the cases run")
     p.add_argument("--seed", type=int, help="of the faults, to repeat a history")
     p.add_argument("--only", choices=["hydrion", "redis"], help="one of the two")
@@ -292,7 +294,8 @@ def main():
         subprocess.run([f"{ROOT}/hydrion", "build", "cluster"], check=True) # the start-up cache, before anything is timed
     if a.history:
         from history import History
-        raise SystemExit(History(both["hydrion"], a.history, a.seed or random.randrange(2**31), a.acks, a.faults).run())
+        seed = a.seed or random.randrange(2**31)
+        raise SystemExit(History(both["hydrion"], a.history, seed, a.acks, a.faults, a.pause / 1000, a.logs).run())
     if unknown := set(a.cases) - set(CASES):
         fail(f"no case {', '.join(unknown)}")
     if a.quick:

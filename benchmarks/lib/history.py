@@ -37,6 +37,7 @@ RAISE = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then r
 # Moves one unit between two accounts, slowly enough for a fault to fall into the middle.
 TRANSFER = "redis.call('DECR', KEYS[1]) for i = 1, ARGV[1] do redis.call('GET', KEYS[1]) end redis.call('INCR', KEYS[2])"
 TRANSFER_READS = 20_000
+TRANSFER_PAUSES = 20 # a transfer costs much more than a write
 
 # With cluster-acks async, a fault may cost the writes of the second before it, and those of the time
 # for which a primary that is cut off still serves.
@@ -63,10 +64,10 @@ def with_false_clock(command):
 class Writer(threading.Thread):
     """Writes ascending numbers to registers, lists and counters that nobody else writes, and reads all registers."""
 
-    def __init__(self, cluster, number, seed, latest, round_number):
+    def __init__(self, cluster, number, seed, latest, round_number, pause_s):
         super().__init__(daemon=True)
         self.cluster, self.number, self.random = cluster, number, random.Random(seed)
-        self.round_number, self.is_over = round_number, False
+        self.round_number, self.pause_s, self.is_over = round_number, pause_s, False
         self.latest = latest # of all writers; key: (when, number) of a value that was acknowledged or read
         self.sent = {} # key: how many writes may have run
         self.acknowledged = {} # key: [(when, number)]
@@ -87,7 +88,7 @@ class Writer(threading.Thread):
                 self.failures += 1
                 client.learn()
                 time.sleep(0.01)
-            time.sleep(0.0005)
+            time.sleep(self.pause_s)
         client.close()
 
     def write(self, client, kind, key):
@@ -110,8 +111,9 @@ class Writer(threading.Thread):
 class Teller(threading.Thread):
     """Transfers between pairs of accounts, by scripts and by transactions. The sum of each pair stays 0."""
 
-    def __init__(self, cluster, seed):
+    def __init__(self, cluster, seed, pause_s):
         super().__init__(daemon=True)
+        self.pause_s = pause_s
         self.cluster, self.random, self.is_over = cluster, random.Random(seed), False
         self.pairs = [(f"{{account:{i}}}:from", f"{{account:{i}}}:to") for i in range(KEYS)]
         self.transfers, self.problems = 0, set()
@@ -129,7 +131,7 @@ class Teller(threading.Thread):
                 self.transfers += 1
             except (OSError, RuntimeError):
                 client.learn()
-            time.sleep(0.01)
+            time.sleep(self.pause_s)
         client.close()
 
     def check(self, balances, key):
@@ -138,13 +140,13 @@ class Teller(threading.Thread):
 
 
 class History:
-    def __init__(self, command, seconds, seed, acks, kind):
+    def __init__(self, command, seconds, seed, acks, kind, pause_s, logs):
         self.seconds, self.seed, self.random = seconds, seed, random.Random(seed)
         self.faults = [] # (begin, end)
-        self.problems, self.lost = [], 0
+        self.problems, self.lost, self.operations = [], 0, 0
         say(f"seed {seed}")
         self.acks, self.round_number, self.next_faults = acks, 0, []
-        self.kind = kind
+        self.kind, self.pause_s, self.logs = kind, pause_s, logs
         self.unsaved = [] # (begin, end): all copies of what was written then have been killed
         log = ["--appendonly", "yes", "--appendfsync", "always"] if kind == "overlapping" else []
         self.cluster = Cluster("hydrion", with_false_clock(command), args=["--cluster-acks", acks, *log])
@@ -152,21 +154,28 @@ class History:
     def run(self):
         """Returns 0 when all that the clients saw was as promised."""
         with contextlib.closing(self.cluster) as c:
-            c.await_replicas()
-            end_s = time.monotonic() + self.seconds
-            while time.monotonic() < end_s and not self.problems:
-                self.run_round(min(end_s, time.monotonic() + ROUND_S))
+            began_s = time.monotonic()
+            try:
+                c.await_replicas()
+                end_s = time.monotonic() + self.seconds
+                while time.monotonic() < end_s and not self.problems:
+                    self.run_round(min(end_s, time.monotonic() + ROUND_S))
+            except TimeoutError as e:
+                self.problems.append(str(e))
+            took_s = time.monotonic() - began_s
+            if self.problems and self.logs:
+                c.copy_logs(self.logs)
         for problem in self.problems[:20]:
             say(f"not ok: {problem}")
-        say(f"{len(self.problems)} problems; seed {self.seed}")
+        say(f"{len(self.problems)} problems in {took_s:.0f} s and {self.operations} operations; seed {self.seed}")
         return 1 if self.problems else 0
 
     def run_round(self, end_s):
         c, latest = self.cluster, {}
         self.round_number += 1
         self.faults, self.lost = [], 0
-        writers = [Writer(c, i, self.seed + i, latest, self.round_number) for i in range(WRITERS)]
-        teller = Teller(c, self.seed)
+        writers = [Writer(c, i, self.seed + i, latest, self.round_number, self.pause_s) for i in range(WRITERS)]
+        teller = Teller(c, self.seed, TRANSFER_PAUSES * self.pause_s)
         clients = [*writers, teller]
         for each in clients:
             each.start()
@@ -186,9 +195,11 @@ class History:
                 teller.check(self.insist(client, "MGET", one, other), one)
         self.problems += teller.problems
         writes = sum(len(a) for w in writers for a in w.acknowledged.values())
+        reads = sum(len(w.reads) for w in writers)
+        self.operations += writes + reads + teller.transfers
         if not writes:
             self.problems.append("no write was acknowledged")
-        say(f"round {self.round_number}: {len(self.faults)} faults, {writes} writes, {sum(len(w.reads) for w in writers)} reads, "
+        say(f"round {self.round_number}: {len(self.faults)} faults, {writes} writes, {reads} reads, "
             f"{teller.transfers} transfers, {sum(w.failures for w in writers)} errors; {self.lost} writes lost within the promise; "
             f"the checker has {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024} MB")
 
@@ -205,7 +216,7 @@ class History:
         begin_s = time.monotonic()
         healings = []
         for fault, node in zip(faults, self.victims()):
-            say(f"{fault} {node.number}")
+            say(f"{time.strftime('%X')} {fault} {node.number}")
             healings.append(getattr(self, fault)(node))
             next(healings[-1], None)
             time.sleep(self.random.uniform(0.3, 4))

@@ -365,6 +365,11 @@ class Cluster:
     def client(self, timeout_s=1.0):
         return Client([n.address for n in self.nodes], timeout_s)
 
+    def copy_logs(self, folder):
+        os.makedirs(folder, exist_ok=True)
+        for node in self.nodes:
+            pathlib.Path(folder, f"node{node.number}.log").write_text(node.log())
+
     def close(self):
         for node in self.nodes:
             node.signal(signal.SIGCONT)
