@@ -15,6 +15,7 @@ from nodes import PORT, PROXY_PORT, Cluster, Connection, slot_of
 KEYS_OF_SLOT = 1_000_000
 REQUESTS = 400_000
 CUT_S = 25 # Redis needs about 20 s to replace a primary
+LEADER_KILLS = 5
 RETRY_S = 10 # as long as JedisCluster tries by default
 
 
@@ -45,6 +46,32 @@ def failover(c):
             return f"{took_s:.1f} s"
         time.sleep(0.02)
     raise TimeoutError("no failover in 120 s")
+
+
+def leader(c):
+    """Kills the leader a few times; returns the errors and the longest wait of writes to other shards."""
+    errors, waits = 0, []
+    for _ in range(LEADER_KILLS):
+        victim = c.until(lambda: c.leader(c.nodes[0]), "there is a leader")
+        owners = {c.owner(key): key for key in "abcdefgh"}
+        keys = [key for owner, key in owners.items() if owner is not victim]
+        with contextlib.closing(c.client(10)) as client:
+            client.learn()
+            victim.kill()
+            end_s, longest_s = time.monotonic() + 4, 0
+            while (began_s := time.monotonic()) < end_s:
+                for key in keys:
+                    try:
+                        client.call(key, "SET", key, 1)
+                    except (OSError, RuntimeError):
+                        errors += 1
+                longest_s = max(longest_s, time.monotonic() - began_s)
+                time.sleep(0.01)
+        waits.append(longest_s)
+        victim.start()
+        c.await_ok()
+        c.await_replicas()
+    return f"{errors} errors; longest waits {', '.join(f'{s * 1000:.0f}' for s in sorted(waits))} ms"
 
 
 def minority(c, acks=None):
@@ -234,6 +261,7 @@ def in_sync(c):
 CASES = {
     "formation": ("six fresh processes until all slots are served", "≤ 5 s", formation),
     "failover": ("primary killed until its slots take writes", "≤ 3 s", failover),
+    "leader": (f"leader killed {LEADER_KILLS} times: writes to other shards", "0 errors", leader),
     "minority": (f"primary cut off with its clients for {CUT_S} s: acknowledged writes lost", "≤ 1 s of them", minority),
     "minority-in-sync": ("the same, cluster-acks in-sync", "0", lambda c: minority(c, "in-sync")),
     "proxy": ("CPU of a command that another node passes on, -P 16", "≤ 2.2 ×", proxy),
@@ -242,7 +270,7 @@ CASES = {
     "failover-tuned": ("primary killed, cluster-node-timeout 500 (Redis: 2000)", "≤ 1 s", failover),
     "in-sync": ("in-sync SET on three nodes, relative to async, -P 16", "≥ 0.5 ×", in_sync),
 }
-NOT_IN_REDIS = {"minority-in-sync", "proxy", "in-sync"}
+NOT_IN_REDIS = {"leader", "minority-in-sync", "proxy", "in-sync"}
 
 
 def measure_all(name, command, cases):

@@ -237,6 +237,11 @@ public final class Cluster implements AutoCloseable {
             });
   }
 
+  /** The change that makes this replica the primary, with whatever data it has. */
+  public TopologyChange forcedPromotion() {
+    return new TopologyChange.Promote(id, true, replication.history().offset());
+  }
+
   /** This node's replicas that may take over. */
   public InSyncReplicas inSync() {
     return inSync;

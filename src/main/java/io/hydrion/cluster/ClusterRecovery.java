@@ -35,8 +35,7 @@ public final class ClusterRecovery {
 
   /** Makes this node a primary (CLUSTER FAILOVER TAKEOVER). */
   public @Nullable String takeOver() {
-    TopologyChange promotion = new TopologyChange.Promote(cluster.id(), true);
-    if (cluster.hasMajority() && cluster.change(promotion) == null) {
+    if (cluster.hasMajority() && cluster.change(cluster.forcedPromotion()) == null) {
       return null;
     }
     return repeat(
@@ -45,7 +44,7 @@ public final class ClusterRecovery {
           if (self == null) {
             return "ERR This node is not in the cluster";
           }
-          return self.isPrimary() ? null : cluster.change(promotion);
+          return self.isPrimary() ? null : cluster.change(cluster.forcedPromotion());
         });
   }
 
@@ -118,7 +117,7 @@ public final class ClusterRecovery {
               .max(Comparator.comparingLong(replica -> survivors.getOrDefault(replica, 0L)))
               .orElse(null);
       if (heir != null) {
-        return new TopologyChange.Promote(heir, true);
+        return new TopologyChange.Promote(heir, true, survivors.getOrDefault(heir, 0L));
       }
     }
     if (!forgets) {

@@ -187,6 +187,26 @@ class ClusterRestartTest {
   }
 
   @Test
+  void successorThatComesBackWithAnOldSnapshot_givesWayToItsPredecessor() throws Exception {
+    form("");
+    assertThat(primary.call("SET a 1")).isEqualTo("OK");
+    replica.awaitReply("INFO keyspace", "keys=1");
+    assertThat(replica.call("SAVE")).isEqualTo("OK");
+    assertThat(primary.call("SET a 2")).isEqualTo("OK");
+    assertThat(primary.call("SAVE")).isEqualTo("OK");
+    primary.stop();
+    replica.awaitReply("GET a", "2");
+    replica.kill();
+
+    replica.start();
+    awaitInfo("may have more data");
+    primary.start();
+
+    primary.awaitReply("ROLE", "[master");
+    primary.awaitReply("GET a", "2");
+  }
+
+  @Test
   void replicaThatHasMissedWrites_waitsForItsPrimary() throws Exception {
     form("--appendonly yes --appendfsync always");
     assertThat(primary.call("SET a 1")).isEqualTo("OK");

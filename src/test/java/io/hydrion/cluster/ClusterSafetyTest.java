@@ -279,7 +279,7 @@ class ClusterSafetyTest extends TwoNodes {
     addSilentReplica(first);
     TopologyChange change =
         isDeposed
-            ? new TopologyChange.Promote("f".repeat(40), true)
+            ? new TopologyChange.Promote("f".repeat(40), true, 0)
             : new TopologyChange.Failed(id(second), true);
     String script =
         "redis.call('decr', KEYS[1])"
@@ -323,7 +323,7 @@ class ClusterSafetyTest extends TwoNodes {
     try (Jedis client = direct(first)) {
       client.set("b", "1");
       assertThat(client.waitReplicas(1, 0)).isOne();
-      authority.propose(new TopologyChange.InSync(id(first), Set.of(successor))).join();
+      authority.propose(new TopologyChange.InSync(id(first), Set.of(successor), 0)).join();
       client.shutdown();
     }
     first.awaitStopRequest();

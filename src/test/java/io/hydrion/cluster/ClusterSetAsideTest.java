@@ -56,7 +56,7 @@ class ClusterSetAsideTest extends TwoNodes {
     for (String command : commands) {
       assertThat(call(primary, command)).doesNotContain("ERR", "MOVED");
     }
-    authority.propose(new TopologyChange.Promote(id(replica), true)).join();
+    authority.propose(new TopologyChange.Promote(id(replica), true, 0)).join();
     assertThat(call(replica, "CLIENT UNPAUSE")).isEqualTo("OK");
   }
 

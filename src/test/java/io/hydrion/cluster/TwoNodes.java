@@ -126,6 +126,6 @@ abstract class TwoNodes {
         .propose(new TopologyChange.Join(id, new NodeInfo("127.0.0.1", 1, 2, "", "", 0)))
         .join();
     authority.propose(new TopologyChange.Replicate(id, id(primary))).join();
-    authority.propose(new TopologyChange.InSync(id(primary), Set.of(id))).join();
+    authority.propose(new TopologyChange.InSync(id(primary), Set.of(id), 0)).join();
   }
 }

@@ -182,12 +182,18 @@ public final class Controller {
     if (node == null
         || !isUpToDate
         || left <= 0
+        || (seen.isRestarted && isBeingReplaced(node.primary()))
         || awaitedReplica(node, topology, nowNanos) != null) {
       return 0;
     }
     seen.isRestarted = false;
     seen.leaseEndNanos = Math.max(seen.leaseEndNanos, confirmedNanos + longest(rules.leaseNanos));
     return left;
+  }
+
+  /** A promotion that is under way rests on what the replica had before any restart. */
+  private boolean isBeingReplaced(@Nullable String primary) {
+    return primary != null && seen(primary).isRevoked;
   }
 
   /** Whether a node speaks from a new address while it may still be running at its old one. */
@@ -206,21 +212,32 @@ public final class Controller {
         && longest(node, topology, nowNanos, replica -> hasMore(replica, node)) != null;
   }
 
-  /** Whether a replica in sync has writes that its primary has lost in a restart. */
+  /** Whether a restarted primary may have lost writes that a replica once had. */
+  private static boolean mayHaveMore(Node replica, Heartbeat primary) {
+    return replica.isInSync()
+        || (!hasAppendLog(primary) && primary.offset() < replica.departureOffset());
+  }
+
+  /** The append log of a crashed primary has no offset, but all writes. */
+  private static boolean hasAppendLog(Heartbeat restarted) {
+    return restarted.offset() == 0 && restarted.hasKeys();
+  }
+
+  /** Whether a replica has writes that its primary has lost in a restart. */
   private boolean hasMore(Node replica, Node primary) {
     Heartbeat its = seen(replica.id()).report;
     Heartbeat other = seen(primary.id()).report;
-    if (its == null || other == null || !seen(primary.id()).isRestarted || !replica.isInSync()) {
+    if (its == null
+        || other == null
+        || !seen(primary.id()).isRestarted
+        || !mayHaveMore(replica, other)) {
       return false;
-    } else if (!its.isSuspect()) {
+    } else if (replica.isInSync() && !its.isSuspect()) {
       return its.offset() > other.offset();
     }
-    // Both have restarted. The append log of a crashed primary has no offset, but all writes.
-    return its.offset() != Heartbeat.LOADING
-        && its.hasKeys()
-        && (other.offset() == 0
-            ? !other.hasKeys()
-            : other.offset() > 0 && its.offset() > other.offset());
+    return other.offset() == 0
+        ? !other.hasKeys() && its.hasKeys() && its.offset() != Heartbeat.LOADING
+        : other.offset() > 0 && its.offset() > other.offset();
   }
 
   /** The replica that a restarted primary must wait for, since it may have more; or null. */
@@ -229,10 +246,9 @@ public final class Controller {
     if (own == null || !seen(node.id()).isRestarted || !topology.hasSlots(node.id())) {
       return null;
     }
-    boolean isEmpty = own.offset() == 0 && !own.hasKeys();
-    boolean needsAll = !rules.mayLose || (isEmpty && !own.acceptsLoss());
+    boolean needsAll = !rules.mayLose || !(hasAppendLog(own) || own.acceptsLoss());
     return topology.replicas(node.id()).stream()
-        .filter(Node::isInSync)
+        .filter(replica -> mayHaveMore(replica, own))
         .filter(
             replica ->
                 own.offset() == Heartbeat.LOADING
@@ -307,9 +323,9 @@ public final class Controller {
         Node next = successor(node, topology, nowNanos);
         Node late = next == null ? lateSuccessor(node, topology, nowNanos) : null;
         if (next != null) {
-          changes.add(new TopologyChange.Promote(next.id(), false));
+          changes.add(new TopologyChange.Promote(next.id(), !next.isInSync(), offset(next.id())));
         } else if (late != null) {
-          changes.add(new TopologyChange.Promote(late.id(), true));
+          changes.add(new TopologyChange.Promote(late.id(), true, offset(late.id())));
         }
       }
     }
@@ -351,6 +367,7 @@ public final class Controller {
     if (heartbeat == null || seen(primary.id()).isRestarted) {
       return; // a restarted primary has no replicas yet, but they may have what it has lost
     }
+    long offset = Math.max(0, heartbeat.offset());
     Set<String> stated = new HashSet<>();
     Set<String> actual = new HashSet<>();
     for (Node replica : topology.replicas(primary.id())) {
@@ -368,8 +385,13 @@ public final class Controller {
         actual.add(replica.id());
       }
     }
-    if (!stated.equals(actual)) {
-      changes.add(new TopologyChange.InSync(primary.id(), actual));
+    // A primary that serves with less has begun another stream, whose offsets cannot be compared.
+    boolean isRewound =
+        heartbeat.epoch() >= primary.configEpoch()
+            && topology.replicas(primary.id()).stream()
+                .anyMatch(replica -> replica.departureOffset() > offset);
+    if (!stated.equals(actual) || isRewound) {
+      changes.add(new TopologyChange.InSync(primary.id(), actual, offset));
     }
   }
 
@@ -385,15 +407,25 @@ public final class Controller {
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
     boolean areAllKnown =
         !isSilent(primary.id(), nowNanos, 1) && awaitedReplica(primary, topology, nowNanos) == null;
-    return longest(
-        primary,
-        topology,
-        nowNanos,
-        replica ->
-            replica.isInSync()
-                && isResponsive(replica.id(), nowNanos)
-                && !replica.info().refusesFailover()
-                && (!isSuspect(replica.id()) || (areAllKnown && hasMore(replica, primary))));
+    return topology.replicas(primary.id()).stream()
+        .filter(replica -> seen(replica.id()).report != null && !isSilent(replica.id(), nowNanos, 1))
+        .filter(replica -> isResponsive(replica.id(), nowNanos) && !replica.info().refusesFailover())
+        .filter(
+            replica ->
+                (replica.isInSync() && !isSuspect(replica.id()))
+                    || (areAllKnown && hasMore(replica, primary)))
+        .max(
+            Comparator.comparingLong(this::sharedOffset)
+                .thenComparing(Node::isInSync)
+                .thenComparingLong(replica -> offset(replica.id()))
+                .thenComparing(Node::id, Comparator.reverseOrder()))
+        .orElse(null);
+  }
+
+  /** How much of its shard's stream a replica has: a former primary may have gone its own way. */
+  private long sharedOffset(Node replica) {
+    long offset = offset(replica.id());
+    return replica.isInSync() ? offset : Math.min(offset, replica.departureOffset());
   }
 
   /**

@@ -60,8 +60,9 @@ final class Switchover {
     cluster.beginSwitchover(topology.slots(cluster.id()));
     try {
       server.streams().awaitAppends();
-      await(replicas, next.info());
-      String refusal = cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id));
+      long offset = server.replication().history().offset();
+      await(replicas, next.info(), offset);
+      String refusal = cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id, offset));
       if (refusal != null) {
         throw new IOException(refusal);
       }
@@ -98,8 +99,7 @@ final class Switchover {
   }
 
   /** Waits until a replica has all changes. */
-  private void await(Replicas replicas, NodeInfo at) throws IOException {
-    long offset = server.replication().history().offset();
+  private void await(Replicas replicas, NodeInfo at, long offset) throws IOException {
     long until = server.context().clock().monotonicMillis() + REPLICA_MILLIS_MAX;
     replicas.askAll();
     for (Replica replica = find(replicas, at);

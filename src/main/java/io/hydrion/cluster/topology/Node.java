@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param isInSync whether a replica has all acknowledged writes, so that it may become the primary
  * @param hasFailed whether the cluster has agreed that it does not answer
  * @param configEpoch the epoch of its latest claim to its slots
+ * @param departureOffset for a replica that is no longer in sync: the offset that its shard had
+ *     then. A primary that restarts with less has lost writes that this node may have.
  */
 public record Node(
     String id,
@@ -19,7 +21,8 @@ public record Node(
     @Nullable String primary,
     boolean isInSync,
     boolean hasFailed,
-    long configEpoch) {
+    long configEpoch,
+    long departureOffset) {
   private static final int ID_BYTES = 20;
 
   public static String randomId(RandomGenerator random) {
@@ -33,14 +36,24 @@ public record Node(
   }
 
   Node withFailed(boolean failed) {
-    return new Node(id, info, primary, isInSync, failed, configEpoch);
+    return new Node(id, info, primary, isInSync, failed, configEpoch, departureOffset);
+  }
+
+  Node rejoined(NodeInfo next) {
+    return new Node(id, next, primary, isInSync, false, configEpoch, departureOffset);
   }
 
   Node asReplica(String of, boolean inSync) {
-    return new Node(id, info, of, inSync, hasFailed, configEpoch);
+    return new Node(id, info, of, inSync, hasFailed, configEpoch, 0);
+  }
+
+  /** A node of a shard as a replica that is not in sync with a primary that has this offset. */
+  Node outOfSync(String of, long offset) {
+    long departure = isInSync || isPrimary() ? offset : Math.min(departureOffset, offset);
+    return new Node(id, info, of, false, hasFailed, configEpoch, departure);
   }
 
   Node asPrimary(long epoch) {
-    return new Node(id, info, null, false, hasFailed, epoch);
+    return new Node(id, info, null, false, hasFailed, epoch, 0);
   }
 }

@@ -339,7 +339,7 @@ public final class Topology {
         case TopologyChange.Replicate replicate ->
             replicate(known(replicate.id()), replicate.primary());
         case TopologyChange.Reassign reassign -> reassign(known(reassign.id()), reassign.primary());
-        case TopologyChange.Promote promote -> promote(known(promote.id()), promote.isForced());
+        case TopologyChange.Promote promote -> promote(known(promote.id()), promote.isForced(), promote.offset());
         case TopologyChange.Configure configure -> file = configure.file();
         case TopologyChange.Receive receive ->
             copies.put(
@@ -348,7 +348,7 @@ public final class Topology {
         case TopologyChange.Abandon abandon ->
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
-        case TopologyChange.SwitchOver cede -> cede(cede.primary(), known(cede.replica()));
+        case TopologyChange.SwitchOver cede -> cede(cede.primary(), known(cede.replica()), cede.offset());
         case TopologyChange.Restore restore -> {
           return restore(restore.base());
         }
@@ -356,7 +356,7 @@ public final class Topology {
         case TopologyChange.InSync inSync -> {
           for (Node node : List.copyOf(nodes.values())) {
             if (inSync.primary().equals(node.primary())) {
-              put(node.asReplica(inSync.primary(), inSync.replicas().contains(node.id())));
+              put(inSync.replicas().contains(node.id()) ? node.asReplica(inSync.primary(), true) : node.outOfSync(inSync.primary(), inSync.offset()));
             }
           }
         }
@@ -452,8 +452,7 @@ public final class Topology {
       left.remove(id);
       put(
           old == null
-              ? new Node(id, info, null, false, false, epoch)
-              : new Node(id, info, old.primary(), old.isInSync(), false, old.configEpoch()));
+              ? new Node(id, info, null, false, false, epoch, 0) : old.rejoined(info));
     }
 
     private void forget(Node node) throws ChangeRefusedException {
@@ -553,15 +552,15 @@ public final class Topology {
       }
     }
 
-    private void cede(String primary, Node replica) throws ChangeRefusedException {
+    private void cede(String primary, Node replica, long offset) throws ChangeRefusedException {
       if (primary.equals(replica.primary())) {
-        promote(replica, true);
+        promote(replica, true, offset);
       } else if (!replica.isPrimary() || !replica.id().equals(known(primary).primary())) {
         throw new ChangeRefusedException("ERR Node " + replica.id() + " is not its replica");
       }
     }
 
-    private void promote(Node node, boolean isForced) throws ChangeRefusedException {
+    private void promote(Node node, boolean isForced, long offset) throws ChangeRefusedException {
       if (node.isPrimary()) {
         throw new ChangeRefusedException("ERR You should send CLUSTER FAILOVER to a replica");
       } else if (!node.isInSync() && !isForced) {
@@ -570,7 +569,7 @@ public final class Topology {
       String old = requireNonNull(node.primary());
       for (Node other : List.copyOf(nodes.values())) {
         if (other.id().equals(old) || old.equals(other.primary())) {
-          put(other.asReplica(node.id(), false));
+          put(other.outOfSync(node.id(), offset));
         }
       }
       copies.put(node.id(), copies(old));

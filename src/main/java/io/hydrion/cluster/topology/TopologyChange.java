@@ -111,14 +111,15 @@ public sealed interface TopologyChange {
    * replica.
    *
    * @param isForced whether to promote a replica that is not known to have all writes
+   * @param offset how much of the replication stream it has, see {@link Node#departureOffset}
    */
-  record Promote(String id, boolean isForced) implements TopologyChange {}
+  record Promote(String id, boolean isForced, long offset) implements TopologyChange {}
 
   /**
    * Like {@link Promote}, but requested by the old primary: it has stopped serving, and the replica
    * has all writes.
    */
-  record SwitchOver(String primary, String replica) implements TopologyChange {}
+  record SwitchOver(String primary, String replica, long offset) implements TopologyChange {}
 
   /** Replaces the file shared by all nodes, see {@link Topology#file}. */
   record Configure(String file) implements TopologyChange {}
@@ -156,6 +157,10 @@ public sealed interface TopologyChange {
 
   record Failed(String id, boolean hasFailed) implements TopologyChange {}
 
-  /** States which replicas of a primary have all acknowledged writes. */
-  record InSync(String primary, Set<String> replicas) implements TopologyChange {}
+  /**
+   * States which replicas of a primary have all acknowledged writes.
+   *
+   * @param offset the primary's, see {@link Node#departureOffset}
+   */
+  record InSync(String primary, Set<String> replicas, long offset) implements TopologyChange {}
 }

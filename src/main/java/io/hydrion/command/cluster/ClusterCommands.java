@@ -624,7 +624,7 @@ public final class ClusterCommands {
     } else if (self == null || self.isPrimary()) {
       out.error("ERR You should send CLUSTER FAILOVER to a replica");
     } else if (isForced) {
-      change(cluster, request, out, new TopologyChange.Promote(cluster.id(), true));
+      change(cluster, request, out, cluster.forcedPromotion());
     } else {
       Offload.replyOk(request, out, () -> moves().takeOver());
     }

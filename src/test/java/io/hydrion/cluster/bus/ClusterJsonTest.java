@@ -36,9 +36,9 @@ class ClusterJsonTest {
           new TopologyChange.Abandon(BitSet.valueOf(new long[] {1}), "b"),
           new TopologyChange.Share(Map.of("user app", "on\n+get"), Map.of("user app", "")),
           new TopologyChange.Replicate("c", "a"),
-          new TopologyChange.InSync("a", Set.of("c")),
+          new TopologyChange.InSync("a", Set.of("c"), 0),
           new TopologyChange.Failed("a", true),
-          new TopologyChange.Promote("c", false),
+          new TopologyChange.Promote("c", false, 0),
           new TopologyChange.Join("d", INFO),
           new TopologyChange.Replicate("d", null),
           new TopologyChange.Forget("d"));

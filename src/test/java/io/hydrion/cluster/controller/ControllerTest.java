@@ -189,6 +189,116 @@ class ControllerTest {
     assertThat(topology.node(replica.id()).isPrimary()).isFalse();
   }
 
+  /** Lets a replica take over with offset 100 from a primary that stays away, and ends it too. */
+  private Node promoteAndKill() throws Exception {
+    Node replica = startPair();
+    alive.remove(replica.primary());
+    following.clear();
+    run(3);
+    assertThat(topology.hasSlots(replica.id())).isTrue();
+    alive.clear();
+    return replica;
+  }
+
+  /** The successor had 100 when it took over. Whatever its predecessor has beyond that is lost. */
+  @ParameterizedTest
+  @CsvSource({
+    "0, false, 110, true, true, false",
+    "50, true, 110, true, true, false",
+    "0, false, 0, true, true, false",
+    "50, true, 40, true, true, true",
+    "0, false, 0, false, true, true",
+    "100, true, 110, true, false, true",
+    "0, true, 110, true, false, true"
+  })
+  void successorThatRestartsWithLessThanItTookOver_isComparedWithItsPredecessor(
+      long offset, boolean hasKeys, long oldOffset, boolean oldHasKeys, boolean waits, boolean stays)
+      throws Exception {
+    Node successor = promoteAndKill();
+    controller = new Controller(RULES, now);
+    restart(successor.id(), offset, hasKeys);
+    run(20);
+    assertThat(restarted.contains(successor.id())).isEqualTo(waits);
+    assertThat(controller.problems(topology, now))
+        .hasSize(waits ? 1 : 0)
+        .allMatch(text -> text.contains("CLUSTER FORGET " + successor.primary()));
+
+    restart(successor.primary(), Heartbeat.LOADING, false);
+    run(3);
+    assertThat(restarted.contains(successor.id())).as("while it loads").isEqualTo(waits);
+    data.put(successor.primary(), new Data(oldOffset, oldHasKeys));
+    run(3);
+    assertThat(topology.hasSlots(successor.id())).isEqualTo(stays);
+    assertThat(restarted).isEmpty();
+  }
+
+  @Test
+  void primaryThatRestartsEmpty_doesNotEmptyAReplicaThatHasFallenBehind() throws Exception {
+    Node replica = startPair();
+    following.clear();
+    run(1);
+    data.put(replica.id(), new Data(90, true));
+    alive.remove(replica.primary());
+    restart(replica.primary(), 0, false);
+    run(3);
+    assertThat(topology.hasSlots(replica.id())).isTrue();
+  }
+
+  @Test
+  void primaryThatRestartsWithASnapshot_waitsForAReplicaThatFailedInSync() throws Exception {
+    Node replica = startPair();
+    alive.clear();
+    run(2);
+    restart(replica.primary(), 50, true);
+    run(20);
+    assertThat(restarted).contains(replica.primary());
+    acceptsLoss = true;
+    run(1);
+    assertThat(restarted).isEmpty();
+  }
+
+  @Test
+  void offsetsOfAnEarlierStream_doNotCountOnceThePrimaryHasBegunAnother() throws Exception {
+    Node successor = promoteAndKill();
+    restart(successor.id(), 0, true); // from its append log
+    run(2);
+    alive.clear();
+    restart(successor.id(), 20, true);
+    restart(successor.primary(), 100, true);
+    run(3);
+    assertThat(topology.hasSlots(successor.id())).isTrue();
+    assertThat(restarted).isEmpty();
+  }
+
+  @Test
+  void predecessorsLostWrites_doNotOutrankAReplicaOfItsSuccessor() throws Exception {
+    controller.setRules(new Controller.Rules(LEASE, 2, true, true, true));
+    start(0, 3);
+    run(5);
+    String first = topology.owner(0).id();
+    alive.remove(first);
+    following.remove(first);
+    run(3);
+    String second = topology.owner(0).id();
+    alive.remove(second);
+    String third = alive.getFirst();
+    restart(first, 150, true);
+    restart(second, 0, false);
+    run(3);
+    assertThat(topology.hasSlots(third)).isTrue();
+  }
+
+  @Test
+  void replicaThatRestartsWhileItsPromotionIsInTheLog_getsNoLease() throws Exception {
+    Node replica = startPair();
+    alive.clear();
+    now += 2 * LEASE;
+    assertThat(controller.mayPromote(replica.id(), false, topology, now)).isTrue();
+    restart(replica.id(), 0, false);
+    step();
+    assertThat(restarted).contains(replica.id());
+  }
+
   @Test
   void newLeader_doesNotTakeAFailedNodeForRecovered() throws Exception {
     Node old = startPair();
@@ -462,7 +572,7 @@ class ControllerTest {
 
     assertThat(next.onHeartbeat(empty, topology, now, now)).isEqualTo(Controller.STOP);
     assertThat(next.decide(topology, now))
-        .containsExactly(new TopologyChange.Promote(replica.id(), false));
+        .containsExactly(new TopologyChange.Promote(replica.id(), false, 100));
   }
 
   @Test
