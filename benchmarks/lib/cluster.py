@@ -52,7 +52,7 @@ def leader(c):
     """Kills the leader a few times; returns the errors and the longest wait of writes to other shards."""
     errors, waits = 0, []
     for _ in range(LEADER_KILLS):
-        victim = c.until(lambda: c.leader(c.nodes[0]), "there is a leader")
+        victim = c.leader()
         owners = {c.owner(key): key for key in "abcdefgh"}
         keys = [key for owner, key in owners.items() if owner is not victim]
         with contextlib.closing(c.client(10)) as client:
@@ -307,6 +307,8 @@ def main():
     p.add_argument("--acks", choices=["async", "in-sync"], default="in-sync", help="of a history (default: in-sync)")
     p.add_argument("--faults", choices=["single", "operator", "overlapping"], default="single",
                    help="of a history: one at a time (default); what operators do to directories; two at once, on nodes with a log")
+    p.add_argument("--fault", action="append", help="of a history: only this one, such as restart; may be repeated")
+    p.add_argument("--aim", action="append", choices=["leader", "shard", "any"], help="of a history's faults (default: all three)")
     p.add_argument("--pause", type=float, default=0.5, metavar="MS", help="of a history's writers after each command (default: 0.5)")
     p.add_argument("--logs", metavar="FOLDER", help="where a history that finds a problem leaves the logs of its nodes")
     p.add_argument("--quick", action="store_true", help="tiny sizes, to check that the cases run")
@@ -322,8 +324,7 @@ def main():
         subprocess.run([f"{ROOT}/hydrion", "build", "cluster"], check=True) # the start-up cache, before anything is timed
     if a.history:
         from history import History
-        seed = a.seed or random.randrange(2**31)
-        raise SystemExit(History(both["hydrion"], a.history, seed, a.acks, a.faults, a.pause / 1000, a.logs).run())
+        raise SystemExit(History(both["hydrion"], a).run())
     if unknown := set(a.cases) - set(CASES):
         fail(f"no case {', '.join(unknown)}")
     if a.quick:

@@ -19,10 +19,14 @@ NODES_MAX = 8
 # The methods of History that are faults. Those of the first list may overlap when the nodes have a log.
 OVERLAPPING = ["kill", "pause", "isolate", "halves", "bridge", "one_way", "restart", "move"]
 FAULTS = {
-    "single": [*OVERLAPPING, "join", "clock"],
-    "operator": ["kill", "restart", "move", "starve", "wipe", "stale", "clone", "save_and_kill_shard"],
-    "overlapping": [*OVERLAPPING, "starve"],
+    "single": [*OVERLAPPING, "join", "clock", "absence"],
+    "operator": ["kill", "restart", "move", "starve", "wipe", "stale", "clone", "save_and_kill_shard", "kill_successor", "failover"],
+    "overlapping": [*OVERLAPPING, "starve", "absence"],
 }
+AIMS = ["leader", "shard", "any"]
+
+# A voter that is silent for this long is replaced.
+ABSENCE_S = 10.5
 
 # So long after the last fault is healed, and its processes have started, every node serves.
 RECOVERY_S = 15
@@ -140,13 +144,15 @@ class Teller(threading.Thread):
 
 
 class History:
-    def __init__(self, command, seconds, seed, acks, kind, pause_s, logs):
-        self.seconds, self.seed, self.random = seconds, seed, random.Random(seed)
+    def __init__(self, command, options):
+        seed, acks, kind = options.seed or random.randrange(2**31), options.acks, options.faults
+        self.seconds, self.seed, self.random = options.history, seed, random.Random(seed)
+        self.all_faults, self.aims = options.fault or FAULTS[kind], options.aim or AIMS
         self.faults = [] # (begin, end)
         self.problems, self.lost, self.operations = [], 0, 0
         say(f"seed {seed}")
         self.acks, self.round_number, self.next_faults = acks, 0, []
-        self.kind, self.pause_s, self.logs = kind, pause_s, logs
+        self.kind, self.pause_s, self.logs = kind, options.pause / 1000, options.logs
         self.unsaved = [] # (begin, end): all copies of what was written then have been killed
         log = ["--appendonly", "yes", "--appendfsync", "always"] if kind == "overlapping" else []
         self.cluster = Cluster("hydrion", with_false_clock(command), args=["--cluster-acks", acks, *log])
@@ -209,7 +215,7 @@ class History:
 
     def disturb(self):
         """One fault, or two at once. Without a log, two could take all copies of a key."""
-        self.next_faults = self.next_faults or self.random.sample(FAULTS[self.kind], len(FAULTS[self.kind]))
+        self.next_faults = self.next_faults or self.random.sample(self.all_faults, len(self.all_faults))
         faults = [self.next_faults.pop()]
         if self.kind == "overlapping":
             faults.append(self.random.choice(["kill", "restart", "pause", "starve"]))
@@ -230,9 +236,9 @@ class History:
         """Two nodes: the leader and another, both nodes of a shard, or any."""
         c = self.cluster
         one, other = self.random.sample(c.nodes, 2)
-        aim = self.random.choice(("leader", "shard", "any"))
+        aim = self.random.choice(self.aims)
         if aim == "leader":
-            leader = c.until(lambda: c.leader(one), "there is a leader")
+            leader = c.leader()
             return leader, one if one is not leader else other
         return self.random.sample(self.shard(), 2) if aim == "shard" else (one, other)
 
@@ -264,6 +270,13 @@ class History:
 
     def pause(self, node):
         node.signal(signal.SIGSTOP)
+        yield
+        node.signal(signal.SIGCONT)
+
+    def absence(self, node):
+        """A pause that ends while the node loses its vote, or just after."""
+        node.signal(signal.SIGSTOP)
+        time.sleep(ABSENCE_S)
         yield
         node.signal(signal.SIGCONT)
 
@@ -330,6 +343,25 @@ class History:
         yield
         time.sleep(8)
         primary.start()
+
+    def kill_successor(self, _):
+        """A replica is killed as soon as it has taken over. It returns first, and has less than its predecessor has saved."""
+        primary, replica = self.shard()
+        saved_s = time.monotonic()
+        primary.call("SAVE")
+        primary.kill()
+        self.cluster.until(lambda: replica.call("ROLE")[0] == b"master", f"node {replica.number} takes over")
+        replica.kill()
+        self.unsaved.append((saved_s, time.monotonic() + 0.1))
+        replica.start()
+        yield
+        time.sleep(4)
+        primary.start()
+
+    def failover(self, _):
+        with contextlib.suppress(RuntimeError): # it may have fallen behind
+            self.shard()[1].call("CLUSTER", "FAILOVER", *self.random.choice(([], ["FORCE"])))
+        yield
 
     def cut(self, pairs):
         for a, b in pairs:
