@@ -130,9 +130,9 @@ final class Proxy {
   }
 
   /** Runs a client's current command again in a moment. */
-  void postponeBriefly(Session session) {
+  void postponeBy(long millis, Session session) {
     session.setHalt(Session.Halt.POSTPONED);
-    var unused = timers.after(1, session.output()::resume);
+    var unused = timers.after(millis, session.output()::resume);
   }
 
   /** Sends a refused command to the node that can run it; false when none can. */

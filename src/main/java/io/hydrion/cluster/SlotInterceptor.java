@@ -29,10 +29,14 @@ final class SlotInterceptor implements CommandInterceptor {
   // Reasons to postpone a command; see Forwarder.
   private static final String OUT_OF_ORDER = "TRYAGAIN Earlier commands are still being forwarded";
   private static final String OUTDATED = "TRYAGAIN This node lacks the newest slot map";
+  private static final String NO_LEASE = "TRYAGAIN This node is waiting for a new lease";
   private static final String NOT_LISTENING = "TRYAGAIN Other nodes do not send notifications yet";
 
   /** How long forwarded commands wait for the topology that has routed them. */
   private static final long OUTDATED_NANOS_MAX = 1_000_000_000;
+
+  /** All clients wait for a lease at once, and must leave the election its CPU time. */
+  private static final long LEASE_POLL_MILLIS = 20;
 
   /** The view in which a script or a transaction began, and its declared slot; negative: none. */
   private record Admitted(TopologyView view, int slot) implements CommandInterceptor.Admission {}
@@ -52,7 +56,8 @@ final class SlotInterceptor implements CommandInterceptor {
     switch (refusal) {
       case HELD -> cluster.postpone(request.session());
       case OUT_OF_ORDER -> proxy.forwarder(request.session()).postpone();
-      case OUTDATED, NOT_LISTENING -> proxy.postponeBriefly(request.session());
+      case OUTDATED, NOT_LISTENING -> proxy.postponeBy(1, request.session());
+      case NO_LEASE -> proxy.postponeBy(LEASE_POLL_MILLIS, request.session());
       default -> {
         return proxy.forward(request, refusal);
       }
@@ -62,8 +67,11 @@ final class SlotInterceptor implements CommandInterceptor {
 
   @Override
   public boolean mayForward(Request request, String refusal) {
-    return refusal.equals(HELD)
-        || (!refusal.equals(OUT_OF_ORDER) && proxy.mayQueue(request, refusal));
+    return switch (refusal) {
+      case HELD -> true;
+      case OUT_OF_ORDER, NO_LEASE -> false;
+      default -> proxy.mayQueue(request, refusal);
+    };
   }
 
   /** A script's own MOVED must not look like a redirection, or it would be run again. */
@@ -159,6 +167,9 @@ final class SlotInterceptor implements CommandInterceptor {
       return HELD;
     } else if (verdict != Routing.Verdict.RUN && isOutdated(request, view)) {
       return OUTDATED;
+    } else if ((verdict == Routing.Verdict.DOWN || verdict == Routing.Verdict.READS_ONLY)
+        && view.isUp() && request.mayOffload() && cluster.quorum().isInGracePeriod()) {
+      return NO_LEASE;
     }
     return switch (verdict) {
       case RUN -> null;
@@ -252,7 +263,7 @@ final class SlotInterceptor implements CommandInterceptor {
   @Nullable String refuseWaiting(Session session, int slot) {
     TopologyView view = cluster.view();
     Node owner = view.topology().owner(slot);
-    if (!view.isUp() || !cluster.hasMajority()) {
+    if (!view.isUp() || !(cluster.hasMajority() || cluster.quorum().isInGracePeriod())) {
       return Cluster.DOWN;
     } else if (owner == null) {
       return NOT_SERVED;

@@ -80,6 +80,9 @@ public final class ClusterAgent implements AutoCloseable {
   /** Long leases must not slow down joins and other changes. */
   private static final long TICK_MILLIS_MAX = 150;
 
+  /** How many times as often a node reports while it looks for a new leader. */
+  private static final int HASTE = 4;
+
   private static final long LEASE_MILLIS_MIN = 500;
   private static final long LEASE_MILLIS_MAX = 600_000;
   private static final long ANSWER_MILLIS = 5000;
@@ -415,6 +418,10 @@ public final class ClusterAgent implements AutoCloseable {
     return lease.isHeld(clock.nanos());
   }
 
+  boolean isInGracePeriod() {
+    return lease.isInGracePeriod(clock.nanos());
+  }
+
   /** Adopts a topology unless a newer one is known, and tells the listeners. */
   private synchronized void accept(Topology next) {
     if (next.epoch() > topology.epoch()) {
@@ -520,11 +527,15 @@ public final class ClusterAgent implements AutoCloseable {
       LOG.error("This node's part in the cluster failed; trying again", e);
     } finally {
       var unused =
-          loop.schedule(
-              this::tick,
-              Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX),
-              TimeUnit.MILLISECONDS);
+          loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
     }
+  }
+
+  /** A node that has lost its leader must find the next one before its lease ends. */
+  private long tickMillis() {
+    long usual = Math.min(leaseMillis() / REPORTS, TICK_MILLIS_MAX);
+    boolean isUnanswered = TimeUnit.NANOSECONDS.toMillis(clock.nanos() - healthNanos) > 2 * usual;
+    return isUnanswered && isInGracePeriod() ? usual / HASTE : usual;
   }
 
   // ---- finding a cluster

@@ -117,6 +117,11 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
+  public boolean isInGracePeriod() {
+    return current.isInGracePeriod();
+  }
+
+  @Override
   public Topology topology() {
     return current.topology();
   }

@@ -8,6 +8,9 @@ package io.hydrion.cluster.controller;
 public final class Lease {
   private static final long NONE = Long.MIN_VALUE;
 
+  /** Shorter than the timeouts of common clients. */
+  private static final long GRACE_NANOS = 1_000_000_000;
+
   private volatile long untilNanos = NONE;
 
   /**
@@ -27,6 +30,11 @@ public final class Lease {
 
   public void end() {
     untilNanos = NONE;
+  }
+
+  /** Whether it is held, or has run out so recently that commands should wait for a renewal. */
+  public boolean isInGracePeriod(long nowNanos) {
+    return isHeld(nowNanos - GRACE_NANOS);
   }
 
   public boolean isHeld(long nowNanos) {

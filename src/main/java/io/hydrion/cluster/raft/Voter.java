@@ -79,7 +79,7 @@ public final class Voter implements AutoCloseable {
    * Begins to vote.
    *
    * @param directory the parent directory for the logs of all clusters
-   * @param timeoutMillis how long a leader may be silent, at least; up to twice as long
+   * @param leaseMillis the time within which a silent leader should be replaced
    * @param listener gets each topology
    */
   Voter(
@@ -87,7 +87,7 @@ public final class Voter implements AutoCloseable {
       UUID cluster,
       Path directory,
       Start start,
-      long timeoutMillis,
+      long leaseMillis,
       RaftTransport.Link link,
       Consumer<Topology> listener)
       throws IOException {
@@ -104,7 +104,7 @@ public final class Voter implements AutoCloseable {
         RaftServer.newBuilder()
             .setServerId(id)
             .setStateMachine(machine)
-            .setProperties(properties(files, timeoutMillis))
+            .setProperties(properties(files, leaseMillis))
             .setParameters(link.parameters())
             .setGroup(
                 start == Start.FOUND
@@ -166,7 +166,7 @@ public final class Voter implements AutoCloseable {
     }
   }
 
-  private static RaftProperties properties(Path directory, long timeoutMillis) {
+  private static RaftProperties properties(Path directory, long leaseMillis) {
     RaftProperties properties = new RaftProperties();
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(directory.toFile()));
@@ -180,13 +180,14 @@ public final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
     RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(
         properties, true); // the second voter is one
-    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(timeoutMillis));
-    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
-    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
-    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(timeoutMillis));
+    // Ratis may need two timeouts to notice silence. The first voter to do so starts the election.
+    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(leaseMillis / 5));
+    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(leaseMillis / 2));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(leaseMillis / 12));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(leaseMillis / 3));
     // By default, a voter that has lost its majority does not stand for election for ten seconds.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
-        properties, millis(timeoutMillis));
+        properties, millis(leaseMillis / 3));
     // By default, a voter shuts down permanently when its process has been paused for a minute.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(365, TimeUnit.DAYS));
     return properties;

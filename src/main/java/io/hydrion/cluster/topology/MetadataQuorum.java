@@ -58,6 +58,11 @@ public interface MetadataQuorum extends AutoCloseable {
   /** Whether a majority has confirmed recently that this node may serve its slots. */
   boolean hasMajority();
 
+  /** Whether that confirmation has only just run out, and a new leader may be about to renew it. */
+  default boolean isInGracePeriod() {
+    return false;
+  }
+
   /** The replication offset that another node had recently; 0: unknown. */
   long offset(String node);
 

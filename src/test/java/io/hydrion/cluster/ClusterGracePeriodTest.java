@@ -1,0 +1,77 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.cluster.TwoNodes.call;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.config.Config;
+import java.lang.reflect.Proxy;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import redis.clients.jedis.Jedis;
+
+/** Commands that arrive just after a node's lease has run out. */
+class ClusterGracePeriodTest {
+  /** The grace period lasts until the node has asked about it this often. */
+  private final AtomicInteger questionsLeft = new AtomicInteger();
+
+  private volatile boolean isRenewed = true;
+  @AutoClose private Hydrion node;
+  @AutoClose private Jedis client;
+
+  @BeforeEach
+  void start() {
+    LocalQuorum local = new LocalQuorum();
+    Object quorum =
+        Proxy.newProxyInstance(
+            getClass().getClassLoader(),
+            new Class<?>[] {MetadataQuorum.class},
+            (self, method, args) ->
+                switch (method.getName()) {
+                  case "hasMajority" -> questionsLeft.get() <= 0 && isRenewed;
+                  case "isInGracePeriod" -> questionsLeft.getAndDecrement() > 0;
+                  default -> method.invoke(local, args);
+                });
+    node =
+        TestServers.start(
+            Config.builder().port(0).bind("127.0.0.1").set("cluster-enabled", "yes").build(),
+            (MetadataQuorum) quorum);
+    client = TwoNodes.direct(node);
+    call(client, "CLUSTER ADDSLOTSRANGE 0 16383");
+  }
+
+  private String callWithoutLease(String command) {
+    questionsLeft.set(3);
+    String reply = call(client, command);
+    assertThat(questionsLeft).as("questions left at the reply " + reply).hasValueLessThan(1);
+    return reply;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"INCR a", "'EVAL return(redis.call(\"incr\",KEYS[1])) 1 a'"})
+  void command_waitsForTheLease_andRunsOnce(String command) {
+    assertThat(callWithoutLease(command)).isEqualTo("1");
+  }
+
+  @Test
+  void transaction_waitsForTheLease() {
+    call(client, "MULTI");
+    assertThat(callWithoutLease("INCR a")).isEqualTo("QUEUED");
+    assertThat(callWithoutLease("EXEC")).isEqualTo("[1]");
+  }
+
+  @Test
+  void command_doesNotRun_unlessTheLeaseIsRenewed() {
+    isRenewed = false;
+    assertThat(callWithoutLease("INCR a")).isEqualTo(Cluster.DOWN);
+    isRenewed = true;
+    assertThat(call(client, "EXISTS a")).isEqualTo("0");
+  }
+}
