@@ -155,7 +155,8 @@ class History:
         self.kind, self.pause_s, self.logs = kind, options.pause / 1000, options.logs
         self.unsaved = [] # (begin, end): all copies of what was written then have been killed
         log = ["--appendonly", "yes", "--appendfsync", "always"] if kind == "overlapping" else []
-        self.cluster = Cluster("hydrion", with_false_clock(command), args=["--cluster-acks", acks, *log])
+        command = with_false_clock(command) if "clock" in self.all_faults else command
+        self.cluster = Cluster("hydrion", command, args=["--cluster-acks", acks, *log])
 
     def run(self):
         """Returns 0 when all that the clients saw was as promised."""
