@@ -182,7 +182,7 @@ public final class Voter implements AutoCloseable {
         properties, true); // the second voter is one
     // Ratis may need two timeouts to notice silence. The first voter to do so starts the election.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(leaseMillis / 5));
-    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(leaseMillis / 2));
+    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * leaseMillis / 3));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(leaseMillis / 12));
     RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(leaseMillis / 3));
     // By default, a voter that has lost its majority does not stand for election for ten seconds.
