@@ -26,7 +26,11 @@ final class Routing implements Request.Route {
     CROSS_SLOT,
     NOT_SERVED,
     DOWN,
-    READS_ONLY
+    READS_ONLY;
+
+    boolean isDown() {
+      return this == NOT_SERVED || this == DOWN || this == READS_ONLY;
+    }
   }
 
   private final TopologyView view;

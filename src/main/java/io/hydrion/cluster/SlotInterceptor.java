@@ -1,5 +1,6 @@
 package io.hydrion.cluster;
 
+import io.hydrion.protocol.Errors;
 import static io.hydrion.config.Directives.CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN;
 import static io.hydrion.config.Directives.CLUSTER_ALLOW_READS_WHEN_DOWN;
 
@@ -158,7 +159,8 @@ final class SlotInterceptor implements CommandInterceptor {
     }
     Routing routing = new Routing(view);
     request.route(routing);
-    boolean isUp = view.isUp() && cluster.hasMajority();
+    boolean hasLease = cluster.hasMajority();
+    boolean isUp = view.isUp() && hasLease;
     Routing.Verdict verdict = decide(request, routing, isUp);
     if (runsScript(request) || request.command().has(CommandFlags.LOCKS_QUEUED)) {
       request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
@@ -167,8 +169,9 @@ final class SlotInterceptor implements CommandInterceptor {
       return HELD;
     } else if (verdict != Routing.Verdict.RUN && isOutdated(request, view)) {
       return OUTDATED;
-    } else if ((verdict == Routing.Verdict.DOWN || verdict == Routing.Verdict.READS_ONLY)
-        && view.isUp() && request.mayOffload() && cluster.quorum().isInGracePeriod()) {
+    } else if (verdict.isDown() && !cluster.hasJoined()) {
+      return Errors.LOADING;
+    } else if (verdict.isDown() && !hasLease && request.mayOffload() && cluster.quorum().isInGracePeriod()) {
       return NO_LEASE;
     }
     return switch (verdict) {

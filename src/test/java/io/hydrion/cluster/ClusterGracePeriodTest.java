@@ -60,6 +60,13 @@ class ClusterGracePeriodTest {
     assertThat(callWithoutLease(command)).isEqualTo("1");
   }
 
+  /** So it is after a restart, until the leader has answered. */
+  @Test
+  void command_waitsForTheLease_alsoIfTheSlotMapIsEmpty() {
+    call(client, "CLUSTER FLUSHSLOTS");
+    assertThat(callWithoutLease("INCR a")).isEqualTo(SlotInterceptor.NOT_SERVED);
+  }
+
   @Test
   void transaction_waitsForTheLease() {
     call(client, "MULTI");

@@ -505,6 +505,9 @@ public final class ClusterAgent implements AutoCloseable {
       long now = clock.nanos();
       recovery.watch();
       voting.watch(now);
+      if (phase == Phase.STARTING && progress.get().offset() == Heartbeat.LOADING) {
+        lease.beginGracePeriod(now);
+      }
       String own = membership.cluster();
       if (own == null) {
         if (!mayLackSlotsForItsKeys()) {

@@ -12,6 +12,7 @@ public final class Lease {
   private static final long GRACE_NANOS = 1_000_000_000;
 
   private volatile long untilNanos = NONE;
+  private volatile long graceUntilNanos = NONE;
 
   /**
    * Applies the leader's answer.
@@ -25,20 +26,30 @@ public final class Lease {
       end();
     } else if (nanos > 0 && !isHeld(askedNanos + nanos)) {
       untilNanos = askedNanos + nanos;
+      beginGracePeriod(askedNanos + nanos);
     }
+  }
+
+  /** Lets commands wait for a lease until a little after the given time. */
+  public void beginGracePeriod(long fromNanos) {
+    graceUntilNanos = fromNanos + GRACE_NANOS;
   }
 
   public void end() {
     untilNanos = NONE;
+    graceUntilNanos = NONE;
   }
 
   /** Whether it is held, or has run out so recently that commands should wait for a renewal. */
   public boolean isInGracePeriod(long nowNanos) {
-    return isHeld(nowNanos - GRACE_NANOS);
+    return isBefore(nowNanos, graceUntilNanos);
   }
 
   public boolean isHeld(long nowNanos) {
-    long until = untilNanos;
+    return isBefore(nowNanos, untilNanos);
+  }
+
+  private static boolean isBefore(long nowNanos, long until) {
     return until != NONE && until - nowNanos > 0;
   }
 }

@@ -8,9 +8,13 @@ class LeaseTest {
   private static final long SECOND = 1_000_000_000;
 
   @Test
-  void gracePeriod_followsOnlyALeaseThatHasRunOut_andEnds() {
+  void gracePeriod_grantsNothing_andEnds() {
     Lease lease = new Lease();
     assertThat(lease.isInGracePeriod(0)).as("before the first lease").isFalse();
+
+    lease.beginGracePeriod(0);
+    assertThat(lease.isInGracePeriod(0)).isTrue();
+    assertThat(lease.isHeld(-1)).isFalse();
 
     lease.renew(0, SECOND);
     assertThat(lease.isHeld(SECOND)).isFalse();
