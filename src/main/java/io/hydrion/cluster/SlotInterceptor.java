@@ -1,6 +1,5 @@
 package io.hydrion.cluster;
 
-import io.hydrion.protocol.Errors;
 import static io.hydrion.config.Directives.CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN;
 import static io.hydrion.config.Directives.CLUSTER_ALLOW_READS_WHEN_DOWN;
 
@@ -11,6 +10,7 @@ import io.hydrion.commandspec.CommandFlags;
 import io.hydrion.config.Settings;
 import io.hydrion.execution.CommandInterceptor;
 import io.hydrion.execution.Request;
+import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
@@ -171,7 +171,10 @@ final class SlotInterceptor implements CommandInterceptor {
       return OUTDATED;
     } else if (verdict.isDown() && !cluster.hasJoined()) {
       return Errors.LOADING;
-    } else if (verdict.isDown() && !hasLease && request.mayOffload() && cluster.quorum().isInGracePeriod()) {
+    } else if (verdict.isDown()
+        && !hasLease
+        && request.mayOffload()
+        && cluster.quorum().isInGracePeriod()) {
       return NO_LEASE;
     }
     return switch (verdict) {

@@ -529,8 +529,7 @@ public final class ClusterAgent implements AutoCloseable {
     } catch (IOException | RuntimeException e) {
       LOG.error("This node's part in the cluster failed; trying again", e);
     } finally {
-      var unused =
-          loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
+      var unused = loop.schedule(this::tick, tickMillis(), TimeUnit.MILLISECONDS);
     }
   }
 

@@ -408,8 +408,10 @@ public final class Controller {
     boolean areAllKnown =
         !isSilent(primary.id(), nowNanos, 1) && awaitedReplica(primary, topology, nowNanos) == null;
     return topology.replicas(primary.id()).stream()
-        .filter(replica -> seen(replica.id()).report != null && !isSilent(replica.id(), nowNanos, 1))
-        .filter(replica -> isResponsive(replica.id(), nowNanos) && !replica.info().refusesFailover())
+        .filter(
+            replica -> seen(replica.id()).report != null && !isSilent(replica.id(), nowNanos, 1))
+        .filter(
+            replica -> isResponsive(replica.id(), nowNanos) && !replica.info().refusesFailover())
         .filter(
             replica ->
                 (replica.isInSync() && !isSuspect(replica.id()))

@@ -62,7 +62,8 @@ final class Switchover {
       server.streams().awaitAppends();
       long offset = server.replication().history().offset();
       await(replicas, next.info(), offset);
-      String refusal = cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id, offset));
+      String refusal =
+          cluster.commitMigration(new TopologyChange.SwitchOver(cluster.id(), id, offset));
       if (refusal != null) {
         throw new IOException(refusal);
       }

@@ -58,7 +58,9 @@ public interface MetadataQuorum extends AutoCloseable {
   /** Whether a majority has confirmed recently that this node may serve its slots. */
   boolean hasMajority();
 
-  /** Whether that confirmation has only just run out, or the node has just started: one may be near. */
+  /**
+   * Whether that confirmation has only just run out, or the node has just started: one may be near.
+   */
   default boolean isInGracePeriod() {
     return false;
   }

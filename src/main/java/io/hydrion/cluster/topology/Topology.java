@@ -339,7 +339,8 @@ public final class Topology {
         case TopologyChange.Replicate replicate ->
             replicate(known(replicate.id()), replicate.primary());
         case TopologyChange.Reassign reassign -> reassign(known(reassign.id()), reassign.primary());
-        case TopologyChange.Promote promote -> promote(known(promote.id()), promote.isForced(), promote.offset());
+        case TopologyChange.Promote promote ->
+            promote(known(promote.id()), promote.isForced(), promote.offset());
         case TopologyChange.Configure configure -> file = configure.file();
         case TopologyChange.Receive receive ->
             copies.put(
@@ -348,7 +349,8 @@ public final class Topology {
         case TopologyChange.Abandon abandon ->
             abandon(knownPrimary(abandon.id()).id(), abandon.slots());
         case TopologyChange.Share share -> share(share);
-        case TopologyChange.SwitchOver cede -> cede(cede.primary(), known(cede.replica()), cede.offset());
+        case TopologyChange.SwitchOver cede ->
+            cede(cede.primary(), known(cede.replica()), cede.offset());
         case TopologyChange.Restore restore -> {
           return restore(restore.base());
         }
@@ -356,7 +358,10 @@ public final class Topology {
         case TopologyChange.InSync inSync -> {
           for (Node node : List.copyOf(nodes.values())) {
             if (inSync.primary().equals(node.primary())) {
-              put(inSync.replicas().contains(node.id()) ? node.asReplica(inSync.primary(), true) : node.outOfSync(inSync.primary(), inSync.offset()));
+              put(
+                  inSync.replicas().contains(node.id())
+                      ? node.asReplica(inSync.primary(), true)
+                      : node.outOfSync(inSync.primary(), inSync.offset()));
             }
           }
         }
@@ -450,9 +455,7 @@ public final class Topology {
       }
       Node old = nodes.get(id);
       left.remove(id);
-      put(
-          old == null
-              ? new Node(id, info, null, false, false, epoch, 0) : old.rejoined(info));
+      put(old == null ? new Node(id, info, null, false, false, epoch, 0) : old.rejoined(info));
     }
 
     private void forget(Node node) throws ChangeRefusedException {

@@ -212,7 +212,12 @@ class ControllerTest {
     "0, true, 110, true, false, true"
   })
   void successorThatRestartsWithLessThanItTookOver_isComparedWithItsPredecessor(
-      long offset, boolean hasKeys, long oldOffset, boolean oldHasKeys, boolean waits, boolean stays)
+      long offset,
+      boolean hasKeys,
+      long oldOffset,
+      boolean oldHasKeys,
+      boolean waits,
+      boolean stays)
       throws Exception {
     Node successor = promoteAndKill();
     controller = new Controller(RULES, now);
