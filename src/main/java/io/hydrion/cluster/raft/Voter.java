@@ -79,7 +79,7 @@ public final class Voter implements AutoCloseable {
    * Begins to vote.
    *
    * @param directory the parent directory for the logs of all clusters
-   * @param leaseMillis the time within which a silent leader should be replaced
+   * @param timeoutMillis how long a leader may be silent, at least; up to twice as long
    * @param listener gets each topology
    */
   Voter(
@@ -87,7 +87,7 @@ public final class Voter implements AutoCloseable {
       UUID cluster,
       Path directory,
       Start start,
-      long leaseMillis,
+      long timeoutMillis,
       RaftTransport.Link link,
       Consumer<Topology> listener)
       throws IOException {
@@ -104,7 +104,7 @@ public final class Voter implements AutoCloseable {
         RaftServer.newBuilder()
             .setServerId(id)
             .setStateMachine(machine)
-            .setProperties(properties(files, leaseMillis))
+            .setProperties(properties(files, timeoutMillis))
             .setParameters(link.parameters())
             .setGroup(
                 start == Start.FOUND
@@ -166,7 +166,7 @@ public final class Voter implements AutoCloseable {
     }
   }
 
-  private static RaftProperties properties(Path directory, long leaseMillis) {
+  private static RaftProperties properties(Path directory, long timeoutMillis) {
     RaftProperties properties = new RaftProperties();
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(directory.toFile()));
@@ -180,14 +180,13 @@ public final class Voter implements AutoCloseable {
     RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
     RaftServerConfigKeys.LeaderElection.setMemberMajorityAdd(
         properties, true); // the second voter is one
-    // Ratis may need two timeouts to notice silence. The first voter to do so starts the election.
-    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(leaseMillis / 5));
-    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * leaseMillis / 3));
-    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(leaseMillis / 12));
-    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(leaseMillis / 3));
+    RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(timeoutMillis));
+    RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(2 * timeoutMillis));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(timeoutMillis / 4));
+    RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(timeoutMillis));
     // By default, a voter that has lost its majority does not stand for election for ten seconds.
     RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
-        properties, millis(leaseMillis / 3));
+        properties, millis(timeoutMillis));
     // By default, a voter shuts down permanently when its process has been paused for a minute.
     RaftServerConfigKeys.setCloseThreshold(properties, TimeDuration.valueOf(365, TimeUnit.DAYS));
     return properties;

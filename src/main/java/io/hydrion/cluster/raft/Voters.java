@@ -121,7 +121,7 @@ public final class Voters {
             UUID.fromString(of),
             directory,
             start,
-            leaseMillis.getAsLong(),
+            leaseMillis.getAsLong() / 3,
             new RaftTransport.Link(
                 bus, addresses, leaseMillis.getAsLong() / 2, clock, new FollowerAcks(), encryption),
             next -> {
