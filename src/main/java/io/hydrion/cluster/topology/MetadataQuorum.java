@@ -58,6 +58,13 @@ public interface MetadataQuorum extends AutoCloseable {
   /** Whether a majority has confirmed recently that this node may serve its slots. */
   boolean hasMajority();
 
+  /**
+   * Whether that confirmation has only just run out, or the node has just started: one may be near.
+   */
+  default boolean isInGracePeriod() {
+    return false;
+  }
+
   /** The replication offset that another node had recently; 0: unknown. */
   long offset(String node);
 
