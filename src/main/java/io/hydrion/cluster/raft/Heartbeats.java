@@ -209,9 +209,16 @@ public final class Heartbeats {
     }
     Leader leading = leadership.get();
     return ClusterJson.write(
-        leading == null
-            ? new Response(leader(), leaderAddress(), null)
-            : new Response(id, null, judge(leading, question)));
+        leading == null ? referral() : new Response(id, null, judge(leading, question)));
+  }
+
+  /** Keeps a rumor that has led to no verdict to itself, or nodes could pass it around for ever. */
+  private Response referral() {
+    String voted = voted();
+    boolean isDoubtful = misses > MISSES_MAX && (voted == null || voted.equals(refuted));
+    return isDoubtful
+        ? new Response(null, null, null)
+        : new Response(leader(), leaderAddress(), null);
   }
 
   private Verdict judge(Leader leading, Request question) {
