@@ -1,9 +1,11 @@
 package io.hydrion.engine;
 
+import io.hydrion.cluster.Cluster;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.expiry.ActiveExpiry;
 import io.hydrion.persistence.lifecycle.SnapshotService;
+import org.jspecify.annotations.Nullable;
 
 /** The parts of an engine that tests drive directly. */
 public final class EngineParts {
@@ -19,6 +21,10 @@ public final class EngineParts {
 
   public static SnapshotService snapshots(Engine engine) {
     return engine.persistence.snapshots();
+  }
+
+  public static @Nullable Cluster cluster(Engine engine) {
+    return engine.cluster();
   }
 
   public static ActiveExpiry expiry(Engine engine) {

@@ -321,6 +321,11 @@ public final class SimulatedDisk implements Disk {
     return new SimulatedRandomInput(inode);
   }
 
+  /** The files in all directories. */
+  public synchronized List<Path> files() {
+    return List.copyOf(names.keySet());
+  }
+
   /** A file's bytes. */
   public synchronized byte[] bytes(Path file) {
     Inode inode = names.get(file);

@@ -1,0 +1,95 @@
+package io.hydrion.simulation;
+
+import io.hydrion.util.Bytes;
+import io.hydrion.util.Slots;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntPredicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The writes of a run, and what is owed to them. Each sets a key of its own that has its number, so
+ * its copies can be found in memory and in files of any format. Sets of writes are sets of numbers.
+ */
+final class History {
+  private static final int TAGS = 8;
+  private static final Pattern KEY = Pattern.compile("\\}write(\\d+);");
+
+  /** The slots that get writes. */
+  static final List<Integer> SLOTS =
+      IntStream.range(0, TAGS)
+          .mapToObj(number -> Bytes.of(key(number)))
+          .map(key -> Slots.of(key, 0, key.length))
+          .toList();
+
+  /** Who has acknowledged a write, and the epoch of its topology when it got it. */
+  record Owner(SimulatedNode node, long epoch) {}
+
+  /** The acknowledged writes, without those whose last copy a fault has destroyed. */
+  final BitSet kept = new BitSet();
+
+  /** Those of them that the cluster must serve. Others may be in a file that was set aside. */
+  final BitSet promised = new BitSet();
+
+  private final Map<Integer, Owner> owners = new HashMap<>();
+  private int count;
+
+  /** The number of a new write to a slot. */
+  int next(int slot) {
+    return TAGS * count++ + SLOTS.indexOf(slot);
+  }
+
+  static String describe(BitSet writes) {
+    return "%d, from %d to %d, in slots %s"
+        .formatted(
+            writes.cardinality(),
+            writes.nextSetBit(0),
+            writes.length() - 1,
+            writes.stream().map(History::slot).distinct().boxed().toList());
+  }
+
+  static String key(int write) {
+    return "{" + write % TAGS + "}write" + write + ";";
+  }
+
+  static int slot(int write) {
+    return SLOTS.get(write % TAGS);
+  }
+
+  /** Adds the writes whose keys are in a text. */
+  static void find(String text, BitSet found) {
+    for (Matcher keys = KEY.matcher(text); keys.find(); ) {
+      found.set(Integer.parseInt(keys.group(1)));
+    }
+  }
+
+  /** Those of some writes that are in certain slots. */
+  static BitSet within(BitSet writes, IntPredicate slots) {
+    BitSet found = new BitSet();
+    List<Integer> wanted = SLOTS.stream().filter(slots::test).toList();
+    writes.stream().filter(write -> wanted.contains(slot(write))).forEach(found::set);
+    return found;
+  }
+
+  static BitSet without(BitSet writes, BitSet others) {
+    BitSet rest = (BitSet) writes.clone();
+    rest.andNot(others);
+    return rest;
+  }
+
+  /** The newest owner that has acknowledged a write to a slot. */
+  @Nullable Owner owner(int slot) {
+    return owners.get(slot);
+  }
+
+  void acknowledge(int write, Owner by, boolean isPromised) {
+    owners.merge(slot(write), by, (one, other) -> one.epoch > other.epoch ? one : other);
+    kept.set(write);
+    promised.set(write, isPromised);
+  }
+}

@@ -1,0 +1,277 @@
+package io.hydrion.simulation;
+
+import static io.hydrion.simulation.History.within;
+import static io.hydrion.simulation.History.without;
+import static io.hydrion.simulation.SimulatedCluster.require;
+import static io.hydrion.simulation.Timeline.MILLI;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.testing.SimulatedDisk;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.Logger;
+
+/**
+ * Injects all faults, in a random order. Each runs in a thread of its own and heals itself, so they
+ * overlap.
+ */
+final class Nemesis {
+  private static final Logger LOG = LogManager.getLogger(Nemesis.class);
+  private static final Pattern FORCE = Pattern.compile("CLUSTER FAILOVER FORCE on ([0-9.]+)");
+  private static final Pattern FORGET = Pattern.compile("CLUSTER FORGET (\\w+)");
+
+  private final SimulatedCluster cluster;
+  private final SimulatedProcess operator;
+  private final Random random;
+  private final List<Runnable> faults =
+      List.of(
+          () -> restart(victim(), false),
+          () -> restart(victim(), true),
+          this::killShard,
+          this::stopShard,
+          this::killAll,
+          this::restoreBackup,
+          this::wipe,
+          this::pause,
+          this::partition,
+          this::partition,
+          this::moveSlot,
+          this::moveSlot,
+          this::switchOver);
+  private int active;
+  private boolean hasWiped;
+
+  Nemesis(SimulatedCluster cluster, SimulatedProcess operator) {
+    this.cluster = cluster;
+    this.operator = operator;
+    random = operator.random();
+  }
+
+  /** Returns when all faults have been healed. */
+  void run() {
+    List<Runnable> order = new ArrayList<>(faults);
+    Collections.shuffle(order, random);
+    for (Runnable fault : order) {
+      sleepUpTo(random.nextBoolean() ? 1000 : 8000);
+      active++;
+      operator.spawn(
+          () -> {
+            fault.run();
+            active--;
+          });
+    }
+    require(cluster.await(() -> active == 0, 120_000), () -> "A node does not stop");
+    while (hasWiped && !cluster.await(cluster::servesAll, 10_000) && followAdvice()) {
+      LOG.info("The operator has done what the status says");
+    }
+    LOG.info("All faults have been healed");
+  }
+
+  private <T> T any(List<T> of) {
+    return of.get(random.nextInt(of.size()));
+  }
+
+  private void sleepUpTo(long millis) {
+    cluster.sleep(random.nextLong(millis));
+  }
+
+  /** Any node, but often the leader. */
+  private SimulatedNode victim() {
+    return random.nextInt(3) == 0 && cluster.leader() instanceof SimulatedNode leader
+        ? leader
+        : any(cluster.nodes);
+  }
+
+  /** The nodes of a shard, the primary last. */
+  private List<SimulatedNode> anyShard() {
+    return cluster.shard(any(History.SLOTS)).reversed().stream().map(cluster::nodeOf).toList();
+  }
+
+  private void call(SimulatedNode node, String... command) {
+    LOG.info("Fault: {} on {}", String.join(" ", command), node);
+    cluster.await(node.call(command)::isDone, 3000);
+  }
+
+  // ---- processes
+
+  private void kill(SimulatedNode node) {
+    boolean isPowerCut = random.nextBoolean();
+    LOG.info("Fault: {} {}", node, isPowerCut ? "loses its power" : "is killed");
+    cluster.crash(node, isPowerCut ? SimulatedDisk::afterPowerCut : SimulatedDisk::afterKill);
+  }
+
+  private void stop(SimulatedNode node) {
+    LOG.info("Fault: {} gets SIGTERM", node);
+    node.stop(() -> cluster.crash(node, SimulatedDisk::afterKill));
+    require(cluster.await(() -> !node.isStopping(), 60_000), () -> node + " does not stop");
+  }
+
+  private void startLater(SimulatedNode node) {
+    sleepUpTo(random.nextBoolean() ? 800 : 6000);
+    LOG.info("Healing: {} starts", node);
+    node.start();
+  }
+
+  private void restart(SimulatedNode node, boolean isGraceful) {
+    if (isGraceful) {
+      stop(node);
+    } else {
+      kill(node);
+    }
+    startLater(node);
+  }
+
+  private void killShard() {
+    List<SimulatedNode> shard = anyShard();
+    call(shard.getLast(), "SAVE");
+    shard.forEach(this::kill);
+    (random.nextInt(4) == 0 ? shard.reversed() : shard).forEach(this::startLater);
+  }
+
+  /** The replica misses writes, and returns first. */
+  private void stopShard() {
+    List<SimulatedNode> shard = anyShard();
+    for (SimulatedNode node : shard) {
+      stop(node);
+      sleepUpTo(4000);
+    }
+    shard.forEach(this::startLater);
+  }
+
+  private void killAll() {
+    cluster.nodes.forEach(this::kill);
+    sleepUpTo(1000);
+    LOG.info("Healing: all start");
+    cluster.nodes.forEach(SimulatedNode::start);
+  }
+
+  private void restoreBackup() {
+    SimulatedNode node = victim();
+    SimulatedDisk backup = new SimulatedDisk(random);
+    boolean hadWiped = hasWiped;
+    node.host.disk.files().forEach(file -> backup.put(file, node.host.disk.bytes(file)));
+    sleepUpTo(5000);
+    if (hasWiped == hadWiped) { // or else it might bring an old id back
+      LOG.info("Fault: {} gets a stale directory", node);
+      cluster.restoreStale(node, backup);
+      startLater(node);
+    }
+  }
+
+  /** Not in a cluster that is damaged already, which might then need a recovery. */
+  private void wipe() {
+    List<SimulatedNode> shard = anyShard();
+    if (shard.size() > 1 && cluster.isWhole()) {
+      hasWiped = true;
+      SimulatedNode node = any(shard);
+      LOG.info("Fault: {} loses its directory", node);
+      cluster.crash(node, disk -> new SimulatedDisk(random));
+      startLater(node);
+    }
+  }
+
+  /** Gives up a node that has lost its directory, where the cluster waits for it. */
+  private boolean followAdvice() {
+    String problems = String.join(" ", cluster.problems());
+    Matcher force = FORCE.matcher(problems);
+    Matcher forget = FORGET.matcher(problems);
+    for (SimulatedNode node : cluster.nodes) {
+      if (force.find(0) && force.group(1).equals(node.host.ip)) {
+        cluster.history.promised.clear();
+        call(node, "CLUSTER", "FAILOVER", "FORCE");
+        return true;
+      } else if (forget.find(0) && node == cluster.leader()) {
+        call(node, "CLUSTER", "FORGET", forget.group(1));
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private void pause() {
+    SimulatedNode node = victim();
+    long millis = random.nextLong(4000);
+    LOG.info("Fault: {} pauses for {} ms", node, millis);
+    node.process().pause(millis * MILLI);
+    cluster.sleep(millis);
+  }
+
+  // ---- the network
+
+  /** Cuts one or two nodes off from all others or from some, in one direction or both. */
+  private void partition() {
+    List<SimulatedNode> side =
+        random.nextBoolean() ? List.of(victim()) : List.of(victim(), victim());
+    boolean isPartial = random.nextInt(3) == 0;
+    List<SimulatedNode> rest =
+        cluster.nodes.stream()
+            .filter(node -> !side.contains(node) && (!isPartial || random.nextBoolean()))
+            .toList();
+    int kind = random.nextInt(4);
+    List<Runnable> repairs = new ArrayList<>();
+    if (kind != 0) {
+      cut(side, rest, repairs);
+    }
+    if (kind != 1) {
+      cut(rest, side, repairs);
+    }
+    sleepUpTo(6000);
+    LOG.info("Healing: {} and {} are connected", side, rest);
+    repairs.forEach(Runnable::run);
+  }
+
+  private static void cut(
+      List<SimulatedNode> from, List<SimulatedNode> to, List<Runnable> repairs) {
+    LOG.info("Fault: nothing gets from {} to {}", from, to);
+    for (SimulatedNode sender : from) {
+      for (SimulatedNode receiver : to) {
+        sender.host.unreachable.add(receiver.host);
+        repairs.add(() -> sender.host.unreachable.remove(receiver.host));
+      }
+    }
+  }
+
+  // ---- the operator's changes
+
+  private void switchOver() {
+    call(anyShard().getFirst(), "CLUSTER", "FAILOVER");
+  }
+
+  /** What the old owner has saved, the new one must have saved when it gets the slot. */
+  private void moveSlot() {
+    int slot = any(History.SLOTS);
+    Node from = cluster.owner(slot);
+    Node to =
+        any(
+            cluster.topology().nodes().stream()
+                .filter(node -> node.isPrimary() && !node.equals(from))
+                .toList());
+    SimulatedNode source = cluster.nodeOf(from);
+    SimulatedNode target = cluster.nodeOf(to);
+    Cluster before = source.cluster();
+    SimulatedProcess receiver = target.process();
+    call(source, "SAVE");
+    BitSet saved = within(source.onDisk(), each -> each == slot);
+    saved.and(cluster.history.promised);
+    call(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "" + slot, "" + slot, "NODE", to.id());
+    if (random.nextInt(3) == 0) { // a move takes milliseconds, so other faults rarely hit one
+      sleepUpTo(40);
+      restart(random.nextBoolean() ? source : target, false);
+    } else if (cluster.await(() -> cluster.owner(slot).id().equals(to.id()), 3000)
+        && before != null
+        && source.cluster() == before
+        && receiver.isAlive()) {
+      BitSet unsaved = without(saved, target.onDisk());
+      require(
+          unsaved.isEmpty(),
+          () -> "A move has made writes less durable: " + History.describe(unsaved));
+    }
+  }
+}

@@ -1,0 +1,324 @@
+package io.hydrion.simulation;
+
+import static io.hydrion.simulation.History.within;
+import static io.hydrion.simulation.History.without;
+import static io.hydrion.simulation.Timeline.MILLI;
+import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.config.Config;
+import io.hydrion.testing.SimulatedDisk;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The nodes of a run, their clients, and the invariants:
+ *
+ * <ul>
+ *   <li>No two nodes serve a slot, and none acknowledges a write to it after its successor has.
+ *   <li>With {@code in-sync}, or while a primary has no replica, an acknowledged write is served in
+ *       the end, unless a fault takes it from a node while no healthy node of the shard has it.
+ *   <li>Any other acknowledged write is served or set aside, unless a fault destroys its last copy.
+ *   <li>After the last fault, all nodes serve, and all replicas get the keys of their primaries.
+ * </ul>
+ */
+final class SimulatedCluster {
+  private static final long WRITE_PERIOD_MILLIS = 20;
+  private static final long RECOVERY_MILLIS_MAX = 15_000;
+
+  final List<SimulatedNode> nodes = new ArrayList<>();
+  final History history = new History();
+  final boolean hasLog;
+  private final boolean waitsForReplicas;
+  private final SimulatedProcess operator;
+
+  /** What nodes with a stale directory have lost. They take their log for complete. */
+  private final Map<SimulatedNode, BitSet> missing = new LinkedHashMap<>();
+
+  private Topology newest = Topology.EMPTY;
+  private boolean isWriting = true;
+
+  SimulatedCluster(SimulatedProcess operator, int size, boolean hasLog, boolean waitsForReplicas) {
+    this.operator = operator;
+    this.hasLog = hasLog;
+    this.waitsForReplicas = waitsForReplicas;
+    Map<String, Host> network = new HashMap<>();
+    for (int i = 1; i <= size; i++) {
+      Host host = new Host("10.0.0." + i, operator.timeline, network);
+      nodes.add(new SimulatedNode(host, operator.timeline, config(host), hasLog));
+    }
+  }
+
+  private Config config(Host host) {
+    return Config.builder()
+        .port(SimulatedSockets.PORT)
+        .set("dir", ".")
+        .set("transport", "nio")
+        .set("io-threads", "1")
+        .set("shards", "2")
+        .set("latency-tracking", "no")
+        .set("rdbcompression", "no")
+        .set("save", hasLog ? "" : "8 1")
+        .set("appendonly", hasLog ? "yes" : "no")
+        .set("appendfsync", "always")
+        .set("cluster-enabled", "yes")
+        .set("cluster-announce-ip", host.ip)
+        .set("cluster-seeds", "10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379")
+        .set("cluster-replicas", "1")
+        .set("cluster-require-full-coverage", "no")
+        .set("cluster-acks", waitsForReplicas ? "in-sync" : "async")
+        .build();
+  }
+
+  void sleep(long millis) {
+    await(() -> false, millis);
+  }
+
+  boolean await(BooleanSupplier condition, long millisMax) {
+    return operator.await(condition, 10 * MILLI, millisMax * MILLI);
+  }
+
+  static void require(boolean condition, Supplier<String> violation) {
+    if (!condition) {
+      throw new AssertionError(violation.get());
+    }
+  }
+
+  // ---- the topology
+
+  /** The newest one that any node has had. */
+  Topology topology() {
+    for (SimulatedNode node : nodes) {
+      if (node.cluster() instanceof Cluster cluster
+          && cluster.quorum().topology().epoch() > newest.epoch()) {
+        newest = cluster.quorum().topology();
+      }
+    }
+    return newest;
+  }
+
+  SimulatedNode nodeOf(Node listed) {
+    return nodes.stream()
+        .filter(node -> node.host.ip.equals(listed.info().host()))
+        .findAny()
+        .orElseThrow();
+  }
+
+  Node owner(int slot) {
+    return requireNonNull(topology().owner(slot));
+  }
+
+  /** The primary of a slot, and then its replicas. */
+  List<Node> shard(int slot) {
+    List<Node> members = new ArrayList<>(List.of(owner(slot)));
+    members.addAll(topology().replicas(owner(slot).id()));
+    return members;
+  }
+
+  private boolean isInShard(SimulatedNode node, int slot, Predicate<Node> as) {
+    return shard(slot).stream().anyMatch(member -> nodeOf(member) == node && as.test(member));
+  }
+
+  // ---- clients
+
+  /** Starts all nodes, and their clients once the cluster has formed. */
+  void form() {
+    nodes.forEach(SimulatedNode::start);
+    require(await(this::isWhole, RECOVERY_MILLIS_MAX), () -> "No cluster forms: " + state());
+    operator.spawn(
+        () -> {
+          for (; isWriting; sleep(WRITE_PERIOD_MILLIS)) {
+            History.SLOTS.forEach(this::requireOneServer);
+            writeEverywhere();
+          }
+        });
+  }
+
+  private void requireOneServer(int slot) {
+    List<SimulatedNode> serving =
+        nodes.stream()
+            .filter(node -> node.cluster() instanceof Cluster c && c.serves(slot))
+            .toList();
+    require(serving.size() <= 1, () -> serving + " all serve slot " + slot);
+  }
+
+  /** Writes to a random slot on each node that takes itself for the owner. */
+  private void writeEverywhere() {
+    int slot = History.SLOTS.get(operator.random().nextInt(History.SLOTS.size()));
+    for (SimulatedNode node : nodes) {
+      if (node.cluster() instanceof Cluster cluster
+          && cluster.view().isSelf(cluster.view().topology().owner(slot))) {
+        write(node, cluster, slot);
+      }
+    }
+  }
+
+  private void write(SimulatedNode node, Cluster cluster, int slot) {
+    int write = history.next(slot);
+    History.Owner before = history.owner(slot);
+    History.Owner self = new History.Owner(node, cluster.view().topology().epoch());
+    var _ =
+        node.call("SET", History.key(write), "1")
+            .thenAccept(
+                reply -> {
+                  if (!reply.startsWith("+OK")) {
+                    return;
+                  } else if (before != null
+                      && before.node() != node
+                      && cluster.view().topology().epoch() <= before.epoch()) {
+                    operator.timeline.end(
+                        new AssertionError(
+                            node + " acknowledges write " + write + " after " + before));
+                  }
+                  history.acknowledge(write, self, waitsForReplicas || isAlone(node, slot));
+                });
+  }
+
+  private boolean isAlone(SimulatedNode node, int slot) {
+    return shard(slot).stream()
+        .allMatch(
+            member ->
+                member.isPrimary()
+                    ? nodeOf(member) == node
+                    : !member.isInSync() && !nodeOf(member).isAlive());
+  }
+
+  // ---- losing copies
+
+  /**
+   * Ends a node's process, if it has one, and gives up the claims that this voids.
+   *
+   * @param damage gives the disk that its next process finds
+   * @return the writes that it has lost
+   */
+  BitSet crash(SimulatedNode node, UnaryOperator<SimulatedDisk> damage) {
+    BitSet lost = requireNonNullElse(node.inMemory(), (BitSet) history.kept.clone());
+    lost.or(node.onDisk());
+    lost.or(node.setAside());
+    if (node.isAlive()) {
+      topology();
+      node.kill();
+    }
+    node.host.disk = damage.apply(node.host.disk);
+    lost.andNot(node.onDisk());
+
+    BitSet elsewhere = new BitSet();
+    BitSet safe = new BitSet();
+    for (SimulatedNode other : nodes) {
+      BitSet inMemory = requireNonNullElse(other.inMemory(), new BitSet());
+      if (isHealthy(other)) {
+        safe.or(within(inMemory, slot -> isInShard(other, slot, this::mustNotLose)));
+      }
+      inMemory.or(other.onDisk());
+      elsewhere.or(within(inMemory, slot -> isInShard(other, slot, any -> true)));
+      elsewhere.or(other.setAside());
+    }
+    history.kept.andNot(without(lost, elsewhere));
+    history.promised.andNot(without(lost, safe));
+    missing.forEach((stale, writes) -> history.promised.andNot(without(writes, safe)));
+    return lost;
+  }
+
+  void restoreStale(SimulatedNode node, SimulatedDisk backup) {
+    missing.computeIfAbsent(node, any -> new BitSet()).or(crash(node, disk -> backup));
+  }
+
+  private boolean mustNotLose(Node member) {
+    return member.isPrimary() || (waitsForReplicas && member.isInSync());
+  }
+
+  private boolean isHealthy(SimulatedNode node) {
+    return node.isUp()
+        && node.process().isRunning()
+        && !node.isStopping()
+        && nodes.stream().allMatch(other -> node.host.reaches(other.host));
+  }
+
+  // ---- the end
+
+  @Nullable SimulatedNode leader() {
+    for (SimulatedNode node : nodes) {
+      if (node.cluster() instanceof Cluster cluster
+          && cluster.id().equals(cluster.quorum().health().leader())) {
+        return node;
+      }
+    }
+    return null;
+  }
+
+  /** What the status tells the operator. */
+  List<String> problems() {
+    return leader() instanceof SimulatedNode leader
+        ? requireNonNull(leader.cluster()).quorum().health().problems()
+        : List.of();
+  }
+
+  private boolean serves(int slot) {
+    return topology().owner(slot) instanceof Node owner
+        && nodeOf(owner).cluster() instanceof Cluster cluster
+        && cluster.serves(slot);
+  }
+
+  boolean servesAll() {
+    return nodes.stream().allMatch(SimulatedNode::isUp)
+        && History.SLOTS.stream().allMatch(this::serves);
+  }
+
+  /** Whether it serves, and each node is a primary or in sync. */
+  boolean isWhole() {
+    return servesAll()
+        && nodes.stream()
+            .map(node -> topology().node(requireNonNull(node.cluster()).id()))
+            .allMatch(self -> self != null && (self.isPrimary() || self.isInSync()));
+  }
+
+  private BitSet served(Node member, int slot) {
+    return within(
+        requireNonNullElse(nodeOf(member).inMemory(), new BitSet()), each -> each == slot);
+  }
+
+  private boolean haveSameKeys(int slot) {
+    return shard(slot).stream()
+        .filter(member -> !member.hasFailed())
+        .allMatch(member -> served(member, slot).equals(served(owner(slot), slot)));
+  }
+
+  /** Checks what must hold once all faults have been healed. */
+  void verify() {
+    require(await(this::servesAll, RECOVERY_MILLIS_MAX), () -> "Slots stay down: " + state());
+    sleep(1000);
+    isWriting = false;
+    require(
+        await(
+            () -> isWhole() && History.SLOTS.stream().allMatch(this::haveSameKeys),
+            RECOVERY_MILLIS_MAX),
+        () -> "Replicas do not catch up: " + state());
+    BitSet found = new BitSet();
+    History.SLOTS.forEach(slot -> found.or(served(owner(slot), slot)));
+    BitSet lost = without(history.promised, found);
+    require(lost.isEmpty(), () -> "Acknowledged writes are not served: " + History.describe(lost));
+    nodes.forEach(node -> found.or(node.setAside()));
+    BitSet destroyed = without(history.kept, found);
+    require(
+        destroyed.isEmpty(),
+        () -> "The only copy has been destroyed: " + History.describe(destroyed));
+  }
+
+  private String state() {
+    return "up: %s, problems: %s, nodes: %s"
+        .formatted(
+            nodes.stream().filter(SimulatedNode::isUp).toList(), problems(), topology().nodes());
+  }
+}

@@ -1,0 +1,175 @@
+package io.hydrion.simulation;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.Cluster;
+import io.hydrion.config.Config;
+import io.hydrion.engine.EngineParts;
+import io.hydrion.engine.Server;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.server.Backend;
+import io.hydrion.server.LocalConnection;
+import io.hydrion.store.Entry;
+import io.hydrion.store.Partition;
+import io.hydrion.store.Shard;
+import io.hydrion.util.Bytes;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The {@link Server} on one host, through all its restarts, and the writes of which it has copies.
+ */
+final class SimulatedNode {
+  final Host host;
+  private final Timeline timeline;
+  private final Config config;
+  private final boolean hasLog;
+  private @Nullable Server server;
+  private boolean isStopping;
+
+  SimulatedNode(Host host, Timeline timeline, Config config, boolean hasLog) {
+    this.host = host;
+    this.timeline = timeline;
+    this.config = config;
+    this.hasLog = hasLog;
+  }
+
+  SimulatedProcess process() {
+    return requireNonNull(host.process);
+  }
+
+  boolean isAlive() {
+    return host.process != null && host.process.isAlive();
+  }
+
+  void start() {
+    if (!isAlive()) {
+      SimulatedProcess process = new SimulatedProcess(timeline, host);
+      host.process = process;
+      SplittableRandom random = new SplittableRandom(timeline.random.nextLong());
+      process.spawn(() -> server = Server.start(config, process, random, host.disk, null));
+    }
+  }
+
+  /** Does what SIGTERM does, unless it has not started yet. The task must end the process. */
+  void stop(Runnable exit) {
+    Server running = server;
+    if (running != null && !isStopping) {
+      isStopping = true;
+      process()
+          .spawn(
+              () -> {
+                if (!running.requestStop(Set.of())) {
+                  throw new AssertionError(this + " cannot stop");
+                }
+                running.close();
+                exit.run();
+              });
+    }
+  }
+
+  boolean isStopping() {
+    return isStopping;
+  }
+
+  void kill() {
+    if (process().sockets.backend() instanceof Backend backend) {
+      backend.context().budget().close(); // the JVM's list of budgets would keep the server
+    }
+    process().kill();
+    server = null;
+    isStopping = false;
+  }
+
+  /** Null until it has started. */
+  @Nullable Cluster cluster() {
+    return server == null ? null : EngineParts.cluster(server.engine());
+  }
+
+  /** Whether it has a lease, and all slots have an owner. */
+  boolean isUp() {
+    return cluster() instanceof Cluster cluster && cluster.isUp();
+  }
+
+  /** Sends a command as a client on the same host. The reply is RESP, and may never come. */
+  CompletableFuture<String> call(String... command) {
+    CompletableFuture<String> reply = new CompletableFuture<>();
+    RespWriter request = new RespWriter();
+    request.array(command.length);
+    Arrays.stream(command).forEach(request::bulk);
+    process()
+        .spawn(
+            () -> {
+              if (process().sockets.accept(host.ip, pushed -> {})
+                  instanceof LocalConnection client) {
+                client.session().cluster().setDirect(true);
+                var _ =
+                    client
+                        .call(request.toBytes())
+                        .thenAccept(bytes -> reply.complete(Bytes.string(bytes)))
+                        .whenComplete((done, failure) -> client.close());
+              }
+            });
+    return reply;
+  }
+
+  /** The writes in its memory; null if a thread has stopped in the middle of changing them. */
+  @Nullable BitSet inMemory() {
+    BitSet found = new BitSet();
+    for (int i = 0; server != null && i < History.SLOTS.size(); i++) {
+      int slot = History.SLOTS.get(i);
+      Shard shard = server.engine().context().keyspace().shardOfSlot(slot);
+      if (!shard.tryLock()) {
+        return null;
+      }
+      Partition partition = shard.partition(0);
+      if (partition != null && partition.slotSize(slot) > 0) {
+        long cursor = 0;
+        do {
+          cursor =
+              partition.scan(
+                  slot,
+                  cursor,
+                  new Entry(),
+                  key -> History.find(Bytes.string(key.copyKey()), found));
+        } while (cursor != 0);
+      }
+      shard.unlock();
+    }
+    return found;
+  }
+
+  /** The writes in the files that it loads at a start. */
+  BitSet onDisk() {
+    return inFiles(path -> hasLog ? isIn(path, "appendonlydir") : path.endsWith("dump.rdb"));
+  }
+
+  BitSet setAside() {
+    return inFiles(path -> isIn(path, "set-aside"));
+  }
+
+  private static boolean isIn(Path file, String directory) {
+    return file.getParent().endsWith(directory)
+        && !file.getFileName().toString().startsWith("temp-");
+  }
+
+  private BitSet inFiles(Predicate<Path> which) {
+    BitSet found = new BitSet();
+    host.disk.files().stream()
+        .filter(which)
+        .forEach(file -> History.find(new String(host.disk.bytes(file), ISO_8859_1), found));
+    return found;
+  }
+
+  @Override
+  public String toString() {
+    return host.ip;
+  }
+}

@@ -1,0 +1,334 @@
+package io.hydrion.simulation;
+
+import static io.hydrion.simulation.SimulatedProcess.current;
+import static io.hydrion.simulation.Timeline.MILLI;
+import static java.util.Objects.requireNonNull;
+
+import io.hydrion.cluster.bus.ClusterBus;
+import io.hydrion.cluster.bus.ClusterBus.Kind;
+import io.hydrion.execution.Worker;
+import io.hydrion.server.Backend;
+import io.hydrion.server.LocalConnection;
+import io.hydrion.server.resp.RespServer;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Network;
+import io.netty.channel.IoHandlerFactory;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.local.LocalIoHandler;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The ports and connections of a process: the bus, the RESP port, and links to primaries. */
+public final class SimulatedSockets {
+  static final int PORT = 6379;
+
+  private final SimulatedProcess process;
+  private final Map<Kind, ClusterBus.Service> services = new EnumMap<>(Kind.class);
+  private final Map<String, BusConnection> connections = new HashMap<>();
+  private final Executor busLoop;
+  private final Executor ioLoop;
+  private int busPort;
+  private @Nullable Backend backend;
+  private @Nullable Worker worker;
+
+  SimulatedSockets(SimulatedProcess process) {
+    this.process = process;
+    busLoop = process.newLoop();
+    ioLoop = process.newLoop();
+  }
+
+  /** Event loops without selectors. They get no task, so their threads never start. */
+  @Replaces(MultiThreadIoEventLoopGroup.class)
+  public static MultiThreadIoEventLoopGroup construct(
+      int count, ThreadFactory threads, IoHandlerFactory handlers) {
+    return new MultiThreadIoEventLoopGroup(1, threads, LocalIoHandler.newFactory());
+  }
+
+  // ---- the bus
+
+  @Replaces(ClusterBus.class)
+  public static void listen(ClusterBus bus, List<String> hosts, int port) {
+    current().sockets.busPort = port;
+  }
+
+  @Replaces(ClusterBus.class)
+  public static int port(ClusterBus bus) {
+    return current().sockets.busPort;
+  }
+
+  @Replaces(ClusterBus.class)
+  public static void serve(ClusterBus bus, Kind kind, ClusterBus.Service service) {
+    current().sockets.services.put(kind, service);
+  }
+
+  @Replaces(ClusterBus.class)
+  public static void close(ClusterBus bus) {
+    current().sockets.services.clear();
+  }
+
+  @Replaces(ClusterBus.class)
+  public static void sendOneWay(ClusterBus bus, String address, Kind kind, byte[] body) {
+    var _ = current().sockets.busTo(address).ask(kind, body);
+  }
+
+  @Replaces(ClusterBus.class)
+  public static CompletableFuture<byte[]> ask(
+      ClusterBus bus, String address, Kind kind, byte[] body, long timeoutMillis) {
+    return SimulatedJdk.orTimeout(
+        current().sockets.busTo(address).ask(kind, body), timeoutMillis, TimeUnit.MILLISECONDS);
+  }
+
+  private BusConnection busTo(String address) {
+    return connections.computeIfAbsent(address, BusConnection::new);
+  }
+
+  /** A connection to the process that a host has now. */
+  private class Connection {
+    final Host host;
+    final @Nullable SimulatedProcess server;
+    final Host.Pipe out;
+    final Host.Pipe in;
+
+    Connection(String ip) {
+      host = requireNonNull(process.host.find(ip), ip);
+      server = host.process != null && host.process.isAlive() ? host.process : null;
+      out = process.host.pipeTo(host);
+      in = host.pipeTo(process.host);
+    }
+
+    /** Sets what arrives when the server has ended, or has refused the connection. */
+    final void onEnd(Runnable arrival) {
+      if (server == null) {
+        out.send(() -> in.send(arrival));
+      } else {
+        server.onExit(() -> in.send(arrival));
+      }
+    }
+  }
+
+  private final class BusConnection extends Connection {
+    private final Set<CompletableFuture<byte[]>> unanswered = new LinkedHashSet<>();
+
+    BusConnection(String address) {
+      super(address.substring(0, address.indexOf(':')));
+      onEnd(() -> busLoop.execute(() -> end(address)));
+    }
+
+    private void end(String address) {
+      connections.remove(address);
+      unanswered.forEach(each -> each.completeExceptionally(new IOException("lost " + address)));
+    }
+
+    CompletableFuture<byte[]> ask(Kind kind, byte[] body) {
+      CompletableFuture<byte[]> answer = new CompletableFuture<>();
+      unanswered.add(answer);
+      if (server != null) {
+        SimulatedSockets other = server.sockets;
+        out.send(() -> other.busLoop.execute(() -> reply(other.answer(kind, body), answer)));
+      }
+      return answer;
+    }
+
+    private void reply(CompletableFuture<byte[]> from, CompletableFuture<byte[]> to) {
+      var _ =
+          from.whenComplete(
+              (body, failure) -> in.send(() -> busLoop.execute(() -> complete(to, body, failure))));
+    }
+
+    private void complete(
+        CompletableFuture<byte[]> answer, byte[] body, @Nullable Throwable failure) {
+      unanswered.remove(answer);
+      if (failure == null) {
+        answer.complete(body);
+      } else {
+        answer.completeExceptionally(new IOException(failure.toString()));
+      }
+    }
+  }
+
+  private CompletableFuture<byte[]> answer(Kind kind, byte[] question) {
+    ClusterBus.Service service = services.get(kind);
+    return service == null
+        ? CompletableFuture.failedFuture(new IOException("not served here: " + kind))
+        : service.answer(question);
+  }
+
+  // ---- RESP
+
+  @Replaces(RespServer.class)
+  public static RespServer construct(Backend backend) {
+    current().sockets.backend = backend;
+    current().sockets.worker = backend.newWorker();
+    return new RespServer(backend);
+  }
+
+  @Replaces(RespServer.class)
+  public static void listen(RespServer server) {}
+
+  @Replaces(RespServer.class)
+  public static void close(RespServer server) {
+    current().sockets.backend = null;
+  }
+
+  /** The server of this process; null before it listens, and after it has closed its port. */
+  @Nullable Backend backend() {
+    return backend;
+  }
+
+  /** A new client of the server; null if its port is closed. */
+  @Nullable LocalConnection accept(String ip, LocalConnection.User user) {
+    if (backend == null) {
+      return null;
+    }
+    Executor loop = task -> ioLoop.execute(() -> runIfOpen(task));
+    String local = process.host.ip + ':' + PORT;
+    return new LocalConnection(backend, requireNonNull(worker), loop, ip + ":1", local, true, user);
+  }
+
+  private void runIfOpen(Runnable task) {
+    if (backend != null) {
+      task.run();
+    }
+  }
+
+  @Replaces(Network.class)
+  public static Network.Link connect(Network network, String ip, int port, int timeoutMillis)
+      throws IOException {
+    Link link = current().sockets.new Link(ip, timeoutMillis);
+    link.open();
+    return link;
+  }
+
+  /** The thread that has opened it uses the link; the server uses it as the client's output. */
+  private final class Link extends Connection implements Network.Link, LocalConnection.User {
+    private final Thread reader = Thread.currentThread();
+    private final Deque<ByteBuffer> received = new ArrayDeque<>();
+    private @Nullable LocalConnection accepted;
+    private int timeoutMillis;
+    private boolean isOpen;
+    private boolean hasEnded;
+    private boolean isClosed;
+
+    Link(String ip, int timeoutMillis) {
+      super(ip);
+      this.timeoutMillis = timeoutMillis;
+    }
+
+    void open() throws IOException {
+      onEnd(() -> wake(() -> hasEnded = true));
+      process.onExit(this::close);
+      onServer(
+          () -> {
+            accepted = current().sockets.accept(process.host.ip, this);
+            in.send(() -> wake(accepted == null ? () -> hasEnded = true : () -> isOpen = true));
+          });
+      await(() -> isOpen);
+      if (!isOpen) {
+        throw new ConnectException("Connection refused");
+      }
+    }
+
+    private void onServer(Runnable task) {
+      if (server != null) {
+        Executor loop = server.sockets.ioLoop;
+        out.send(() -> loop.execute(task));
+      }
+    }
+
+    private void wake(Runnable change) {
+      change.run();
+      LockSupport.unpark(reader);
+    }
+
+    private void await(BooleanSupplier condition) throws IOException {
+      if (!process.await(
+          () -> isClosed || hasEnded || condition.getAsBoolean(),
+          Long.MAX_VALUE,
+          timeoutMillis * MILLI)) {
+        throw new SocketTimeoutException("Read timed out");
+      } else if (isClosed) {
+        throw new IOException("Socket closed");
+      }
+    }
+
+    @Override
+    public void write(byte[] a, int off, int len) {
+      byte[] commands = Bytes.copy(a, off, len);
+      onServer(
+          () -> {
+            var _ = requireNonNull(accepted).call(commands).thenAccept(this::send);
+          });
+    }
+
+    @Override
+    public int read(byte[] into, int off, int len) throws IOException {
+      await(() -> !received.isEmpty());
+      ByteBuffer next = received.peek();
+      if (next == null) {
+        return -1;
+      }
+      int n = Math.min(len, next.remaining());
+      if (!next.get(into, off, n).hasRemaining()) {
+        received.remove();
+      }
+      return n;
+    }
+
+    @Override
+    public void setReadTimeout(int millis) {
+      timeoutMillis = millis;
+    }
+
+    @Override
+    public SocketAddress localAddress() {
+      return new InetSocketAddress(process.host.ip, 1);
+    }
+
+    @Override
+    public SocketAddress remoteAddress() {
+      return new InetSocketAddress(host.ip, PORT);
+    }
+
+    @Override
+    public void close() {
+      if (!isClosed) {
+        wake(() -> isClosed = true);
+        onServer(this::closed);
+      }
+    }
+
+    @Override
+    public void send(byte[] bytes) {
+      if (bytes.length > 0) {
+        in.send(() -> wake(() -> received.add(ByteBuffer.wrap(bytes))));
+      }
+    }
+
+    @Override
+    public void closed() {
+      in.send(() -> wake(() -> hasEnded = true));
+      if (accepted != null) {
+        accepted.close();
+      }
+    }
+  }
+}

@@ -1,0 +1,127 @@
+package io.hydrion.simulation;
+
+import static io.hydrion.simulation.SimulatedCluster.require;
+import static io.hydrion.simulation.Timeline.MILLI;
+
+import io.hydrion.cluster.raft.SimulatedRaft;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.apache.logging.log4j.Level;
+import org.apache.logging.log4j.LogManager;
+import org.apache.logging.log4j.core.LogEvent;
+import org.apache.logging.log4j.core.Logger;
+import org.apache.logging.log4j.core.appender.AbstractAppender;
+import org.apache.logging.log4j.core.config.Configurator;
+import org.apache.logging.log4j.core.config.Property;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs clusters of real servers through random faults, on simulated time, sockets and disks. {@link
+ * SimulatedCluster} has the invariants, and {@link Nemesis} the faults.
+ *
+ * <p>The seed decides the faults, the delays, the clocks, and the order in which threads run. So it
+ * repeats a run event by event, with the same build and JDK. But a thread runs until it blocks: the
+ * simulation finds no data race, and work takes no time. Ratis and Netty are not part of it. The
+ * server's view of the heap is real, and decides nothing at these sizes.
+ */
+public final class Simulation extends AbstractAppender {
+  private static final long RUN_NANOS_MAX = 600_000 * MILLI;
+
+  /** Lines of the log that show what the runs have covered. */
+  private static final List<String> MILESTONES =
+      List.of(
+          "leads the cluster",
+          "has been promoted",
+          "MASTER MODE enabled",
+          "sync: Finished with success",
+          "Successful partial resynchronization",
+          "slots belong to node",
+          "has been set aside");
+
+  private final long seed;
+  private final Timeline timeline;
+  private final List<String> log = new ArrayList<>();
+  private String summary = "";
+
+  private Simulation(long seed) {
+    super("simulation", null, null, false, Property.EMPTY_ARRAY);
+    this.seed = seed;
+    timeline = new Timeline(seed);
+  }
+
+  /** Takes the seeds. Prints the log of a run that fails. */
+  public static void main(String[] seeds) {
+    Logger root = (Logger) LogManager.getRootLogger();
+    Configurator.setRootLevel(Level.INFO);
+    List.copyOf(root.getAppenders().values()).forEach(root::removeAppender);
+    Map<String, Long> covered = new TreeMap<>();
+    for (String seed : seeds) {
+      Simulation simulation = new Simulation(Long.parseLong(seed));
+      simulation.start();
+      root.addAppender(simulation);
+      Throwable failure = simulation.run();
+      root.removeAppender(simulation);
+      if (failure != null) {
+        simulation.log.forEach(System.out::println);
+        throw new AssertionError("seed " + seed + ": " + failure.getMessage(), failure);
+      }
+      System.out.println("seed " + seed + ": " + simulation.summary);
+      for (String text : MILESTONES) {
+        covered.merge(
+            text, simulation.log.stream().filter(line -> line.contains(text)).count(), Long::sum);
+      }
+    }
+    System.out.println("covered: " + covered);
+  }
+
+  private @Nullable Throwable run() {
+    SimulatedRaft.reset();
+    Thread.setDefaultUncaughtExceptionHandler((thread, thrown) -> timeline.end(thrown));
+    SimulatedProcess operator =
+        new SimulatedProcess(timeline, new Host("operator", timeline, new HashMap<>()));
+    operator.spawn(() -> operate(operator));
+    try {
+      return timeline.run(RUN_NANOS_MAX);
+    } finally {
+      Thread.setDefaultUncaughtExceptionHandler(null);
+    }
+  }
+
+  /** Any four seeds in a row have all four kinds of settings. */
+  private void operate(SimulatedProcess operator) {
+    int size = 4 + timeline.random.nextInt(3);
+    boolean hasLog = (seed & 1) == 0;
+    boolean waitsForReplicas = (seed & 2) == 0;
+    summary =
+        "%d nodes, %s, %s"
+            .formatted(size, hasLog ? "log" : "snapshots", waitsForReplicas ? "in-sync" : "async");
+    log.add(summary);
+    SimulatedCluster cluster = new SimulatedCluster(operator, size, hasLog, waitsForReplicas);
+    cluster.form();
+    new Nemesis(cluster, operator).run();
+    cluster.verify();
+    require(!cluster.history.kept.isEmpty(), () -> "No write is left to check");
+    summary +=
+        ": %d s, %d events, %d writes kept, %d promised"
+            .formatted(
+                timeline.nanos() / (1000 * MILLI),
+                timeline.count(),
+                cluster.history.kept.cardinality(),
+                cluster.history.promised.cardinality());
+    cluster.nodes.forEach(SimulatedNode::kill);
+    timeline.end(null);
+  }
+
+  /** An error of the server with a stack trace ends the run. */
+  @Override
+  public void append(LogEvent event) {
+    String text = event.getMessage().getFormattedMessage();
+    log.add(timeline.nanos() / MILLI + " " + SimulatedProcess.current().host.ip + " " + text);
+    if (event.getThrown() != null && event.getLevel().equals(Level.ERROR)) {
+      timeline.end(new AssertionError(text, event.getThrown()));
+    }
+  }
+}

@@ -1,0 +1,75 @@
+package io.hydrion.simulation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.hydrion.testing.TestEffort;
+import java.io.File;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs the {@link Simulation}. {@code -Dhydrion.test.seed} repeats a run. */
+@Tag("long")
+class SimulationTest {
+  private static final int RUNS = TestEffort.times(8);
+
+  /**
+   * The simulation needs a JVM of its own: it schedules virtual threads, abandons those of killed
+   * nodes, and must not depend on identity hashes or on the number of processors.
+   */
+  private static final String OPTIONS =
+      """
+      --add-opens=java.base/java.lang=ALL-UNNAMED -Djdk.trackAllThreads=false
+      -XX:+UnlockExperimentalVMOptions -XX:hashCode=2 -XX:ActiveProcessorCount=2 -Dhydrion.hash.seed=1
+      -ea -Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 --sun-misc-unsafe-memory-access=allow
+      """;
+
+  @TempDir private Path directory;
+
+  @Test
+  void overlappingFaults_breakNoInvariant() throws Exception {
+    long first = Long.getLong("hydrion.test.seed", System.nanoTime());
+    System.out.println("SimulationTest seed " + first);
+
+    List<String> lines = simulate(first, RUNS);
+
+    lines.forEach(System.out::println);
+    assertThat(lines.getLast()).startsWith("covered: ").doesNotContainPattern("=0\\b");
+    assertThat(lines)
+        .as("the last run, repeated alone")
+        .contains(simulate(first + RUNS - 1, 1).getFirst());
+  }
+
+  private List<String> simulate(long firstSeed, int runs) throws Exception {
+    List<String> command = new ArrayList<>();
+    command.add(ProcessHandle.current().info().command().orElse("java"));
+    command.addAll(List.of(OPTIONS.strip().split("\\s+")));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path")));
+    command.add(SimulationLoader.class.getName());
+    LongStream.range(0, runs).forEach(run -> command.add(Long.toString(firstSeed + run)));
+    File log = directory.resolve("log").toFile();
+    File errors = directory.resolve("errors").toFile();
+    Process process =
+        new ProcessBuilder(command)
+            .directory(directory.toFile())
+            .redirectOutput(log)
+            .redirectError(errors)
+            .start();
+    try {
+      boolean hasPassed = process.waitFor(5L + runs, TimeUnit.MINUTES) && process.exitValue() == 0;
+      if (!hasPassed) {
+        Files.copy(log.toPath(), System.out);
+      }
+      assertThat(hasPassed).as("%s", Files.readString(errors.toPath())).isTrue();
+      return Files.readAllLines(log.toPath());
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+}

@@ -1,0 +1,83 @@
+package io.hydrion.simulation;
+
+import java.util.Comparator;
+import java.util.PriorityQueue;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** The time and the randomness of one run. One thread runs all its events, in order. */
+final class Timeline {
+  static final long MILLI = 1_000_000;
+
+  /** Something that happens at a moment, unless it is cancelled. */
+  static final class Event {
+    private final long nanos;
+    private final long number;
+    private @Nullable Runnable task;
+
+    private Event(long nanos, long number, Runnable task) {
+      this.nanos = nanos;
+      this.number = number;
+      this.task = task;
+    }
+
+    void cancel() {
+      task = null;
+    }
+  }
+
+  final Random random;
+  private final PriorityQueue<Event> events =
+      new PriorityQueue<>(
+          Comparator.<Event>comparingLong(event -> event.nanos)
+              .thenComparingLong(event -> event.number));
+  private final Thread carrier = Thread.currentThread();
+  private final CompletableFuture<@Nullable Throwable> outcome = new CompletableFuture<>();
+  private long nanos;
+  private long count;
+
+  Timeline(long seed) {
+    random = new Random(seed * 0x9E3779B97F4A7C15L); // close seeds would begin alike
+  }
+
+  long nanos() {
+    return nanos;
+  }
+
+  /** How many events there have been. Two runs that differ in anything hardly agree in this. */
+  long count() {
+    return count;
+  }
+
+  Event after(long delayNanos, Runnable task) {
+    Event event = new Event(nanos + Math.clamp(delayNanos, 0, Long.MAX_VALUE / 2), count++, task);
+    if (Thread.currentThread().equals(carrier) || Thread.currentThread().isVirtual()) {
+      events.add(event);
+    } else {
+      end(
+          new AssertionError(
+              "SimulatedJdk lacks a stand-in: " + Thread.currentThread() + " takes part"));
+    }
+    return event;
+  }
+
+  /** Ends the run; with null if nothing is wrong. The first call counts. */
+  void end(@Nullable Throwable failure) {
+    outcome.complete(failure);
+  }
+
+  /** Runs events until {@link #end}, and returns its argument. */
+  @Nullable Throwable run(long nanosMax) {
+    while (!outcome.isDone()) {
+      Event next = events.poll();
+      if (next == null || next.nanos > nanosMax) {
+        return new AssertionError("The run does not end");
+      } else if (next.task != null) {
+        nanos = next.nanos;
+        next.task.run();
+      }
+    }
+    return outcome.join();
+  }
+}
