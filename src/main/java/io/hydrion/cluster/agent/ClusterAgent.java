@@ -299,7 +299,13 @@ public final class ClusterAgent implements AutoCloseable {
             this::anyAddress);
     proposals =
         new Proposals(
-            bus, clock, loop, this::clearedLeadership, heartbeats::leaderAddress, this::accept);
+            bus,
+            clock,
+            loop,
+            this::clearedLeadership,
+            heartbeats::leaderAddress,
+            membership::cluster,
+            this::accept);
     bus.serve(
         Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(metadata())));
     bus.serve(
@@ -415,12 +421,16 @@ public final class ClusterAgent implements AutoCloseable {
     return lease.isHeld(clock.nanos());
   }
 
-  /** Adopts a topology unless a newer one is known, and tells the listeners. */
-  private synchronized void accept(Topology next) {
-    if (next.epoch() > topology.epoch()) {
+  /**
+   * Adopts a topology unless a newer one is known, and tells the listeners.
+   *
+   * @param cluster whose it is: this node may have moved to another while it was on its way
+   */
+  private synchronized void accept(@Nullable String cluster, Topology next) {
+    if (Objects.equals(cluster, membership.cluster()) && next.epoch() > topology.epoch()) {
       bus.setVersions(versions.adopt(next.version()));
       topology = next;
-      topologyFile.remember(membership.cluster(), next);
+      topologyFile.remember(cluster, next);
       if (next.node(id) != null) {
         membership.arrive();
         if (released.isDone()) {
@@ -446,10 +456,11 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   CompletableFuture<Topology> learn(String node) {
+    String own = membership.cluster();
     return ask(node, Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
         .thenApply(
             json -> {
-              accept(ClusterJson.readUnchecked(json, Topology.class));
+              accept(own, ClusterJson.readUnchecked(json, Topology.class));
               return topology;
             });
   }
@@ -635,7 +646,7 @@ public final class ClusterAgent implements AutoCloseable {
         LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
       }
       topology = Topology.EMPTY;
-      accept(known);
+      accept(successor, known);
     }
     lead(); // steps down
     heartbeats.forgetLeader();
@@ -780,7 +791,7 @@ public final class ClusterAgent implements AutoCloseable {
   private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
     recovery.onVerdict(askedNanos);
     if (verdict.topology() != null) {
-      accept(verdict.topology()); // before the lease: it is for this topology
+      accept(membership.cluster(), verdict.topology()); // before the lease: it is for this topology
     }
     renew(askedNanos, verdict.leaseNanos());
     Node self = topology.node(id);

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +29,8 @@ public final class Proposals {
   private final Executor loop;
   private final Supplier<@Nullable Leader> leadership;
   private final Supplier<@Nullable String> leaderAddress;
-  private final Consumer<Topology> listener;
+  private final Supplier<@Nullable String> cluster;
+  private final BiConsumer<@Nullable String, Topology> listener;
 
   public Proposals(
       ClusterBus bus,
@@ -37,7 +38,9 @@ public final class Proposals {
       Executor loop,
       Supplier<@Nullable Leader> leadership,
       Supplier<@Nullable String> leaderAddress,
-      Consumer<Topology> listener) {
+      Supplier<@Nullable String> cluster,
+      BiConsumer<@Nullable String, Topology> listener) {
+    this.cluster = cluster;
     this.bus = bus;
     this.clock = clock;
     this.loop = loop;
@@ -70,8 +73,9 @@ public final class Proposals {
       }
       return;
     }
+    String own = cluster.get();
     bus.ask(address, Kind.PROPOSE, ClusterJson.write(change), PROPOSAL_MILLIS)
-        .thenAccept(json -> settle(json, result))
+        .thenAccept(json -> settle(own, json, result))
         .exceptionally(
             failure -> {
               result.completeExceptionally(new IOException("the leader has not answered", failure));
@@ -79,13 +83,13 @@ public final class Proposals {
             });
   }
 
-  private void settle(byte[] json, CompletableFuture<Topology> result) {
+  private void settle(@Nullable String own, byte[] json, CompletableFuture<Topology> result) {
     try {
       Outcome outcome = ClusterJson.read(json, Outcome.class);
       if (outcome.topology == null) {
         result.completeExceptionally(new ChangeRefusedException(String.valueOf(outcome.refusal)));
       } else {
-        listener.accept(outcome.topology);
+        listener.accept(own, outcome.topology);
         result.complete(outcome.topology);
       }
     } catch (IOException e) {

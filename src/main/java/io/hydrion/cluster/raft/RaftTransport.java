@@ -59,7 +59,8 @@ final class RaftTransport implements RaftServerRpc {
       long timeoutMillis,
       Clock clock,
       FollowerAcks acknowledgements,
-      RaftEncryption encryption) {
+      RaftEncryption encryption,
+      TermGuard terms) {
     private static final String KEY = "hydrion.link";
 
     Parameters parameters() {
@@ -161,12 +162,20 @@ final class RaftTransport implements RaftServerRpc {
             CompletableFuture.supplyAsync(
                 () -> {
                   try {
-                    return answer(question).toByteArray();
+                    MessageLite reply = answer(question);
+                    markTerm();
+                    return reply.toByteArray();
                   } catch (IOException e) {
                     throw new java.io.UncheckedIOException(e);
                   }
                 },
                 threads));
+  }
+
+  private void markTerm() throws IOException {
+    for (RaftGroupId group : server.getGroupIds()) {
+      link.terms.mark(server.getDivision(group).getInfo().getCurrentTerm());
+    }
   }
 
   private MessageLite answer(byte[] question) throws IOException {
@@ -193,6 +202,7 @@ final class RaftTransport implements RaftServerRpc {
     if (address == null) {
       throw new IOException("nobody knows where node " + peer + " is");
     }
+    markTerm();
     byte[] body = request.toByteArray();
     byte[] message = new byte[1 + body.length];
     message[0] = operation.id;

@@ -15,6 +15,8 @@ import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.Message;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.FileInfo;
@@ -35,11 +37,13 @@ import org.jspecify.annotations.Nullable;
 final class TopologyStateMachine extends BaseStateMachine {
   private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
   private final RaftEncryption encryption;
+  private final TermGuard terms;
   private final Consumer<Topology> listener;
   private volatile Topology topology = Topology.EMPTY;
   private volatile @Nullable Throwable diskError;
 
-  TopologyStateMachine(RaftEncryption encryption, Consumer<Topology> listener) {
+  TopologyStateMachine(RaftEncryption encryption, TermGuard terms, Consumer<Topology> listener) {
+    this.terms = terms;
     this.encryption = encryption;
     this.listener = listener;
   }
@@ -56,6 +60,16 @@ final class TopologyStateMachine extends BaseStateMachine {
   @Override
   public void notifyLogFailed(Throwable cause, @Nullable LogEntryProto entry) {
     diskError = cause;
+  }
+
+  /** An only voter is elected without a message. */
+  @Override
+  public void notifyLeaderChanged(RaftGroupMemberId self, @Nullable RaftPeerId leader) {
+    try {
+      terms.mark(getServer().join().getDivision(self.getGroupId()).getInfo().getCurrentTerm());
+    } catch (IOException e) {
+      diskError = e;
+    }
   }
 
   Message message(TopologyChange change) throws IOException {

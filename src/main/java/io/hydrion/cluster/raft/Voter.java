@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
-import io.hydrion.util.io.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +37,6 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
-import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.util.FileUtils;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
@@ -60,7 +58,7 @@ public final class Voter implements AutoCloseable {
   private final RaftGroupId group;
   private final TopologyStateMachine machine;
   private final RaftServer server;
-  private final Path termFile;
+  private final TermGuard terms;
   private final FollowerAcks acknowledgements;
   private final ClientId client = ClientId.randomId();
   private final AtomicLong calls = new AtomicLong();
@@ -76,7 +74,7 @@ public final class Voter implements AutoCloseable {
   }
 
   /**
-   * Begins to vote.
+   * Prepares a voter; {@link #start} must follow.
    *
    * @param directory the parent directory for the logs of all clusters
    * @param timeoutMillis how long a leader may be silent, at least; up to twice as long
@@ -94,9 +92,9 @@ public final class Voter implements AutoCloseable {
     id = RaftPeerId.valueOf(node);
     group = RaftGroupId.valueOf(cluster);
     acknowledgements = link.acknowledgements();
-    machine = new TopologyStateMachine(link.encryption(), listener);
+    terms = link.terms();
+    machine = new TopologyStateMachine(link.encryption(), terms, listener);
     Path files = directory.resolve(cluster.toString());
-    termFile = files.resolve(cluster.toString()).resolve("current").resolve("raft-meta");
     if (start != Start.CONTINUE) {
       delete(directory, cluster); // left by a removed voter
     }
@@ -112,10 +110,15 @@ public final class Voter implements AutoCloseable {
                     : RaftGroup.valueOf(group))
             .setOption(start == Start.CONTINUE ? StartupOption.RECOVER : StartupOption.FORMAT)
             .build();
+  }
+
+  /** Begins to vote; after a failure, it is closed. */
+  void start() throws IOException {
     try {
+      terms.repair();
       server.start();
     } catch (IOException | RuntimeException e) {
-      server.close(); // unlocks the files for the next attempt
+      close(); // unlocks the files for the next attempt
       throw e;
     }
   }
@@ -145,7 +148,8 @@ public final class Voter implements AutoCloseable {
   boolean hasSavedTerm() {
     long term = term();
     try {
-      return saved().getTerm() >= term;
+      return server.getDivision(group).getRaftStorage().getMetadataFile().getMetadata().getTerm()
+          >= term;
     } catch (IOException e) {
       LOG.debug("No saved term of the voter", e);
       return false;
@@ -367,27 +371,10 @@ public final class Voter implements AutoCloseable {
     }
   }
 
-  private RaftStorageMetadata saved() throws IOException {
-    return server.getDivision(group).getRaftStorage().getMetadataFile().getMetadata();
-  }
-
-  /**
-   * On a full disk, Ratis replaces the file with the term and the vote by an empty one, on which it
-   * cannot start. It still remembers what it has last saved.
-   */
-  private void restoreTermFile() throws IOException {
-    if (Files.exists(termFile) && Files.size(termFile) == 0) {
-      RaftStorageMetadata last = saved();
-      String text = "term=" + last.getTerm() + "\nvotedFor=" + last.getVotedFor() + "\n";
-      AtomicFile.write(termFile, text.getBytes(UTF_8));
-    }
-  }
-
   @Override
   public void close() {
     try {
       server.close();
-      restoreTermFile();
     } catch (IOException e) {
       LOG.warn("The voter did not end properly", e);
     }

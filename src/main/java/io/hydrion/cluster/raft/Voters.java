@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -64,7 +64,10 @@ public final class Voters {
   private final Function<String, @Nullable String> addresses;
   private final Supplier<@Nullable String> cluster;
   private final LongSupplier leaseMillis;
-  private final Consumer<Topology> listener;
+
+  /** Gets each topology with the id of its cluster, which this node may have left. */
+  private final BiConsumer<String, Topology> listener;
+
   private volatile @Nullable Voter voter;
   private boolean isClosed;
 
@@ -88,7 +91,7 @@ public final class Voters {
       Function<String, @Nullable String> addresses,
       Supplier<@Nullable String> cluster,
       LongSupplier leaseMillis,
-      Consumer<Topology> listener) {
+      BiConsumer<String, Topology> listener) {
     this.id = id;
     this.directory = directory;
     this.encryption = encryption;
@@ -107,29 +110,42 @@ public final class Voters {
     return current != null && current.cluster().equals(cluster.get()) ? current : null;
   }
 
+  /** A voter that cannot continue from its files is a {@link #problem}, and is tried again. */
   public synchronized void start(String of, Voter.Start start) throws IOException {
     if (voter == null && !isClosed) {
       open(of, start);
-      problem = null;
+      report(damage);
     }
   }
 
   private void open(String of, Voter.Start start) throws IOException {
-    voter =
+    UUID group = UUID.fromString(of);
+    Voter next =
         new Voter(
             id,
-            UUID.fromString(of),
+            group,
             directory,
             start,
             leaseMillis.getAsLong() / 3,
             new RaftTransport.Link(
-                bus, addresses, leaseMillis.getAsLong() / 2, clock, new FollowerAcks(), encryption),
-            next -> {
-              if (of.equals(cluster.get())) {
-                listener.accept(next);
-              }
-            });
-    damage = null;
+                bus,
+                addresses,
+                leaseMillis.getAsLong() / 2,
+                clock,
+                new FollowerAcks(),
+                encryption,
+                new TermGuard(directory, group)),
+            topology -> listener.accept(of, topology));
+    try {
+      next.start();
+      damage = null;
+    } catch (IOException | RuntimeException e) {
+      if (start != Voter.Start.CONTINUE) {
+        throw e;
+      }
+      damage = rootCause(e);
+    }
+    voter = next; // even a closed one, so that no new one replaces its log
     unsavedChecks = 0;
   }
 
@@ -175,6 +191,10 @@ public final class Voters {
     } catch (IOException e) {
       found = rootCause(e);
     }
+    report(found);
+  }
+
+  private void report(@Nullable String found) {
     if (found != null && !found.equals(problem)) {
       LOG.warn("This node cannot vote because of its disk: {}", found);
     }
@@ -190,7 +210,6 @@ public final class Voters {
     return unsavedChecks < UNSAVED_CHECKS_MAX ? null : "the term cannot be saved";
   }
 
-  /** If this fails, the closed voter keeps its place, so that no new one replaces its log. */
   private void restart(Voter damaged) {
     backoff = checksSinceRestart > BACKOFF_MAX ? 2 : Math.clamp(2L * backoff, 2, BACKOFF_MAX);
     checksSinceRestart = 0;

@@ -3,6 +3,8 @@ package io.hydrion.cluster.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.nio.file.Path;
+import java.util.UUID;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.proto.RaftProtos.StateMachineLogEntryProto;
@@ -13,7 +15,8 @@ import org.junit.jupiter.api.Test;
 /** What a voter does with entries of its log that it cannot read. */
 class TopologyStateMachineTest {
   private final TopologyStateMachine machine =
-      new TopologyStateMachine(new RaftEncryption(null), topology -> {});
+      new TopologyStateMachine(
+          new RaftEncryption(null), new TermGuard(Path.of(""), new UUID(0, 0)), topology -> {});
 
   private void apply(long index, String json) {
     LogEntryProto entry =

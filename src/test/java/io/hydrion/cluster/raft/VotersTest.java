@@ -12,6 +12,7 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.time.Clock;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,6 +25,13 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.RaftGroupIdProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.apache.ratis.util.FileUtils;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -63,7 +71,7 @@ class VotersTest {
             other -> "127.0.0.1:" + buses.get(other).port(),
             CLUSTER::toString,
             () -> 4000,
-            topology -> epochs.put(id, topology.epoch()));
+            (cluster, topology) -> epochs.put(id, topology.epoch()));
     bus.serve(Kind.VOTE, voting::answer);
     nodes.add(voting);
     return voting;
@@ -111,6 +119,94 @@ class VotersTest {
     FileUtils.deleteFully(obstacle);
     epochs.clear();
     checkUntil(() -> second.problem() == null && epochs.getOrDefault("b", 0L) == epoch);
+  }
+
+  @Test
+  void voterThatWasKilledWithAnEmptyTermFile_startsBeyondItsLastTerm() throws IOException {
+    Voters first = node("a");
+    Voters second = node("b");
+    first.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter leader = requireNonNull(first.voter());
+    await().atMost(PATIENCE).until(leader::isLeader);
+    long epoch = leader.propose(share("early", "kept")).join().epoch();
+    first.ballots(leader).begin("b").join();
+    leader.setVoters(Set.of("a", "b")).join();
+    leader.propose(share("late", "kept")).join();
+    second.close();
+    first.close();
+    long voted = 1000; // in a term of which its log has no entry
+    Voters voter = restart("b");
+    assertThat(askForVote("b", voted, "a")).isTrue();
+    voter.close();
+
+    Files.write(files("b").resolve("raft-meta"), new byte[0]);
+    voter = restart("b");
+
+    assertThat(requireNonNull(voter.voter()).term()).isGreaterThan(voted);
+    assertThat(askForVote("b", voted, "a")).isFalse();
+    assertThat(epochs.get("b")).isGreaterThanOrEqualTo(epoch);
+  }
+
+  @Test
+  void onlyVoterWithAnEmptyTermFile_leadsAgain() throws IOException {
+    Voters node = node("a");
+    node.start(CLUSTER.toString(), Voter.Start.FOUND);
+    Voter old = requireNonNull(node.voter());
+    await().atMost(PATIENCE).until(old::isLeader);
+    old.propose(share("early", "kept")).join();
+    long term = old.term();
+    node.close();
+    Files.write(files("a").resolve("raft-meta"), new byte[0]);
+
+    Voter restarted = requireNonNull(restart("a").voter());
+
+    assertThat(restarted.term()).isGreaterThan(term);
+    await().atMost(PATIENCE).until(restarted::isLeader);
+    assertThat(restarted.propose(share("late", "new")).join().shared()).containsKey("early");
+  }
+
+  @Test
+  void voterThatCannotWriteAtItsStart_triesAgain() throws IOException {
+    Voters node = node("a");
+    node.start(CLUSTER.toString(), Voter.Start.FOUND);
+    await().atMost(PATIENCE).until(requireNonNull(node.voter())::isLeader);
+    node.close();
+    Path obstacle = obstruct("a", "raft-meta.tmp");
+
+    Voters waiting = restart("a");
+
+    assertThat(waiting.problem()).contains("raft-meta.tmp");
+    assertThat(waiting.configuration().ids()).isEmpty();
+    FileUtils.deleteFully(obstacle);
+    checkUntil(() -> waiting.problem() == null && requireNonNull(waiting.voter()).isLeader());
+  }
+
+  private Voters restart(String id) throws IOException {
+    buses.get(id).close();
+    Voters node = node(id);
+    node.start(CLUSTER.toString(), Voter.Start.CONTINUE);
+    return node;
+  }
+
+  /** Asks as a candidate with a long log. */
+  private boolean askForVote(String voter, long term, String candidate) throws IOException {
+    byte[] request =
+        RequestVoteRequestProto.newBuilder()
+            .setServerRequest(
+                RaftRpcRequestProto.newBuilder()
+                    .setRequestorId(ByteString.copyFromUtf8(candidate))
+                    .setReplyId(ByteString.copyFromUtf8(voter))
+                    .setRaftGroupId(
+                        RaftGroupIdProto.newBuilder()
+                            .setId(RaftGroupId.valueOf(CLUSTER).toByteString())))
+            .setCandidateTerm(term)
+            .setCandidateLastEntry(TermIndexProto.newBuilder().setTerm(term - 1).setIndex(1000))
+            .build()
+            .toByteArray();
+    byte[] message = ByteBuffer.allocate(1 + request.length).put((byte) 1).put(request).array();
+    String address = "127.0.0.1:" + buses.get(voter).port();
+    byte[] reply = buses.get(candidate).ask(address, Kind.RAFT, message, 60_000).join();
+    return RequestVoteReplyProto.parseFrom(reply).getServerReply().getSuccess();
   }
 
   @Test
