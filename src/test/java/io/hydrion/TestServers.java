@@ -22,6 +22,10 @@ public final class TestServers {
     return new Hydrion(Server.start(config, clock, random, disk, null));
   }
 
+  public static Hydrion start(Config config, Disk disk) {
+    return start(config, Clock.system(), Server.randomGenerator(), disk);
+  }
+
   public static Hydrion start(Config config, MetadataQuorum quorum) {
     return new Hydrion(
         Server.start(config, Clock.system(), Server.randomGenerator(), new FileDisk(), quorum));

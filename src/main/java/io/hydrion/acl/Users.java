@@ -2,8 +2,6 @@ package io.hydrion.acl;
 
 import static io.hydrion.config.Directives.ACLFILE;
 import static io.hydrion.config.Directives.ACL_PUBSUB_DEFAULT;
-import static io.hydrion.config.Directives.CLUSTER_ENABLED;
-import static io.hydrion.config.Directives.CLUSTER_SECRET;
 import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.config.Directives.USER;
@@ -84,8 +82,6 @@ public final class Users {
     defaultUser = new User(DEFAULT, unlimited());
     byName.put(DEFAULT, defaultUser);
     node = new User("cluster-node", unlimited());
-    String nodePassword = nodePassword(settings);
-    applyKnown(node.rules(), nodePassword == null ? "off" : ">" + nodePassword);
   }
 
   /**
@@ -207,12 +203,9 @@ public final class Users {
     return defaultUser;
   }
 
-  /** The password of {@link #NODE}, derived from cluster-secret; null without one. */
-  public static @Nullable String nodePassword(Settings settings) {
-    String secret = settings.get(CLUSTER_SECRET);
-    return secret.isEmpty() || !settings.get(CLUSTER_ENABLED)
-        ? null
-        : AclRules.hash(Bytes.utf8(NODE + secret));
+  /** The user of another node, which only a {@link NodeLogin} gives. */
+  public User node() {
+    return node;
   }
 
   /**
@@ -240,7 +233,7 @@ public final class Users {
 
   /** The user with a name and a password; null when they do not match or the user is disabled. */
   public @Nullable User login(String name, byte[] password) {
-    User user = name.equals(NODE) ? node : byName.get(name);
+    User user = byName.get(name);
     return user != null && user.rules().accept(password) ? user : null;
   }
 

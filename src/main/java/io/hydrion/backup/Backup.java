@@ -2,14 +2,11 @@ package io.hydrion.backup;
 
 import io.hydrion.backup.Manifest.Part;
 import io.hydrion.backup.Manifest.ShardFile;
-import io.hydrion.backup.ShardMap.Member;
-import io.hydrion.persistence.rdb.RdbFileReader;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.replication.SnapshotTransfer;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.EncryptedDisk;
 import io.hydrion.util.io.OsErrors;
-import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -43,7 +40,6 @@ public final class Backup {
   private final Progress progress;
   private final Queue<Path> written = new ConcurrentLinkedQueue<>();
   private final AtomicLong received = new AtomicLong();
-  private final AtomicLong announced = new AtomicLong();
   private final AtomicLong checked = new AtomicLong();
   private volatile boolean hasEvents;
 
@@ -96,7 +92,6 @@ public final class Backup {
 
   private void write() throws IOException {
     received.set(0);
-    announced.set(0);
     checked.set(0);
     ShardMap map = source.map().requireServed();
     try (CommandRouter control = new CommandRouter(source, map);
@@ -146,7 +141,7 @@ public final class Backup {
   private static void takeSnapshots(CommandRouter control, List<NodeClient> syncs)
       throws IOException {
     for (NodeClient sync : syncs) {
-      sync.call("REPLCONF", "rdb-only", "1", "capa", "events");
+      sync.call("REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "events");
     }
     List<String> before = epochs(control);
     for (NodeClient sync : syncs) {
@@ -205,19 +200,12 @@ public final class Backup {
   private void receive(NodeClient node, Path file) throws IOException {
     try {
       SnapshotTransfer transfer = SnapshotTransfer.begin(node.wire, received::addAndGet);
-      announced.addAndGet(transfer.size());
-      Disk.Input in = transfer.input();
       try (Disk.Output out = onDisk(() -> create(contents, file))) {
-        byte[] buffer = new byte[RdbFileReader.WINDOW_MAX];
-        for (long left = transfer.size(); left > 0; ) {
-          int n = in.read(buffer, 0, buffer.length);
-          if (n < 0) {
-            throw new EOFException();
-          }
-          left -= n;
-          doOnDisk(() -> out.write(buffer, 0, n));
-          showProgress();
-        }
+        transfer.drainTo(
+            (bytes, length) -> {
+              doOnDisk(() -> out.write(bytes, 0, length));
+              showProgress();
+            });
         doOnDisk(out::sync);
       }
     } catch (IOException e) {
@@ -245,11 +233,8 @@ public final class Backup {
   private void showProgress() {
     progress.update(
         () ->
-            "Received %s of %s, checked %s"
-                .formatted(
-                    Progress.megabytes(received.get()),
-                    Progress.megabytes(announced.get()),
-                    Progress.megabytes(checked.get())));
+            "Received %s, checked %s"
+                .formatted(Progress.megabytes(received.get()), Progress.megabytes(checked.get())));
   }
 
   private void commit(Manifest manifest) throws IOException {

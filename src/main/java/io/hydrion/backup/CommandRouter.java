@@ -1,6 +1,5 @@
 package io.hydrion.backup;
 
-import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.text.Printable;
@@ -41,7 +40,8 @@ final class CommandRouter implements Closeable {
 
   /**
    * @param isOrdered whether it must not overtake earlier commands of its slot
-   * @param onReply gets the reply, unless that is an error
+   * @param expected the beginning of the error that is no failure; null: each is one
+   * @param onReply gets the reply, unless that is a failure
    */
   @SuppressWarnings("ArrayRecordComponent") // not compared
   record Command(
@@ -49,10 +49,16 @@ final class CommandRouter implements Closeable {
       int slot,
       boolean isOrdered,
       Object[] words,
-      Consumer<@Nullable Object> onReply) {}
+      @Nullable String expected,
+      Consumer<@Nullable Object> onReply) {
+    boolean expects(ReplyError error) {
+      return expected != null && error.message().startsWith(expected);
+    }
+  }
 
   /** Stands for a SELECT among the commands that have been sent. */
-  private static final Command SELECT = new Command(0, -1, false, new Object[] {"SELECT"}, r -> {});
+  private static final Command SELECT =
+      new Command(0, -1, false, new Object[] {"SELECT"}, null, r -> {});
 
   private final Deployment deployment;
   private final Handler<NodeClient> onConnect;
@@ -115,13 +121,24 @@ final class CommandRouter implements Closeable {
 
   /** Adds a write that keeps its place among those of its slot. */
   void write(int database, int slot, Object... words) throws IOException {
-    add(new Command(database, slot, true, words, reply -> {}));
+    add(new Command(database, slot, true, words, null, reply -> {}));
   }
 
   /** Adds a command on one key whose order does not matter. */
   void add(int database, byte[] key, Consumer<@Nullable Object> onReply, Object... words)
       throws IOException {
-    add(new Command(database, ShardMap.slot(key), false, words, onReply));
+    add(new Command(database, ShardMap.slot(key), false, words, null, onReply));
+  }
+
+  /** As above, but an error that begins as expected counts as a reply. */
+  void attempt(
+      int database,
+      byte[] key,
+      String expected,
+      Consumer<@Nullable Object> onReply,
+      Object... words)
+      throws IOException {
+    add(new Command(database, ShardMap.slot(key), false, words, expected, onReply));
   }
 
   private void add(Command command) throws IOException {
@@ -191,7 +208,7 @@ final class CommandRouter implements Closeable {
     BitSet waiting = new BitSet();
     for (Command command : sent) {
       Object reply = client.reply();
-      if (reply instanceof ReplyError error) {
+      if (reply instanceof ReplyError error && !command.expects(error)) {
         IOException refusal = client.refusal(describe(command.words), error);
         if (command.slot < 0) {
           throw new TransferException("a database was not selected: " + refusal.getMessage());

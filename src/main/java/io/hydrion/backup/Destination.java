@@ -1,6 +1,5 @@
 package io.hydrion.backup;
 
-import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.store.Partition;
 import io.hydrion.util.ByteKey;
@@ -94,6 +93,10 @@ final class Destination {
       addInParts(router, key);
       return;
     }
+    router.add(key.database(), key.name(), reply -> {}, restoreCommand(key).toArray());
+  }
+
+  static List<Object> restoreCommand(RdbPayloads.Key key) {
     long expireAt = key.expireAt() == Partition.NEVER ? 0 : Math.max(1, key.expireAt());
     List<Object> words =
         new ArrayList<>(List.of("RESTORE", key.name(), expireAt, key.payload(), "ABSTTL"));
@@ -102,7 +105,7 @@ final class Destination {
     } else if (key.idleSeconds() >= 0) {
       words.addAll(List.of("IDLETIME", key.idleSeconds()));
     }
-    router.add(key.database(), key.name(), reply -> {}, words.toArray());
+    return words;
   }
 
   private static void addInParts(CommandRouter router, RdbPayloads.Key key) throws IOException {

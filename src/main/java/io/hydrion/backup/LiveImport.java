@@ -1,7 +1,6 @@
 package io.hydrion.backup;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.time.Clock;
 import io.hydrion.util.io.OsErrors;
 import java.io.Closeable;

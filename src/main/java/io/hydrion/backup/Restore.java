@@ -2,7 +2,6 @@ package io.hydrion.backup;
 
 import io.hydrion.backup.Manifest.Part;
 import io.hydrion.backup.Manifest.ShardFile;
-import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.event.segment.EventRecord;
 import io.hydrion.persistence.rdb.RdbPayloads;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -205,7 +204,7 @@ public final class Restore {
         return;
       }
       List<Entry> records = new ArrayList<>();
-      eventsOf.forEachRecord(
+      eventsOf.forEachOwnRecord(
           name,
           value,
           record -> {

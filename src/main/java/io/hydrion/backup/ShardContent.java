@@ -69,33 +69,43 @@ final class ShardContent extends IgnoredKeys {
     }
   }
 
-  /** Passes on the records of events in an auxiliary field, if they count. */
-  void forEachRecord(String name, RdbString value, CommandRouter.Handler<EventRecord> handler)
-      throws IOException {
-    if (!name.equals(EventReplication.AUX_FIELD)) {
-      return;
-    }
-    EventRecord record = new EventRecord();
-    int end = value.offset() + value.length();
-    for (int at = value.offset(); at < end; at += record.size()) {
-      record.read(value.bytes(), at, end);
-      byte[] stream = record.streamBytes();
-      if (!slots.get(ShardMap.slot(stream))) {
-        continue;
-      }
-      if (record.kind() == EventRecord.Kind.RESET) {
-        resets.merge(new ByteKey(stream), record.position(), Math::max);
-      } else if (record.position() > resets.getOrDefault(new ByteKey(stream), -1L)) {
+  /** Passes on the records of events in an auxiliary field. */
+  static void forEachRecord(
+      String name, RdbString value, CommandRouter.Handler<EventRecord> handler) throws IOException {
+    if (name.equals(EventReplication.AUX_FIELD)) {
+      EventRecord record = new EventRecord();
+      int end = value.offset() + value.length();
+      for (int at = value.offset(); at < end; at += record.size()) {
+        record.read(value.bytes(), at, end);
         handler.accept(record);
       }
     }
+  }
+
+  /** As {@link #forEachRecord}, for those that count. */
+  void forEachOwnRecord(String name, RdbString value, CommandRouter.Handler<EventRecord> handler)
+      throws IOException {
+    forEachRecord(
+        name,
+        value,
+        record -> {
+          byte[] stream = record.streamBytes();
+          if (!slots.get(ShardMap.slot(stream))) {
+            return;
+          }
+          if (record.kind() == EventRecord.Kind.RESET) {
+            resets.merge(new ByteKey(stream), record.position(), Math::max);
+          } else if (record.position() > resets.getOrDefault(new ByteKey(stream), -1L)) {
+            handler.accept(record);
+          }
+        });
   }
 
   @Override
   public void auxField(RdbString name, RdbString value) {
     hasRecords |= value.length() > 0 && name.text().equals(EventReplication.AUX_FIELD);
     try {
-      forEachRecord(
+      forEachOwnRecord(
           name.text(), value, record -> events += record.kind() == EventRecord.Kind.EVENT ? 1 : 0);
     } catch (IOException e) {
       throw new RdbFormatException(String.valueOf(e.getMessage()));

@@ -14,58 +14,19 @@ import java.util.Map;
  *
  * @param nodes in the order of their first slots
  */
-record ShardMap(boolean isCluster, List<ShardMap.Member> nodes) {
-  /**
-   * A node; only primaries have slots.
-   *
-   * @param isSelf whether it is the one that was asked
-   * @param isResharding whether keys move from it or to it one by one; known only if it was asked
-   */
-  record Member(
-      String host,
-      int port,
-      BitSet slots,
-      boolean hasFailed,
-      boolean isSelf,
-      boolean isResharding) {
-    String address() {
-      return host + ":" + port;
-    }
-  }
-
+record ShardMap(boolean isCluster, List<Member> nodes) {
   /** Asks a node that has been reached at this address. */
   static ShardMap of(NodeClient node, String host, int port) throws IOException {
     if (node.infoNumber("cluster", "cluster_enabled") == 0) {
-      BitSet all = new BitSet();
-      all.set(0, Slots.COUNT);
-      return new ShardMap(false, List.of(new Member(host, port, all, false, true, false)));
+      return new ShardMap(false, List.of(Member.alone(host, port)));
     }
     return new ShardMap(
         true,
         NodeClient.text(node.call("CLUSTER", "NODES"))
             .lines()
-            .map(line -> member(line.split(" ", -1), host, node.isEncrypted()))
-            .sorted(Comparator.comparingInt(member -> member.slots.nextSetBit(0)))
+            .map(line -> Member.parse(line, host, node.isEncrypted()))
+            .sorted(Comparator.comparingInt(member -> member.slots().nextSetBit(0)))
             .toList());
-  }
-
-  /** Parses a line of CLUSTER NODES. Certificates name hosts, so TLS prefers those to addresses. */
-  private static Member member(String[] words, String askedHost, boolean isEncrypted) {
-    String[] names = words[1].split("[@,]", -1);
-    int colon = names[0].lastIndexOf(':');
-    String host =
-        isEncrypted && names.length > 2 && !names[2].isEmpty()
-            ? names[2]
-            : names[0].substring(0, colon);
-    List<String> flags = List.of(words[2].split(",", -1));
-    List<String> ranges = List.of(words).subList(8, words.length);
-    return new Member(
-        host.isEmpty() ? askedHost : host,
-        Integer.parseInt(names[0].substring(colon + 1)),
-        parse(ranges.stream().filter(range -> !range.startsWith("[")).toList()),
-        flags.contains("fail") || flags.contains("noaddr") || flags.contains("handshake"),
-        flags.contains("myself"),
-        ranges.stream().anyMatch(range -> range.startsWith("[")));
   }
 
   /**
@@ -111,7 +72,7 @@ record ShardMap(boolean isCluster, List<ShardMap.Member> nodes) {
 
   /** The nodes that have slots. */
   List<Member> primaries() {
-    return nodes.stream().filter(node -> !node.slots.isEmpty()).toList();
+    return nodes.stream().filter(node -> !node.slots().isEmpty()).toList();
   }
 
   /** The slots of each primary. */
@@ -122,13 +83,13 @@ record ShardMap(boolean isCluster, List<ShardMap.Member> nodes) {
   /** The slots of each primary by its address. */
   Map<String, BitSet> owners() {
     Map<String, BitSet> owners = new HashMap<>();
-    primaries().forEach(node -> owners.put(node.address(), node.slots));
+    primaries().forEach(node -> owners.put(node.address(), node.slots()));
     return owners;
   }
 
   Member owner(int slot) throws IOException {
     for (Member node : nodes) {
-      if (node.slots.get(slot)) {
+      if (node.slots().get(slot)) {
         return node;
       }
     }
@@ -147,7 +108,8 @@ record ShardMap(boolean isCluster, List<ShardMap.Member> nodes) {
   void requireOwn(Member expected) throws IOException {
     if (nodes.stream()
         .noneMatch(
-            node -> node.isSelf && !node.isResharding && node.slots.equals(expected.slots))) {
+            node ->
+                node.isSelf() && !node.isResharding() && node.slots().equals(expected.slots()))) {
       throw new IOException("slots of " + expected.address() + " are moving");
     }
   }

@@ -2,7 +2,6 @@ package io.hydrion.backup;
 
 import static java.util.Objects.requireNonNull;
 
-import io.hydrion.backup.ShardMap.Member;
 import io.hydrion.protocol.RespReader.ReplyError;
 import io.hydrion.util.Bytes;
 import java.io.IOException;

@@ -2,6 +2,10 @@ package io.hydrion.cli;
 
 import static java.util.Objects.requireNonNull;
 
+import io.hydrion.backup.Deployment;
+import io.hydrion.backup.Member;
+import io.hydrion.backup.Reimport;
+import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
 import java.io.IOException;
@@ -29,12 +33,11 @@ import picocli.CommandLine.Parameters;
       "leave: the server gives its slots to the other nodes, and leaves the cluster.",
       "recover: goes on with the nodes that answer, also if they are no majority. Replicas replace"
           + " lost primaries. First make sure that the other nodes are stopped.",
-      "reimport: sends the keys and events of a FILE that a node has set aside to the cluster."
+      "reimport: sends the keys, functions and events of a FILE that a node has set aside to the"
+          + " cluster."
     })
 public final class ClusterAdmin extends Tool {
   private static final int TIMEOUT_MILLIS = 5000;
-
-  private static final int RESTORE_MILLIS = 60_000;
 
   private static final int SETTLE_POLLS = 200;
   private static final long POLL_NANOS = 100_000_000;
@@ -67,10 +70,12 @@ public final class ClusterAdmin extends Tool {
   @Option(
       names = "--match",
       paramLabel = "PATTERN",
-      description = "with reimport: only these keys and streams")
+      description = "with reimport: only these keys and streams, and no functions")
   private String pattern = "*";
 
-  @Option(names = "--replace", description = "with reimport: overwrites keys that the cluster has")
+  @Option(
+      names = "--replace",
+      description = "with reimport: overwrites keys and functions that the cluster has")
   private boolean replaces;
 
   @Mixin private KeyFileOption keyFile = new KeyFileOption();
@@ -136,82 +141,48 @@ public final class ClusterAdmin extends Tool {
   }
 
   private int reimport(Path from) {
-    try (Reimport to =
-        new Reimport(
-            (name, number) -> new RespConnection(name, number, tls, password, RESTORE_MILLIS),
-            host + ":" + port,
-            pattern,
-            replaces)) {
-      try {
-        to.read(keyFile.open(new FileDisk(), List.of(from)), from);
-        return 0;
-      } catch (IOException e) {
-        out.println("The import has stopped, and can be repeated: " + OsErrors.textWithFile(e));
-        return 1;
-      } finally {
-        to.report(out);
-      }
+    Reimport reimport = new Reimport(pattern, replaces);
+    try {
+      Disk disk = keyFile.open(new FileDisk(), List.of(from));
+      reimport.run(disk, from, new Deployment(tls.network(), host, port, null, password));
+      return 0;
+    } catch (IOException e) {
+      out.println("The import has stopped, and can be repeated: " + OsErrors.textWithFile(e));
+      return 1;
+    } finally {
+      out.println(reimport.summary());
     }
   }
 
   // ---- status
-
-  /** A line of CLUSTER NODES. */
-  private record Line(
-      String id,
-      String host,
-      int port,
-      boolean isPrimary,
-      boolean hasFailed,
-      String primary,
-      int slots) {
-    static Line of(String text) {
-      String[] words = text.split(" ", -1);
-      String address = words[1].substring(0, words[1].indexOf('@'));
-      int colon = address.lastIndexOf(':');
-      int slots = 0;
-      for (int i = 8; i < words.length && !words[i].startsWith("["); i++) {
-        String[] ends = words[i].split("-", -1);
-        slots += Integer.parseInt(ends[ends.length - 1]) - Integer.parseInt(ends[0]) + 1;
-      }
-      return new Line(
-          words[0],
-          address.substring(0, colon),
-          Integer.parseInt(address.substring(colon + 1)),
-          words[2].contains("master"),
-          words[2].contains("fail"),
-          words[3],
-          slots);
-    }
-
-    String address() {
-      return host + ":" + port;
-    }
-  }
 
   /** The details that a node reports; null if it does not respond. */
   private record Details(String keys, long offset, String moves, Map<String, String> info) {}
 
   private int status() throws IOException {
     Map<String, String> info;
-    List<Line> lines;
+    List<Member> nodes;
     try (RespConnection any = new RespConnection(host, port, tls, password, TIMEOUT_MILLIS)) {
       info = fields(any.call("CLUSTER", "INFO"));
-      lines = any.call("CLUSTER", "NODES").lines().map(Line::of).toList();
+      nodes =
+          any.call("CLUSTER", "NODES")
+              .lines()
+              .map(line -> Member.parse(line, host, false))
+              .toList();
     }
-    Map<String, Line> byId = new HashMap<>();
+    Map<String, Member> byId = new HashMap<>();
     Map<String, @Nullable Details> details = new HashMap<>();
-    lines.forEach(line -> byId.put(line.id, line));
-    for (Line line : lines) {
-      details.put(line.id, details(line, byId));
+    nodes.forEach(member -> byId.put(member.id(), member));
+    for (Member member : nodes) {
+      details.put(member.id(), details(member, byId));
     }
     List<List<String>> rows = new ArrayList<>();
     rows.add(List.of("node", "address", "role", "state", "slots", "keys", "lag", "moves"));
-    for (Line primary : lines) {
-      if (primary.isPrimary) {
+    for (Member primary : nodes) {
+      if (primary.isPrimary()) {
         rows.add(row(primary, details, byId));
-        for (Line replica : lines) {
-          if (replica.primary.equals(primary.id)) {
+        for (Member replica : nodes) {
+          if (replica.primary().equals(primary.id())) {
             rows.add(row(replica, details, byId));
           }
         }
@@ -221,23 +192,23 @@ public final class ClusterAdmin extends Tool {
     boolean isUp = "ok".equals(info.get("cluster_state"));
     out.println(isUp ? "All slots are served." : "The cluster is down.");
     printHealth(info, byId);
-    for (Line line : lines) {
-      if (details.get(line.id) instanceof Details own) {
-        printSetAside(line, own.info);
+    for (Member member : nodes) {
+      if (details.get(member.id()) instanceof Details own) {
+        printSetAside(member, own.info);
       }
     }
     return isUp ? 0 : 1;
   }
 
-  private void printHealth(Map<String, String> info, Map<String, Line> byId) {
-    Line leader = byId.get(info.getOrDefault("cluster_leader", ""));
+  private void printHealth(Map<String, String> info, Map<String, Member> byId) {
+    Member leader = byId.get(info.getOrDefault("cluster_leader", ""));
     if (leader != null) {
       out.println(
           "The leader is %s. The voters are %s."
               .formatted(
                   leader.address(),
                   Arrays.stream(info.getOrDefault("cluster_voters", "").split(","))
-                      .map(id -> byId.get(id) instanceof Line voter ? voter.address() : id)
+                      .map(id -> byId.get(id) instanceof Member voter ? voter.address() : id)
                       .collect(Collectors.joining(", "))));
       out.println(
           "Replicas in sync: %s. Further failures that the voters can take: %s; the weakest shard: %s."
@@ -255,7 +226,7 @@ public final class ClusterAdmin extends Tool {
   }
 
   /** Each node knows only of its own files. */
-  private void printSetAside(Line node, Map<String, String> info) {
+  private void printSetAside(Member node, Map<String, String> info) {
     String files = info.getOrDefault("cluster_set_aside_files", "0");
     if (!files.equals("0")) {
       out.println(
@@ -267,9 +238,9 @@ public final class ClusterAdmin extends Tool {
         .forEach(problem -> out.println(node.address() + ": " + problem));
   }
 
-  private @Nullable Details details(Line line, Map<String, Line> byId) {
+  private @Nullable Details details(Member member, Map<String, Member> byId) {
     try (RespConnection node =
-        new RespConnection(line.host, line.port, tls, password, TIMEOUT_MILLIS)) {
+        new RespConnection(member.host(), member.port(), tls, password, TIMEOUT_MILLIS)) {
       String keys = node.call("DBSIZE");
       Map<String, String> role = fields(node.call("INFO", "replication"));
       String offset =
@@ -284,11 +255,11 @@ public final class ClusterAdmin extends Tool {
     }
   }
 
-  private static String moves(Map<String, String> fields, Map<String, Line> byId) {
+  private static String moves(Map<String, String> fields, Map<String, Member> byId) {
     List<String> moves = new ArrayList<>();
     String leaving = fields.getOrDefault("slots_leaving", "0");
     if (!leaving.equals("0")) {
-      Line to = byId.get(fields.getOrDefault("leaving_to", ""));
+      Member to = byId.get(fields.getOrDefault("leaving_to", ""));
       moves.add(
           leaving
               + " to "
@@ -305,17 +276,17 @@ public final class ClusterAdmin extends Tool {
   }
 
   private static List<String> row(
-      Line line, Map<String, @Nullable Details> details, Map<String, Line> byId) {
-    Details own = details.get(line.id);
-    Details primary = byId.containsKey(line.primary) ? details.get(line.primary) : null;
+      Member member, Map<String, @Nullable Details> details, Map<String, Member> byId) {
+    Details own = details.get(member.id());
+    Details primary = byId.containsKey(member.primary()) ? details.get(member.primary()) : null;
     String lag =
         own == null || primary == null ? "" : Math.max(0, primary.offset - own.offset) + " B";
     return List.of(
-        line.id.substring(0, Math.min(ID_SHOWN, line.id.length())),
-        line.address(),
-        line.isPrimary ? "primary" : "  replica",
-        line.hasFailed ? "failed" : own == null ? "no answer" : "ok",
-        line.isPrimary ? Integer.toString(line.slots) : "",
+        member.id().substring(0, Math.min(ID_SHOWN, member.id().length())),
+        member.address(),
+        member.isPrimary() ? "primary" : "  replica",
+        member.hasFailed() ? "failed" : own == null ? "no answer" : "ok",
+        member.isPrimary() ? Integer.toString(member.slots().cardinality()) : "",
         own == null ? "" : own.keys,
         lag,
         own == null ? "" : own.moves);

@@ -18,6 +18,7 @@ import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.cluster.topology.ChangeRefusedException;
 import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.cluster.topology.TopologyView;
@@ -52,6 +53,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -100,6 +102,7 @@ public final class Cluster implements AutoCloseable {
 
   private volatile CompletableFuture<Topology> announcement =
       CompletableFuture.completedFuture(Topology.EMPTY);
+  private volatile NodeInfo announced;
   private volatile String id;
   private volatile TopologyView view;
   private volatile boolean isClosed;
@@ -131,6 +134,7 @@ public final class Cluster implements AutoCloseable {
     this.replication = replication;
     this.pause = pause;
     settings = context.settings();
+    announced = Announcement.of(settings);
     pubSub = context.pubSub();
     proxy = new Proxy(this, context, timers, transport);
     interceptor = new SlotInterceptor(this, proxy, settings);
@@ -184,9 +188,11 @@ public final class Cluster implements AutoCloseable {
   }
 
   private void announce() {
+    NodeInfo info = Announcement.of(settings);
+    announced = info;
     announcement =
         quorum
-            .propose(new TopologyChange.Join(id, Announcement.of(settings)))
+            .propose(new TopologyChange.Join(id, info))
             .whenComplete(
                 (topology, failure) -> {
                   if (failure != null && !isClosed) {
@@ -194,6 +200,13 @@ public final class Cluster implements AutoCloseable {
                         "The cluster has not accepted this node's address: {}", failure.toString());
                   }
                 });
+  }
+
+  /** Whether other nodes know this one by a {@code host:port}, or soon will. */
+  public boolean isAt(String address) {
+    Predicate<NodeInfo> isThere = info -> address.equals(info.host() + ':' + info.port());
+    return isThere.test(announced)
+        || (view.self() instanceof Node self && isThere.test(self.info()));
   }
 
   /** The node's name: 40 hexadecimal digits. */

@@ -117,7 +117,8 @@ public final class Commands {
                     engine.replication,
                     engine.transactions,
                     engine.events,
-                    engine.admission)
+                    engine.admission,
+                    engine::cluster)
                 .table(),
             new AclCommands(engine.context, engine::shared).table(),
             new ClusterCommands(

@@ -12,8 +12,6 @@ import static io.hydrion.config.Directives.ENCRYPTION_MIGRATE;
 import static io.hydrion.config.Directives.HTTP_ALLOWED_HOSTS;
 import static io.hydrion.config.Directives.HTTP_CORS_ORIGIN;
 import static io.hydrion.config.Directives.HTTP_PORT;
-import static io.hydrion.config.Directives.IP_ALLOW;
-import static io.hydrion.config.Directives.IP_DENY;
 import static io.hydrion.config.Directives.PORT;
 import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REQUIREPASS;
@@ -81,8 +79,7 @@ public final class Exposure {
       engine.tls.start();
       exposure.findListeners(engine.tls.encryptsHttp());
       exposure.checkLogins(engine.context.users(), engine.admission.isProtected());
-      exposure.checkPeers(
-          engine.context.users().isDefaultOpen() && !engine.admission.isProtected());
+      exposure.checkPeers();
       exposure.checkSwitches();
       exposure.checkFiles();
     } catch (IllegalArgumentException e) {
@@ -186,20 +183,11 @@ public final class Exposure {
     }
   }
 
-  /**
-   * @param isOpen whether other machines need no password
-   */
-  private void checkPeers(boolean isOpen) {
+  private void checkPeers() {
     if (settings.get(CLUSTER_ENABLED) && !isLoopback(settings.get(BIND))) {
       risk(
           settings.get(CLUSTER_SECRET).isEmpty(),
           "without cluster-secret, whoever may be a client may also join as a node");
-      risk(
-          !settings.get(IP_ALLOW).isEmpty() || !settings.get(IP_DENY).isEmpty(),
-          "ip-allow and ip-deny do not cover the cluster bus"
-              + (isOpen && settings.get(CLUSTER_SECRET).isEmpty()
-                  ? ": anybody on the network can join as a node"
-                  : ""));
       risk(!settings.get(TLS_CLUSTER), "without tls-cluster, nodes talk unencrypted");
     }
     risk(

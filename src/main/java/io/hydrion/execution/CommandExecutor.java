@@ -79,6 +79,15 @@ public final class CommandExecutor {
     NO_MEMORY
   }
 
+  /** What has become of a call of a handler. */
+  private enum Handling {
+    RAN,
+    /** The interceptor has kept it from running, so its reply tells of no key. */
+    REFUSED,
+    /** There is neither a reply nor a record; it is to be repeated once there is memory. */
+    NO_MEMORY
+  }
+
   private final ServerContext context;
   private final ServerFlags serverFlags;
   private final Telemetry telemetry;
@@ -510,7 +519,8 @@ public final class CommandExecutor {
     Effects effects = worker.effects();
     effects.begin();
     long changes = worker.stats().dirty;
-    if (!handle(request, handler, out, effects, mayRepeat)) {
+    Handling handling = handle(request, handler, out, effects, mayRepeat);
+    if (handling == Handling.NO_MEMORY) {
       if (!worker.isNested()) {
         effects.append(); // keys that it found expired
       }
@@ -532,7 +542,7 @@ public final class CommandExecutor {
         && !request.session().isPrimary()) {
       localExpiries.track(request);
     }
-    if (serverFlags.holdsReplies() && !worker.isNested()) {
+    if (serverFlags.holdsReplies() && !worker.isNested() && handling == Handling.RAN) {
       hold(worker, request, out, written, worker.stats().dirty != changes);
     }
     boolean failed = out.takeErrors();
@@ -602,12 +612,8 @@ public final class CommandExecutor {
     }
   }
 
-  /**
-   * Runs a handler; whatever fails in it, there is a reply and a record that can be replayed.
-   *
-   * @return false when there is neither, and the command is to be repeated once there is memory
-   */
-  private boolean handle(
+  /** Runs a handler; whatever fails in it, there is a reply and a record that can be replayed. */
+  private Handling handle(
       Request request, CommandHandler handler, RespWriter out, Effects effects, boolean mayRepeat) {
     long changes = request.worker().stats().dirty;
     int length = out.length();
@@ -629,6 +635,7 @@ public final class CommandExecutor {
         }
       } else {
         refuse(request, refusal, out);
+        return Handling.REFUSED;
       }
     } catch (StoreFullException e) {
       effects.dropUnfinished();
@@ -644,7 +651,7 @@ public final class CommandExecutor {
           && request.command().has(CommandFlags.DENYOOM | CommandFlags.READONLY)) {
         out.truncate(length);
         request.worker().lackingBytes = e.bytes() + 2 * drafted;
-        return false;
+        return Handling.NO_MEMORY;
       }
       replaceReply(session, out, length, drained, Errors.OUT_OF_MEMORY);
     } catch (CommandError e) {
@@ -662,7 +669,7 @@ public final class CommandExecutor {
     } finally {
       request.db().closeDrafts();
     }
-    return true;
+    return Handling.RAN;
   }
 
   private void refuse(Request request, String refusal, RespWriter out) {

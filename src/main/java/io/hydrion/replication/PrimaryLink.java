@@ -232,7 +232,8 @@ public final class PrimaryLink implements Runnable {
       link = opened;
       enter(State.HANDSHAKE); // from here on, close waits for this thread
       ReplicationHandshake handshake =
-          new ReplicationHandshake(new RespClient(opened), opened.isEncrypted(), replication);
+          new ReplicationHandshake(
+              new RespClient(opened), host + ':' + port, opened.isEncrypted(), replication);
       Session primary = begin(opened);
       ReplicationApplier applier = replication.newApplier(primary);
       replication.sessions().add(primary);

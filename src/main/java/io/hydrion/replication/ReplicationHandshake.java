@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_IP;
 import static io.hydrion.config.Directives.REPLICA_ANNOUNCE_PORT;
 import static io.hydrion.config.Directives.TLS_PORT;
 
+import io.hydrion.acl.NodeLogin;
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
@@ -25,6 +26,10 @@ final class ReplicationHandshake {
   private static final int ID_LENGTH = 40;
 
   private final RespClient client;
+
+  /** As {@code host:port}. */
+  private final String primary;
+
   private final Replication replication;
   private final Settings settings;
 
@@ -40,9 +45,11 @@ final class ReplicationHandshake {
   private final boolean isEncrypted;
   private boolean hasOwnKeys;
 
-  ReplicationHandshake(RespClient client, boolean isEncrypted, Replication replication) {
+  ReplicationHandshake(
+      RespClient client, String primary, boolean isEncrypted, Replication replication) {
     this.isEncrypted = isEncrypted;
     this.client = client;
+    this.primary = primary;
     this.replication = replication;
     settings = replication.context().settings();
   }
@@ -77,21 +84,38 @@ final class ReplicationHandshake {
   }
 
   private void authenticate() throws IOException {
-    String nodePassword = Users.nodePassword(settings);
-    String password = nodePassword == null ? settings.getOrNull(MASTERAUTH) : nodePassword;
-    if (password == null) {
+    String password = settings.getOrNull(MASTERAUTH);
+    if (password == null && !NodeLogin.isOn(settings)) {
       return;
     }
     if (!isEncrypted && Tls.encryptsPeers(settings)) {
       throw new IOException("tls-replication has been turned on during the handshake");
     }
-    String user = nodePassword == null ? settings.getOrNull(MASTERUSER) : Users.NODE;
-    String secret = ConfigText.toByteString(password);
-    String reply =
-        user == null ? ask("AUTH", secret) : ask("AUTH", ConfigText.toByteString(user), secret);
+    if (password == null || NodeLogin.isOn(settings)) {
+      proveSecret();
+    } else if (settings.getOrNull(MASTERUSER) instanceof String user) {
+      auth("AUTH", ConfigText.toByteString(user), ConfigText.toByteString(password));
+    } else {
+      auth("AUTH", ConfigText.toByteString(password));
+    }
+  }
+
+  private void proveSecret() throws IOException {
+    String nonce = NodeLogin.nonce();
+    NodeLogin login =
+        new NodeLogin(settings, primary, nonce, auth("AUTH", Users.NODE, primary, nonce));
+    if (!auth("AUTH", Users.NODE, login.proof()).equals(login.confirmation())) {
+      throw new IOException("The server does not know cluster-secret");
+    }
+  }
+
+  /** Returns the text of the reply. */
+  private String auth(String... words) throws IOException {
+    String reply = ask(words);
     if (isError(reply)) {
       throw new IOException("Unable to AUTH to MASTER: " + reply);
     }
+    return reply.substring(1);
   }
 
   /**

@@ -17,6 +17,7 @@ public final class SnapshotTransfer {
   public static final String VALKEY_VERSION = "9.1.2";
 
   private static final int MARK_LENGTH = 40;
+  private static final int BUFFER = 256 * 1024;
 
   /**
    * The most empty lines that a primary sends while it prepares its copy: one a second for days.
@@ -75,6 +76,31 @@ public final class SnapshotTransfer {
 
   public Disk.Input input() {
     return new Received(client, counter, mark.length > 0 ? Long.MAX_VALUE : size);
+  }
+
+  /** Takes bytes in their order. */
+  @FunctionalInterface
+  public interface Sink {
+    void write(byte[] a, int length) throws IOException;
+  }
+
+  /** Passes the copy on without parsing it. The primary must send nothing after it. */
+  public void drainTo(Sink sink) throws IOException {
+    Disk.Input in = input();
+    byte[] buffer = new byte[BUFFER];
+    int held = 0; // the last bytes may be the mark
+    long left = size;
+    while (mark.length == 0 ? left > 0 : !Arrays.equals(buffer, 0, held, mark, 0, mark.length)) {
+      int n = in.read(buffer, held, buffer.length - held);
+      if (n < 0) {
+        throw new EOFException("closed by the primary");
+      }
+      left -= n;
+      int passed = Math.max(0, held + n - mark.length);
+      held += n - passed;
+      sink.write(buffer, passed);
+      System.arraycopy(buffer, passed, buffer, 0, held);
+    }
   }
 
   /**

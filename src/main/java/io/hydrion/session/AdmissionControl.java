@@ -64,12 +64,10 @@ public final class AdmissionControl {
     if (!isLimited) {
       sessions.forgetNetworks();
     }
-    boolean isFiltered = !settings.get(IP_ALLOW).isEmpty() || !settings.get(IP_DENY).isEmpty();
-    InetAddress ip = isLimited || isFiltered ? Addresses.ip(address) : null;
+    InetAddress ip = isLimited ? Addresses.ip(address) : null;
     boolean isForbidden = !isLoopback && isProtected();
-    if (isDenied(ip)) {
-      sessions.countDenied();
-      return refuse(address, "ip-filter", DENIED_ADDRESS);
+    if (filter(address) instanceof String denial) {
+      return denial;
     } else if (!isForbidden && ip != null && hasTooMany(ip)) {
       sessions.countOverLimitPerIp();
       return refuse(address, "maxclients-per-ip", TOO_MANY_PER_IP);
@@ -81,6 +79,16 @@ public final class AdmissionControl {
     }
     begin.run();
     return null;
+  }
+
+  /** Applies ip-allow and ip-deny to a new connection; returns null, or the error for it. */
+  public @Nullable String filter(String address) {
+    boolean isFiltered = !settings.get(IP_ALLOW).isEmpty() || !settings.get(IP_DENY).isEmpty();
+    if (!isFiltered || !isDenied(Addresses.ip(address))) {
+      return null;
+    }
+    sessions.countDenied();
+    return refuse(address, "ip-filter", DENIED_ADDRESS);
   }
 
   private String refuse(String address, String reason, String error) {

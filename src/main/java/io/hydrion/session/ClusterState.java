@@ -1,5 +1,6 @@
 package io.hydrion.session;
 
+import io.hydrion.acl.NodeLogin;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -61,6 +62,7 @@ public final class ClusterState {
   private volatile @Nullable Forwarding forwarding;
 
   private @Nullable Epoch peerEpoch;
+  private @Nullable NodeLogin login;
 
   /** Whether the client has said that it follows redirections (CLIENT CAPA). */
   public boolean followsRedirects() {
@@ -139,6 +141,18 @@ public final class ClusterState {
 
   public void setPeerEpoch(Epoch value) {
     peerEpoch = value;
+  }
+
+  /** Remembers a login of another node until its proof comes. */
+  public void beginLogin(NodeLogin value) {
+    login = value;
+  }
+
+  /** Returns that login once; null: there is none. */
+  public @Nullable NodeLogin takeLogin() {
+    NodeLogin taken = login;
+    login = null;
+    return taken;
   }
 
   boolean isPristine() {

@@ -12,14 +12,17 @@ import io.hydrion.cli.RestoreTool;
 import io.hydrion.cli.Tool;
 import io.hydrion.cluster.Certificates;
 import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.persistence.rdb.ContentTypes;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
+import io.hydrion.testing.FullDisk;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.testing.SimulatedDisk;
 import io.hydrion.testing.TestKeys;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
+import io.hydrion.util.io.Network;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,6 +32,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -259,6 +263,48 @@ class BackupTest extends Deployments {
     Hydrion target = server();
     assertSucceeds(restore(target.port()));
     assertThat(call(target, "GET b")).isEqualTo("2");
+  }
+
+  @Test
+  void primaryThatFreezes_isLeftOnceItHasBeenReplaced() throws Exception {
+    LocalQuorum quorum = new LocalQuorum();
+    Hydrion old = cluster(quorum, 2).getFirst();
+    Hydrion replica = join(quorum);
+    call(old, "SET b 1");
+    call(replica, "CLUSTER REPLICATE " + call(old, "CLUSTER MYID"));
+    soon().until(() -> direct(replica.port(), "DBSIZE").equals("1"));
+    AtomicBoolean isFrozen = new AtomicBoolean();
+    Network network =
+        intercepting(
+            (port, text) -> {
+              if (text.contains("PSYNC") && !isFrozen.getAndSet(true)) {
+                quorum.propose(new TopologyChange.Failed(call(old, "CLUSTER MYID"), true)).join();
+                quorum
+                    .propose(new TopologyChange.Promote(call(replica, "CLUSTER MYID"), true))
+                    .join();
+                soon().until(() -> direct(replica.port(), "SET b 2").equals("OK"));
+              }
+              return !isFrozen.get() || port != old.port();
+            });
+
+    backUp(new Deployment(network, "127.0.0.1", old.port(), null, null));
+
+    assertThat(output()).contains(old.port() + ": it does not answer, and has been replaced");
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(call(target, "GET b")).isEqualTo("2");
+  }
+
+  @Test
+  void serverWithAFullDisk_getsABackup() throws Exception {
+    FullDisk disk = new FullDisk();
+    Hydrion source = server(disk);
+    fill(source);
+    disk.setRoom(0);
+    assertSucceeds(backup(source.port(), "--attempts", "1"));
+    Hydrion target = server();
+    assertSucceeds(restore(target.port()));
+    assertThat(content(target)).isEqualTo(content(source));
   }
 
   @Test

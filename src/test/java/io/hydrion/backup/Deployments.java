@@ -1,5 +1,6 @@
 package io.hydrion.backup;
 
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -9,11 +10,15 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cli.BackupTool;
 import io.hydrion.cli.RestoreTool;
+import io.hydrion.cluster.TwoNodes;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.config.Config;
+import io.hydrion.testing.KeptServers;
 import io.hydrion.time.Clock;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.Network;
 import io.hydrion.util.io.SocketNetwork;
 import java.io.ByteArrayOutputStream;
@@ -25,20 +30,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
-import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.util.SafeEncoder;
 
 /** For tests that run the tools on servers and clusters of their own. */
 abstract class Deployments {
-  static final Duration PATIENCE = Duration.ofSeconds(60);
   static final String LIBRARY =
       "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 
@@ -54,22 +57,16 @@ abstract class Deployments {
     }
   }
 
-  private Config.Builder config(String... directives) throws IOException {
-    Config.Builder config =
-        Config.builder()
-            .port(0)
-            .bind("127.0.0.1")
-            .set("dir", Files.createTempDirectory(directory, "node").toString())
-            .set("save", "")
-            .set("enable-debug-command", "yes");
-    for (int i = 0; i < directives.length; i += 2) {
-      config.set(directives[i], directives[i + 1]);
-    }
-    return config;
+  private Config config(String... directives) throws IOException {
+    return KeptServers.config(Files.createTempDirectory(directory, "node"), directives);
   }
 
   Hydrion server(String... directives) throws IOException {
-    Hydrion server = Hydrion.start(config(directives).build());
+    return server(new FileDisk(), directives);
+  }
+
+  Hydrion server(Disk disk, String... directives) throws IOException {
+    Hydrion server = TestServers.start(config(directives), disk);
     started.add(server);
     return server;
   }
@@ -77,8 +74,7 @@ abstract class Deployments {
   Hydrion join(LocalQuorum quorum) throws IOException {
     Hydrion node =
         TestServers.start(
-            config("cluster-enabled", "yes", "cluster-secret", "s3cret", "cluster-rebalance", "no")
-                .build(),
+            config("cluster-enabled", "yes", "cluster-secret", "s3cret", "cluster-rebalance", "no"),
             quorum);
     started.add(node);
     return node;
@@ -107,10 +103,7 @@ abstract class Deployments {
   /** Moves the slot of a key, and waits until the old node has none of its keys. */
   static void move(String key, Hydrion from, Hydrion to) {
     int slot = ShardMap.slot(key.getBytes(UTF_8));
-    call(
-        from,
-        "CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s"
-            .formatted(slot, slot, call(to, "CLUSTER MYID")));
+    TwoNodes.startMove(key, from, to);
     soon()
         .until(
             () ->
@@ -130,14 +123,8 @@ abstract class Deployments {
 
   /** The reply or the error of just this server. */
   static String direct(int port, String command) {
-    String[] words = command.split(" ");
     try (Jedis client = new Jedis("127.0.0.1", port, 60_000)) {
-      return String.valueOf(
-          SafeEncoder.encodeObject(
-              client.sendCommand(
-                  () -> words[0].getBytes(UTF_8), Arrays.copyOfRange(words, 1, words.length))));
-    } catch (JedisDataException e) {
-      return e.getMessage();
+      return TwoNodes.call(client, command);
     }
   }
 
@@ -184,26 +171,37 @@ abstract class Deployments {
   static Deployment intercepted(int port, String text, int nth, Runnable action) {
     AtomicInteger seen = new AtomicInteger();
     Network network =
-        (host, to, timeout) -> {
-          Network.Link link = new SocketNetwork().connect(host, to, timeout);
-          InvocationHandler handler =
-              (proxy, method, arguments) -> {
-                if (method.getName().equals("write")
-                    && Bytes.string((byte[]) arguments[0], (int) arguments[1], (int) arguments[2])
-                        .contains(text)
-                    && seen.incrementAndGet() == nth) {
-                  action.run();
-                }
-                try {
-                  return method.invoke(link, arguments);
-                } catch (InvocationTargetException e) {
-                  throw requireNonNull(e.getCause());
-                }
-              };
-          return (Network.Link)
-              java.lang.reflect.Proxy.newProxyInstance(
-                  Network.class.getClassLoader(), new Class<?>[] {Network.Link.class}, handler);
-        };
+        intercepting(
+            (to, written) -> {
+              if (written.contains(text) && seen.incrementAndGet() == nth) {
+                action.run();
+              }
+              return true;
+            });
     return new Deployment(network, "127.0.0.1", port, null, null);
+  }
+
+  /** Shows each write, with its port, to a filter that says whether it arrives. */
+  static Network intercepting(BiPredicate<Integer, String> filter) {
+    return (host, port, timeout) -> {
+      Network.Link link = new SocketNetwork().connect(host, port, timeout);
+      InvocationHandler handler =
+          (proxy, method, arguments) -> {
+            if (method.getName().equals("write")
+                && !filter.test(
+                    port,
+                    Bytes.string((byte[]) arguments[0], (int) arguments[1], (int) arguments[2]))) {
+              return null;
+            }
+            try {
+              return method.invoke(link, arguments);
+            } catch (InvocationTargetException e) {
+              throw requireNonNull(e.getCause());
+            }
+          };
+      return (Network.Link)
+          java.lang.reflect.Proxy.newProxyInstance(
+              Network.class.getClassLoader(), new Class<?>[] {Network.Link.class}, handler);
+    };
   }
 }

@@ -1,5 +1,6 @@
 package io.hydrion.backup;
 
+import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;

@@ -93,13 +93,6 @@ class CheckConfigTest {
   }
 
   @Test
-  void addressLists_doNotProtectTheBus() throws IOException {
-    String lines = "bind *;protected-mode no;ip-allow 127.0.0.1;cluster-enabled yes";
-    assertThat(check(0, lines)).contains("cluster bus: anybody on the network can join as a node");
-    assertThat(check(0, lines + ";" + PASSWORD)).contains("do not cover the cluster bus\n");
-  }
-
-  @Test
   void readableSecret_isARisk_andIsNotShown() throws IOException {
     permissions = "rw-r--r--";
     assertThat(check(0, PASSWORD)).contains("can read a.conf").doesNotContain("abcdef");

@@ -6,17 +6,25 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
 import io.hydrion.config.Config;
+import io.hydrion.testing.FullDisk;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.io.FileDisk;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Path;
 import java.util.Base64;
+import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /** {@code GET /cluster/members}. */
 class ClusterMembersRouteTest {
@@ -25,14 +33,19 @@ class ClusterMembersRouteTest {
   @AutoClose private final HttpClient http = HttpClient.newHttpClient();
 
   private static Hydrion start() {
-    return Hydrion.start(
-        Config.builder()
+    return start(Config.builder(), new FileDisk());
+  }
+
+  private static Hydrion start(Config.Builder config, Disk disk) {
+    return TestServers.start(
+        config
             .port(0)
             .httpPort(0)
             .bind("127.0.0.1")
             .set("cluster-enabled", "yes")
             .set("cluster-node-timeout", "4000")
-            .build());
+            .build(),
+        disk);
   }
 
   private HttpResponse<String> get(Hydrion node, String path, String login) throws Exception {
@@ -86,6 +99,44 @@ class ClusterMembersRouteTest {
                   assertDescribed(all.at("/members/0"), schema.at("/properties/members/items"));
                 });
       }
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void primaryThatRefusesWrites_isNamedByAllNodes_untilItHasRoom(@TempDir Path directory) {
+    FullDisk disk = new FullDisk();
+    try (Hydrion other = start();
+        Hydrion primary = start(Config.builder().dir(directory).set("appendonly", "yes"), disk)) {
+      TwoNodes.call(primary, "CLUSTER ADDSLOTSRANGE 0 16383");
+      Runbook.meet(primary, other);
+      TwoNodes.awaitReply(other, "SET a 1", "MOVED");
+      TwoNodes.awaitReply(primary, "SET a 1", "OK");
+      disk.setRoom(0);
+      await()
+          .atMost(TwoNodes.PATIENCE)
+          .ignoreException(JedisConnectionException.class) // the write that finds the disk full
+          .until(() -> TwoNodes.call(primary, "SET a 2").startsWith("MISCONF"));
+
+      String problem = primary.port() + " refuses writes because of its disk";
+      for (Hydrion node : List.of(primary, other)) {
+        await()
+            .atMost(TwoNodes.PATIENCE)
+            .untilAsserted(
+                () -> {
+                  assertThat(TwoNodes.call(node, "CLUSTER INFO")).containsOnlyOnce(problem);
+                  assertThat(Runbook.run(node, "hydrion cluster status"))
+                      .contains(problem, "No space left on device");
+                  assertThat(members(node).get("problems").toString()).contains(problem);
+                  assertThat(get(node, "/metrics", "default:x").body())
+                      .contains("redis_cluster_problems 1");
+                });
+      }
+
+      disk.setRoom(Long.MAX_VALUE);
+      await()
+          .atMost(TwoNodes.PATIENCE)
+          .until(() -> !TwoNodes.call(other, "CLUSTER INFO").contains("cluster_problem"));
     }
   }
 

@@ -1,6 +1,7 @@
 package io.hydrion.cluster;
 
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -11,44 +12,24 @@ import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.config.Config;
 import io.hydrion.limits.Logins;
+import io.hydrion.testing.FullDisk;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import redis.clients.jedis.Jedis;
 
 /** Nodes with real sockets and files leave a cluster, and come back. */
 @Tag("long")
-class ClusterMembershipTest {
-  @TempDir private Path directory;
-  private final List<Hydrion> servers = new ArrayList<>();
-
-  @AfterEach
-  void closeAll() {
-    servers.reversed().forEach(Hydrion::close);
-  }
-
-  private Hydrion start(String name, String seeds) throws IOException {
-    servers.add(
-        Hydrion.start(
-            Config.builder()
-                .port(0)
-                .bind("127.0.0.1")
-                .set("dir", Files.createDirectories(directory.resolve(name)).toString())
-                .set("save", "")
-                .set("cluster-enabled", "yes")
-                .set("cluster-node-timeout", "4000")
-                .set("cluster-seeds", seeds)
-                .set("repl-diskless-sync-delay", "0")
-                .build()));
-    return servers.getLast();
+class ClusterMembershipTest extends RealNodes {
+  ClusterMembershipTest() {
+    super("cluster-node-timeout", "4000");
   }
 
   private static String seed(Hydrion server) {
@@ -57,10 +38,6 @@ class ClusterMembershipTest {
 
   private static void ok(Hydrion server, String command) {
     assertThat(call(server, command)).as(command).isEqualTo("OK");
-  }
-
-  private static void awaitReply(Hydrion server, String command, String... parts) {
-    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
   }
 
   private static void awaitCluster(Hydrion... nodes) {
@@ -73,14 +50,7 @@ class ClusterMembershipTest {
   }
 
   private static void meet(Hydrion from, Hydrion to) {
-    // MEET gives up after some seconds, which a busy machine may need.
-    await()
-        .atMost(PATIENCE)
-        .untilAsserted(
-            () -> {
-              ok(from, "CLUSTER MEET 127.0.0.1 " + to.port() + " " + to.clusterPort());
-              assertThat(call(from, "CLUSTER NODES")).contains(id(to));
-            });
+    Runbook.meet(from, to);
     awaitCluster(from, to);
   }
 
@@ -94,7 +64,7 @@ class ClusterMembershipTest {
 
   @Test
   void replicaThatIsReset_isAloneDespiteItsSeeds_untilItIsAddedAgain() throws IOException {
-    Hydrion primary = start("a", "");
+    Hydrion primary = start("a");
     ok(primary, "CLUSTER ADDSLOTSRANGE 0 16383");
     Hydrion replica = start("b", seed(primary));
     String id = id(replica);
@@ -124,7 +94,7 @@ class ClusterMembershipTest {
 
   @Test
   void onlyVoter_handsTheClusterOver_beforeAHardReset() throws IOException {
-    Hydrion voter = start("a", "");
+    Hydrion voter = start("a");
     Hydrion other = start("b", "127.0.0.1:1@1");
     meet(voter, other);
     ok(other, "CLUSTER ADDSLOTS 2");
@@ -144,7 +114,7 @@ class ClusterMembershipTest {
 
   @Test
   void removedNode_rejoinsAtItsStart_onlyIfItLeftBecauseItStopped() throws IOException {
-    Hydrion seed = start("a", "");
+    Hydrion seed = start("a");
     Hydrion node = start("b", seed(seed));
     awaitCluster(seed, node);
     ok(node, "CONFIG SET cluster-leave-on-stop yes");
@@ -168,12 +138,30 @@ class ClusterMembershipTest {
   }
 
   @Test
+  void nodeWithAFullDisk_startsAtAnotherAddress_andTakesWritesOnceItHasRoom() throws IOException {
+    FullDisk disk = new FullDisk();
+    Hydrion node = start("a", disk, "appendonly", "yes");
+    ok(node, "CLUSTER ADDSLOTSRANGE 0 16383");
+    awaitReply(node, "SET a 1", "OK");
+    awaitReply(node, "EVENT.APPEND orders paid", "[0, 0]");
+    disk.setRoom(0);
+    node.close();
+
+    node = start("a", disk, "appendonly", "yes");
+
+    awaitReply(node, "MGET a", "[1]");
+    awaitReply(node, "EVENT.READ orders", "paid");
+    disk.setRoom(Long.MAX_VALUE);
+    awaitReply(node, "SET a 2", "OK");
+  }
+
+  @Test
   void copyOfADirectory_doesNotStartBesideItsOriginal() throws IOException {
-    Hydrion original = start("original", "");
+    Hydrion original = start("original");
     Path copy = Files.createDirectories(directory.resolve("copy/cluster"));
     Files.copy(directory.resolve("original/cluster/node.json"), copy.resolve("node.json"));
 
-    assertThatThrownBy(() -> start("copy", ""))
+    assertThatThrownBy(() -> start("copy"))
         .hasMessageContaining("Node " + id(original) + " is already running at");
   }
 
@@ -184,18 +172,39 @@ class ClusterMembershipTest {
       ok(alone, "MSET a 1 b 2");
       ok(alone, "SAVE");
     }
-    Hydrion other = start("other", "");
+    Hydrion other = start("other");
 
     assertThatThrownBy(() -> start("restored", seed(other)))
         .hasMessageContaining("keys in slots 3300 to 15495");
 
-    Hydrion restored = start("restored", "");
+    Hydrion restored = start("restored");
     assertThat(Runbook.run(restored, "redis-cli cluster addslotsrange FIRST LAST", 0, 16383))
         .isEqualTo("OK");
-    Runbook.meet(restored, other);
-    awaitCluster(restored, other);
+    meet(restored, other);
     awaitReply(restored, "CLUSTER INFO", "cluster_state:ok");
     assertThat(call(restored, "GET b")).isEqualTo("2");
+  }
+
+  /** How much of its challenge the bus sends to a connection from an address. */
+  private static int challengeFor(String source, Hydrion node) throws IOException {
+    InetAddress from = InetAddress.getByName(source);
+    try (Socket socket = new Socket("127.0.0.1", node.clusterPort(), from, 0)) {
+      return socket.getInputStream().readNBytes(32).length;
+    }
+  }
+
+  @Test
+  @EnabledOnOs(OS.LINUX) // which has all of 127.0.0.0/8
+  void addressLists_keepStrangersOffTheBus_butNoMembers() throws IOException {
+    Hydrion node = start("a");
+    try (Jedis operator = TwoNodes.direct(node)) {
+      operator.configSet("ip-allow", "127.0.0.2");
+
+      assertThat(challengeFor("127.0.0.1", node)).isPositive();
+      assertThat(challengeFor("127.0.0.2", node)).isPositive();
+      assertThat(challengeFor("127.0.0.3", node)).isZero();
+      assertThat(operator.info("stats")).contains("rejected_connections_ip_filter:1");
+    }
   }
 
   @Test

@@ -3,65 +3,39 @@ package io.hydrion.cluster;
 import static io.hydrion.cluster.Runbook.meet;
 import static io.hydrion.cluster.Runbook.run;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
+import static io.hydrion.cluster.TwoNodes.awaitReply;
 import static io.hydrion.cluster.TwoNodes.call;
 import static io.hydrion.cluster.TwoNodes.id;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
-import io.hydrion.config.Config;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.awaitility.core.ConditionTimeoutException;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Nodes with real sockets and files are lost, and return at other addresses. No replica takes over
  * by itself, so a primary that stops leaves the same behind as one that is killed.
  */
 @Tag("long")
-class ClusterRecoveryTest {
-  @TempDir private Path directory;
-  private final List<Hydrion> servers = new ArrayList<>();
-
-  @AfterEach
-  void closeAll() {
-    servers.parallelStream().forEach(Hydrion::close);
-  }
-
-  private Hydrion start(String name) throws IOException {
-    return start(name, "");
-  }
-
-  private Hydrion start(String name, String seeds) throws IOException {
-    servers.add(
-        Hydrion.start(
-            Config.builder()
-                .port(0)
-                .bind("127.0.0.1")
-                .set("dir", Files.createDirectories(directory.resolve(name)).toString())
-                .set("save", "")
-                .set("cluster-enabled", "yes")
-                .set("cluster-seeds", seeds)
-                .set("cluster-secret", "s3cret")
-                .set("cluster-node-timeout", "1500")
-                .set("cluster-rebalance", "no")
-                .set("cluster-replica-no-failover", "yes")
-                .set("repl-diskless-sync-delay", "0")
-                .build()));
-    return servers.getLast();
-  }
-
-  private static void awaitReply(Hydrion server, String command, String... parts) {
-    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
+class ClusterRecoveryTest extends RealNodes {
+  ClusterRecoveryTest() {
+    super(
+        "cluster-secret",
+        "s3cret",
+        "cluster-node-timeout",
+        "1500",
+        "cluster-rebalance",
+        "no",
+        "cluster-replica-no-failover",
+        "yes");
   }
 
   private static void awaitStatus(Hydrion server, String... parts) {
@@ -222,6 +196,7 @@ class ClusterRecoveryTest {
     form(primary, replica);
     meet(primary, third);
     awaitReply(third, "CLUSTER INFO", "cluster_known_nodes:3", "cluster_quorum_tolerance:1");
+    assertThat(run(third, "hydrion cluster status")).doesNotContain("failed");
     String old = id(primary);
     primary.close();
     awaitStatus(third, "CLUSTER FAILOVER FORCE on 127.0.0.1 " + replica.port());

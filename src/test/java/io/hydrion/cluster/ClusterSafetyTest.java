@@ -1,16 +1,26 @@
 package io.hydrion.cluster;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
+import io.hydrion.TestServers;
+import io.hydrion.acl.NodeLogin;
+import io.hydrion.acl.Users;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
+import io.hydrion.testing.RawSocket;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
@@ -146,6 +156,68 @@ class ClusterSafetyTest extends TwoNodes {
     assertThat(call(second, "GET a")).startsWith("NOAUTH");
   }
 
+  /**
+   * Makes a socket the primary of "c", and returns the connection by which a node forwards to it.
+   */
+  private Socket lure(ServerSocket impostor, Socket client) throws IOException {
+    String id = "e".repeat(40);
+    BitSet slots = new BitSet();
+    slots.set(slot("c"));
+    NodeInfo info = new NodeInfo("127.0.0.1", impostor.getLocalPort(), 2, "", "", 0);
+    authority.propose(new TopologyChange.Join(id, info)).join();
+    authority.propose(new TopologyChange.Assign(slots, id, true)).join();
+    client.getOutputStream().write(RawSocket.encode("SET", "c", "private"));
+    Socket link = impostor.accept();
+    link.setSoTimeout(60_000);
+    return link;
+  }
+
+  /** The words of the next command, joined by a bar. */
+  private static String nextCommand(BufferedReader in) throws IOException {
+    List<String> words = new ArrayList<>();
+    for (int left = Integer.parseInt(in.readLine().substring(1)); left > 0; left--) {
+      in.readLine();
+      words.add(in.readLine());
+    }
+    return String.join("|", words);
+  }
+
+  @Test
+  void hostWithANodesAddress_getsNoLoginAndNoCommand() throws IOException {
+    try (ServerSocket impostor = new ServerSocket(0);
+        Socket client = new Socket("127.0.0.1", TestServers.proxyPort(first));
+        Socket link = lure(impostor, client);
+        RawSocket relay = new RawSocket(second.port())) {
+      var in = new BufferedReader(new InputStreamReader(link.getInputStream(), ISO_8859_1));
+      String[] opening = nextCommand(in).split("\\|");
+      assertThat(relay.call(opening)).startsWith("-ERR This node has another address");
+      opening[2] = "127.0.0.1:" + second.port();
+      String challenge = relay.call(opening);
+      assertThat(challenge).matches("\\+\\w+\r\n");
+      link.getOutputStream().write(challenge.getBytes(ISO_8859_1));
+      String[] response = nextCommand(in).split("\\|");
+
+      assertThat(relay.call(response)).startsWith("-WRONGPASS");
+
+      link.getOutputStream().write("+OK\r\n".getBytes(ISO_8859_1));
+      assertThat(in.readLine()).as("what follows a wrong proof").isNull();
+    }
+  }
+
+  @Test
+  void proofOfANode_worksOnce() throws IOException {
+    String address = "127.0.0.1:" + second.port();
+    try (RawSocket node = new RawSocket(second.port())) {
+      String challenge = node.call("AUTH", Users.NODE, address, "1").substring(1).strip();
+      NodeLogin login = new NodeLogin(TestServers.settings(first), address, "1", challenge);
+      assertThat(node.call("AUTH", Users.NODE, login.proof())).contains(login.confirmation());
+
+      assertThat(node.call("AUTH", Users.NODE, login.proof())).startsWith("-WRONGPASS");
+      node.call("AUTH", Users.NODE, address, "1");
+      assertThat(node.call("AUTH", Users.NODE, login.proof())).startsWith("-WRONGPASS");
+    }
+  }
+
   @Test
   void commandThatIsPassedOn_waitsAsItsClientWants() {
     addSilentReplica(second);
@@ -155,6 +227,18 @@ class ClusterSafetyTest extends TwoNodes {
       assertThat(call(client, "DEL a b")).startsWith("UNCONFIRMED");
       call(client, "CLIENT ACKS DEFAULT");
       assertThat(call(client, "SET a 1")).isEqualTo("OK");
+    }
+  }
+
+  @Test
+  void refusal_waitsForNoReplica() {
+    addSilentReplica(first);
+    try (Jedis client = direct(first)) {
+      call(client, "CLIENT ACKS IN-SYNC");
+      assertThat(call(client, "GET b")).startsWith("UNCONFIRMED");
+      assertThat(call(client, "GET a")).startsWith("MOVED");
+      authority.propose(new TopologyChange.Failed(id(second), true)).join();
+      assertThat(call(client, "GET b")).startsWith("CLUSTERDOWN");
     }
   }
 

@@ -18,16 +18,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
 
 /** Wherever a node drops data that no other is known to have, a file keeps it. */
 class ClusterSetAsideTest extends TwoNodes {
   @Override
   Config.Builder configure(Config.Builder config) {
     return config.set("repl-diskless-sync-delay", "0").set("cluster-proxy-port", "0");
-  }
-
-  private static void awaitReply(Hydrion server, String command, String... parts) {
-    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
   }
 
   private static Path home(Hydrion node) {
@@ -121,6 +118,38 @@ class ClusterSetAsideTest extends TwoNodes {
         .containsSubsequence("shared", "later", "lost")
         .containsOnlyOnce("lost")
         .containsOnlyOnce("shared");
+  }
+
+  @Test
+  void functions_areImportedLikeKeys() throws Exception {
+    Hydrion replica = replicaOf(first, Map.of());
+    loadFunction(first, "shared", 1);
+    awaitReply(replica, "FUNCTION LIST", "shared");
+    assertThat(call(replica, "CLIENT PAUSE 1000000 WRITE")).isEqualTo("OK");
+    loadFunction(first, "shared", 2);
+    loadFunction(first, "lost", 3);
+    failOverWithout(first, replica, "SET b 1");
+    awaitSync(first);
+    Path file = files(first).getFirst();
+
+    run(second, "hydrion cluster reimport FILE --replace --match PATTERN", file, "b");
+    assertThat(call(replica, "FCALL lost 1 b")).contains("not found");
+
+    assertThat(run(second, "hydrion cluster reimport FILE", file)).endsWith("exit 0");
+    assertThat(call(replica, "FCALL lost 1 b")).isEqualTo("3");
+    assertThat(call(second, "FCALL lost 1 a")).isEqualTo("3");
+    assertThat(call(replica, "FCALL shared 1 b")).isEqualTo("1");
+
+    run(second, "hydrion cluster reimport FILE --replace --match PATTERN", file, "*");
+    assertThat(call(replica, "FCALL shared 1 b")).isEqualTo("2");
+  }
+
+  private static void loadFunction(Hydrion node, String name, int result) {
+    try (Jedis client = direct(node)) {
+      client.functionLoadReplace(
+          "#!lua name=%s\nredis.register_function('%1$s', function() return %d end)"
+              .formatted(name, result));
+    }
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.hydrion.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
@@ -27,8 +28,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.util.SafeEncoder;
 
 /** For tests of two nodes: the first has the slot of "b", the second that of "a". */
-abstract class TwoNodes {
-  static final Duration PATIENCE = Duration.ofSeconds(60);
+public abstract class TwoNodes {
+  public static final Duration PATIENCE = Duration.ofSeconds(60);
 
   final LocalQuorum authority = new LocalQuorum();
   private final List<Hydrion> servers = new ArrayList<>();
@@ -83,7 +84,7 @@ abstract class TwoNodes {
   }
 
   /** The reply or the error, as text. */
-  static String call(Jedis client, String command) {
+  public static String call(Jedis client, String command) {
     String[] words = command.split(" ");
     try {
       return String.valueOf(
@@ -101,6 +102,10 @@ abstract class TwoNodes {
     }
   }
 
+  static void awaitReply(Hydrion server, String command, String... parts) {
+    await().atMost(PATIENCE).untilAsserted(() -> assertThat(call(server, command)).contains(parts));
+  }
+
   static String id(Hydrion server) {
     return call(server, "CLUSTER MYID");
   }
@@ -109,7 +114,7 @@ abstract class TwoNodes {
     return Slots.of(key.getBytes(UTF_8), 0, key.length());
   }
 
-  static void startMove(String key, Hydrion from, Hydrion to) {
+  public static void startMove(String key, Hydrion from, Hydrion to) {
     assertThat(
             call(
                 from,

@@ -41,8 +41,10 @@ import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Settings;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -184,6 +186,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
   private volatile long healthNanos;
+  private volatile Supplier<@Nullable String> writeError = () -> null;
 
   private volatile CompletableFuture<Void> released = new CompletableFuture<>();
   private final CompletableFuture<Void> rejected = new CompletableFuture<>();
@@ -244,6 +247,7 @@ public final class ClusterAgent implements AutoCloseable {
     topologyFile = new TopologyFile(disk, directory);
     bus = new ClusterBus(id, authenticator, tls, clock);
     bus.setVersions(info.versions());
+    bus.setMembers(this::hasMemberAt);
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);
@@ -338,6 +342,11 @@ public final class ClusterAgent implements AutoCloseable {
     bus.serve(Kind.RECOVER, recovery::answer);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
+  }
+
+  private boolean hasMemberAt(InetAddress address) {
+    return topologyFile.newest().topology().nodes().stream()
+        .anyMatch(node -> address.equals(Addresses.ip(node.info().busAddress())));
   }
 
   /** Keeps a copy of a node's directory from voting and serving beside the original. */
@@ -487,6 +496,11 @@ public final class ClusterAgent implements AutoCloseable {
     return heartbeats.offset(node);
   }
 
+  /** Sets what tells the error with which the server refuses writes because of its disk. */
+  public void setWriteError(Supplier<@Nullable String> value) {
+    writeError = value;
+  }
+
   ClusterHealth health() {
     boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
@@ -494,6 +508,9 @@ public final class ClusterAgent implements AutoCloseable {
     String diskProblem = voting.problem();
     if (diskProblem != null) {
       known = known.withDiskProblem(info, diskProblem);
+    }
+    if (writeError.get() instanceof String error) {
+      known = known.withWriteError(info, error);
     }
     return refusal == null ? known : known.with(refusal);
   }
@@ -753,6 +770,7 @@ public final class ClusterAgent implements AutoCloseable {
   private void report(long now) {
     heartbeats.send(
         this::report,
+        writeError.get(),
         now,
         leaseMillis() / 3,
         verdict -> {

@@ -2,6 +2,7 @@ package io.hydrion.cluster.bus;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.hydrion.util.Hmac;
 import io.hydrion.util.io.Addresses;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -12,14 +13,12 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandler;
 import java.net.SocketAddress;
-import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 
 /**
  * Both ends of a connection prove that they know the cluster's secret before anything else is read.
@@ -167,8 +166,8 @@ final class BusHandshake extends ByteToMessageDecoder {
 
   static FrameAuthenticator authenticator(
       String secret, boolean accepts, byte[] accepting, byte[] connecting) {
-    Mac ofConnecting = mac(proof(secret, "connect frames", accepting, connecting));
-    Mac ofAccepting = mac(proof(secret, "accept frames", accepting, connecting));
+    Mac ofConnecting = Hmac.sha256(proof(secret, "connect frames", accepting, connecting));
+    Mac ofAccepting = Hmac.sha256(proof(secret, "accept frames", accepting, connecting));
     return accepts
         ? new FrameAuthenticator(ofAccepting, ofConnecting)
         : new FrameAuthenticator(ofConnecting, ofAccepting);
@@ -187,19 +186,9 @@ final class BusHandshake extends ByteToMessageDecoder {
   }
 
   static byte[] proof(String secret, String role, byte[] accepting, byte[] connecting) {
-    Mac mac = mac(("hydrion cluster " + secret).getBytes(UTF_8)); // a key must not be empty
+    Mac mac = Hmac.sha256(("hydrion cluster " + secret).getBytes(UTF_8)); // a key must not be empty
     mac.update(role.getBytes(UTF_8));
     mac.update(accepting);
     return mac.doFinal(connecting);
-  }
-
-  private static Mac mac(byte[] key) {
-    try {
-      Mac mac = Mac.getInstance("HmacSHA256");
-      mac.init(new SecretKeySpec(key, "HmacSHA256"));
-      return mac;
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every Java platform has HmacSHA256", e);
-    }
   }
 }

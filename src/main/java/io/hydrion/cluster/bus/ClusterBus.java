@@ -6,6 +6,7 @@ import io.hydrion.cluster.topology.ClusterVersions;
 import io.hydrion.cluster.topology.MetadataQuorum.Link;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.ListenAddress;
 import io.hydrion.util.text.Printable;
 import io.netty.bootstrap.Bootstrap;
@@ -28,6 +29,7 @@ import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayDeque;
@@ -135,6 +137,7 @@ public final class ClusterBus implements AutoCloseable {
   private final Map<String, Connection> connections = new ConcurrentHashMap<>();
   private final Map<Channel, Peer> peers = new ConcurrentHashMap<>();
   private volatile Predicate<String> reachable = address -> true;
+  private volatile Predicate<InetAddress> members = address -> false;
   private volatile @Nullable Channel listener;
   private volatile boolean isClosed;
   private volatile ClusterVersions versions = ClusterVersions.OF_THIS_BUILD;
@@ -207,6 +210,11 @@ public final class ClusterBus implements AutoCloseable {
         : null;
   }
 
+  /** Sets which addresses have a member, and so pass {@link PeerAuthenticator#admits}. */
+  public void setMembers(Predicate<InetAddress> value) {
+    members = value;
+  }
+
   /** Cuts this node off from others, for tests. */
   public void reachOnly(Predicate<String> addresses) {
     reachable = addresses;
@@ -247,6 +255,11 @@ public final class ClusterBus implements AutoCloseable {
       protected void initChannel(SocketChannel channel) throws IOException {
         ChannelPipeline pipeline = channel.pipeline();
         if (accepts) {
+          InetSocketAddress from = channel.remoteAddress();
+          if (!members.test(from.getAddress()) && !authenticator.admits(Addresses.text(from))) {
+            channel.close();
+            return;
+          }
           accepted.accepted(channel);
         }
         if (tls != null) {

@@ -13,6 +13,11 @@ public interface PeerAuthenticator {
    */
   @Nullable String secret(boolean isLocal);
 
+  /** Whether a connection from {@code host:port}, where no member is, may try its proof. */
+  default boolean admits(String address) {
+    return true;
+  }
+
   /** How long a connection from {@code host:port} has to wait, after failures from there. */
   default long delayMillis(String address) {
     return 0;

@@ -37,9 +37,14 @@ public final class Heartbeats {
    * A report.
    *
    * @param diskProblem see {@link Voters#problem}
+   * @param writeError with which the node refuses writes because of its disk; null: none
    */
   private record Request(
-      String cluster, Heartbeat report, boolean wantsOffsets, @Nullable String diskProblem) {}
+      String cluster,
+      Heartbeat report,
+      boolean wantsOffsets,
+      @Nullable String diskProblem,
+      @Nullable String writeError) {}
 
   /**
    * The response to a report.
@@ -142,7 +147,11 @@ public final class Heartbeats {
 
   /** Sends a report, unless one is on its way. */
   public void send(
-      Supplier<Heartbeat> report, long now, long timeoutMillis, Consumer<Verdict> then) {
+      Supplier<Heartbeat> report,
+      @Nullable String writeError,
+      long now,
+      long timeoutMillis,
+      Consumer<Verdict> then) {
     String own = membership.cluster();
     if (isReporting || own == null) {
       return;
@@ -161,7 +170,9 @@ public final class Heartbeats {
     Leader leading = leadership.get();
     if (leading != null) {
       refuted = null;
-      take.accept(judge(leading, new Request(own, report.get(), wantsOffsets, voting.problem())));
+      take.accept(
+          judge(
+              leading, new Request(own, report.get(), wantsOffsets, voting.problem(), writeError)));
       return;
     }
     String known = leaderAddress();
@@ -171,7 +182,8 @@ public final class Heartbeats {
     String to = known == null ? anybody.get() : known;
     if (to != null) {
       byte[] question =
-          ClusterJson.write(new Request(own, report.get(), wantsOffsets, voting.problem()));
+          ClusterJson.write(
+              new Request(own, report.get(), wantsOffsets, voting.problem(), writeError));
       isReporting = true;
       if (++misses > MISSES_MAX) {
         refuted = voted();
@@ -219,6 +231,7 @@ public final class Heartbeats {
       return new Verdict(topology.get(), 0, false, null, null); // it counts as silent
     }
     leading.onDiskProblem(question.report.id(), question.diskProblem);
+    leading.onWriteError(question.report.id(), question.writeError);
     long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();

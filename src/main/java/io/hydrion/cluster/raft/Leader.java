@@ -59,6 +59,9 @@ public final class Leader {
   /** By the ids of voters. */
   private final Map<String, String> diskProblems = new HashMap<>();
 
+  /** By the ids of nodes. */
+  private final Map<String, String> writeErrors = new HashMap<>();
+
   private long progressNanos;
   private boolean isChanging;
   private boolean isChangingVoters;
@@ -115,6 +118,15 @@ public final class Leader {
     }
   }
 
+  /** Records with which error a node refuses writes; null: it does not. */
+  void onWriteError(String node, @Nullable String error) {
+    if (error == null) {
+      writeErrors.remove(node);
+    } else if (topology.get().node(node) != null) {
+      writeErrors.put(node, error);
+    }
+  }
+
   /** Whether a node has been removed, and the cluster can do without its vote. */
   boolean hasReleased(String node) {
     Topology current = topology.get();
@@ -136,12 +148,16 @@ public final class Leader {
     Topology current = topology.get();
     Set<String> voters = voter.voters();
     diskProblems.keySet().retainAll(voters);
+    writeErrors.keySet().removeIf(node -> current.node(node) == null);
     ClusterHealth health =
         controller.health(current, id, voters, diskProblems.keySet(), clock.nanos());
     for (Node node : current.nodes()) {
       String problem = diskProblems.get(node.id());
       if (problem != null) {
         health = health.withDiskProblem(node.info(), problem);
+      }
+      if (writeErrors.get(node.id()) instanceof String error && !node.hasFailed()) {
+        health = health.withWriteError(node.info(), error);
       }
     }
     return health;

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * @param leader empty: unknown
  * @param quorumTolerance how many more voters may fail; negative: there is no majority
  * @param shardTolerance by primary, how many more nodes of its shard may fail; negative: it is down
- * @param problems why slots are down, and what an operator can do, in sentences
+ * @param problems why slots are down or refuse writes, and what an operator can do, in sentences
  */
 public record ClusterHealth(
     String leader,
@@ -50,10 +50,19 @@ public record ClusterHealth(
 
   /** Names a voter's disk error, unless it is named already. */
   public ClusterHealth withDiskProblem(NodeInfo voter, String error) {
+    return withDiskError(voter, "cannot vote", error);
+  }
+
+  /** The same for the error with which a node refuses writes. */
+  public ClusterHealth withWriteError(NodeInfo node, String error) {
+    return withDiskError(node, "refuses writes", error);
+  }
+
+  private ClusterHealth withDiskError(NodeInfo node, String effect, String error) {
     String problem =
         Printable.line(
-            "%s:%s cannot vote because of its disk. Make room or repair it, and it goes on by itself. The error is %s"
-                .formatted(voter.host(), voter.port(), error));
+            "%s:%s %s because of its disk. Make room or repair it, and it goes on by itself. The error is %s"
+                .formatted(node.host(), node.port(), effect, error));
     return problems.contains(problem) ? this : with(problem);
   }
 

@@ -4,8 +4,10 @@ import static io.hydrion.commandspec.CommandFlags.*;
 import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
+import io.hydrion.acl.NodeLogin;
 import io.hydrion.acl.User;
 import io.hydrion.acl.Users;
+import io.hydrion.cluster.Cluster;
 import io.hydrion.command.key.GenericCommands;
 import io.hydrion.event.service.EventService;
 import io.hydrion.execution.Authorization;
@@ -23,6 +25,8 @@ import io.hydrion.session.ClusterState;
 import io.hydrion.session.Session;
 import io.hydrion.util.Version;
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Commands about the connection: authentication, protocol, database. */
 public final class ConnectionCommands {
@@ -31,13 +35,16 @@ public final class ConnectionCommands {
   private final Transactions transactions;
   private final EventService events;
   private final AdmissionControl admission;
+  private final Supplier<@Nullable Cluster> cluster;
 
   public ConnectionCommands(
       ServerContext context,
       Replication replication,
       Transactions transactions,
       EventService events,
-      AdmissionControl admission) {
+      AdmissionControl admission,
+      Supplier<@Nullable Cluster> cluster) {
+    this.cluster = cluster;
     this.context = context;
     this.replication = replication;
     this.transactions = transactions;
@@ -61,7 +68,7 @@ public final class ConnectionCommands {
             .complexity("O(N), N = passwords of the user")
             .summary("Authenticates the connection with a password or a user name and password.")
             .history("6.0.0", "takes a user name in front of the password")
-            .run(ConnectionCommands::auth),
+            .run(this::auth),
         row("ECHO", 2, "connection", "1.0.0", LOADING | STALE | FAST, "message")
             .complexity("O(1)")
             .summary("Sends the message back.")
@@ -123,30 +130,49 @@ public final class ConnectionCommands {
             .run(ConnectionCommands::select));
   }
 
-  private static void auth(Request request, RespWriter out) {
+  private void auth(Request request, RespWriter out) {
     for (int i = 1; i < request.argc(); i++) {
       request.redact(i);
     }
-    if (request.argc() > 3) {
+    boolean isNode = request.text(1).equals(Users.NODE) && NodeLogin.isOn(context.settings());
+    NodeLogin login = request.session().cluster().takeLogin();
+    if (isNode && request.argc() == 4) {
+      challenge(request, out);
+    } else if (request.argc() > 3) {
       out.error(Errors.SYNTAX);
     } else if (request.argc() == 2 && users(request).isDefaultOpen()) {
       out.error(
           "ERR AUTH <password> called without any password configured for the default user. Are you"
               + " sure your configuration is correct?");
     } else if (authenticate(
-        request, request.argc() == 2 ? "default" : request.text(1), request.argc() - 1)) {
-      out.ok();
+        request, request.argc() == 2 ? "default" : request.text(1), request.argc() - 1, login)) {
+      out.simple(isNode && login != null ? login.confirmation() : "OK");
     } else {
       out.error(WRONG_PASSWORD);
     }
+  }
+
+  /** Begins a {@link NodeLogin}. */
+  private void challenge(Request request, RespWriter out) {
+    String address = request.text(2);
+    if (!(cluster.get() instanceof Cluster own && own.isAt(address))) {
+      throw new CommandError("ERR This node has another address");
+    }
+    String challenge = NodeLogin.nonce();
+    request
+        .session()
+        .cluster()
+        .beginLogin(new NodeLogin(context.settings(), address, request.text(3), challenge));
+    out.simple(challenge);
   }
 
   private static Users users(Request request) {
     return request.worker().context().users();
   }
 
-  /** Makes a user the client's if the argument is its password. */
-  private static boolean authenticate(Request request, String name, int password) {
+  /** Makes a user the client's if the argument is its password, or the proof of a login. */
+  private static boolean authenticate(
+      Request request, String name, int password, @Nullable NodeLogin login) {
     Session session = request.session();
     Logins logins = request.worker().context().logins();
     if (session.isInTransaction()
@@ -157,7 +183,8 @@ public final class ConnectionCommands {
           "RATELIMIT too many failed logins from this address, retry outside a transaction");
     }
     byte[] secret = request.copy(password);
-    User user = users(request).login(name, secret);
+    boolean isProven = name.equals(Users.NODE) && login != null && login.isProof(secret);
+    User user = isProven ? users(request).node() : users(request).login(name, secret);
     if (user == null) {
       Authorization.refusedLogin(request, name);
       logins.failed(
@@ -205,7 +232,7 @@ public final class ConnectionCommands {
         throw new CommandError("ERR Syntax error in HELLO option '" + request.textOfC(i) + "'");
       }
     }
-    if (login > 0 && !authenticate(request, request.text(login + 1), login + 2)) {
+    if (login > 0 && !authenticate(request, request.text(login + 1), login + 2, null)) {
       throw new CommandError(WRONG_PASSWORD);
     }
     Session session = request.session();

@@ -1,5 +1,7 @@
 package io.hydrion.persistence.lifecycle;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.session.ClientOutput;
@@ -10,6 +12,11 @@ import io.hydrion.util.io.Disk;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
@@ -17,7 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A database file for other servers, which is sent to them while it is written. Several may share
- * it; when the last of them has left, it is gone. Thread-safe.
+ * it; when the last of them has left, it is gone. What does not fit on the disk is relayed through
+ * a little memory, at the pace of the slowest reader. Thread-safe.
  */
 final class FullSyncSnapshot {
   private static final Logger LOG = LogManager.getLogger(FullSyncSnapshot.class);
@@ -31,54 +39,86 @@ final class FullSyncSnapshot {
 
   private static final int SENT_MAX = 1024 * 1024;
 
+  /** While a reader has this many bytes to take from memory, the walk through the keys pauses. */
+  private static final int RELAYED_BUSY = 1 << 20;
+
+  /** At this many, the writer waits, and soon so do clients that change keys. */
+  private static final int RELAYED_MAX = 4 << 20;
+
+  /** How long it waits before it drops the reader. */
+  private static final long STALL_NANOS_MAX = 5_000_000_000L;
+
+  /** The file, which is written at its end and read anywhere. */
+  private record File(Disk.Output out, Disk.RandomInput in) {}
+
   private final Disk disk;
+  private final Clock clock;
   private final Path path;
-  private final Disk.Output out;
-  private final Disk.RandomInput in;
   private final String mark;
   private final boolean hasRest;
+  private final Runnable onClosed;
+  private final List<Reader> readers = new CopyOnWriteArrayList<>();
+  private @Nullable File file;
   private Replication replicationOffset = Replication.NONE;
   private Runnable stop = () -> {};
-  private final Runnable onClosed;
 
-  /** How many bytes can be read. */
+  /** How many bytes of the file can be read. */
   private volatile long written;
+
+  /** Why the rest is relayed; null: it is not. Set under this object's lock. */
+  private volatile @Nullable IOException diskError;
 
   private volatile boolean isWhole;
   private volatile @Nullable IOException failure;
 
   @GuardedBy("this")
-  private int readers = 1;
-
-  @GuardedBy("this")
   private boolean isWriting = true;
 
   /**
-   * Creates the file. It loses its name at once, so that nothing is left of it, whatever ends the
-   * server. There is one reader at first, which must {@link #leave}, and one writer, which must
-   * {@link #end}.
+   * {@link #open} must follow.
    *
    * @param mark 40 characters that nobody can foresee; they follow a copy of unknown length
    * @param hasRest whether there is more in it than keys and functions
    * @param onClosed runs when the file is gone
    */
-  FullSyncSnapshot(Disk disk, Path path, String mark, boolean hasRest, Runnable onClosed)
-      throws IOException {
+  FullSyncSnapshot(
+      Disk disk, Clock clock, Path path, String mark, boolean hasRest, Runnable onClosed) {
     this.onClosed = onClosed;
     this.disk = disk;
+    this.clock = clock;
     this.path = path;
     this.mark = mark;
     this.hasRest = hasRest;
-    disk.delete(path);
-    out = disk.create(path);
-    boolean isOpen = false;
+  }
+
+  /**
+   * Creates the file. It loses its name at once, so that nothing is left of it, whatever ends the
+   * server. There is one writer, which must {@link #end}.
+   *
+   * @param marksEnd whether the first reader takes a copy whose length is not known yet
+   * @return the first reader
+   */
+  Reader open(boolean marksEnd) throws IOException {
     try {
-      in = disk.openRandom(path);
-      isOpen = true;
-    } finally {
-      if (!isOpen) {
-        out.close();
+      file = create();
+    } catch (IOException e) {
+      if (!marksEnd) {
+        throw e;
       }
+      beginRelay(e);
+    }
+    return addReader(marksEnd);
+  }
+
+  private File create() throws IOException {
+    disk.delete(path);
+    Disk.Output out = disk.create(path);
+    try {
+      return new File(out, disk.openRandom(path));
+    } catch (IOException e) {
+      out.close();
+      throw e;
+    } finally {
       delete();
     }
   }
@@ -114,20 +154,22 @@ final class FullSyncSnapshot {
     return isWhole;
   }
 
-  /** Adds a reader, which must {@link #leave}; false when the copy has failed or is gone. */
-  synchronized boolean join() {
-    if (readers == 0 || failure != null) {
-      return false;
-    }
-    readers++;
-    return true;
+  /** Adds a reader; null when the copy has failed, or a part of it is gone. */
+  synchronized @Nullable Reader join(boolean marksEnd) {
+    return readers.isEmpty() || failure != null || diskError != null ? null : addReader(marksEnd);
   }
 
-  void leave() {
+  private Reader addReader(boolean marksEnd) {
+    Reader reader = new Reader(marksEnd);
+    readers.add(reader);
+    return reader;
+  }
+
+  private void leave(Reader reader) {
     boolean isLast;
     synchronized (this) {
-      readers--;
-      isLast = readers == 0;
+      readers.remove(reader);
+      isLast = readers.isEmpty();
     }
     if (isLast) {
       if (!isWhole) {
@@ -154,8 +196,10 @@ final class FullSyncSnapshot {
   }
 
   private synchronized void closeIfUnused() {
-    if (readers == 0 && !isWriting) {
-      in.close();
+    if (readers.isEmpty() && !isWriting) {
+      if (file != null) {
+        file.in.close();
+      }
       delete();
       onClosed.run();
     }
@@ -168,9 +212,20 @@ final class FullSyncSnapshot {
     return new Disk.Output() {
       @Override
       @SuppressWarnings("NonAtomicVolatileUpdate") // there is one writer
-      public void write(byte[] a, int off, int len, int kept) throws IOException {
-        out.write(a, off, len, kept);
-        written += kept;
+      public void write(byte[] a, int off, int len, int kept) {
+        if (file != null && diskError == null) {
+          try {
+            file.out.write(a, off, len, kept);
+            written += kept;
+            return;
+          } catch (IOException e) {
+            beginRelay(e);
+          }
+        }
+        for (int at = 0; at < kept; at += PIECE) {
+          byte[] piece = Bytes.copy(a, off + at, Math.min(PIECE, kept - at));
+          readers.forEach(reader -> reader.relay(piece));
+        }
       }
 
       @Override
@@ -188,9 +243,23 @@ final class FullSyncSnapshot {
 
       @Override
       public void close() throws IOException {
-        out.close();
+        if (file != null) {
+          file.out.close();
+        }
       }
     };
+  }
+
+  private synchronized void beginRelay(IOException why) {
+    LOG.warn("A full sync goes on without the disk: {}", why.toString());
+    diskError = why;
+  }
+
+  /** Waits while the readers have enough to do. For the walker, which holds no lock meanwhile. */
+  void awaitReaders() {
+    while (diskError != null && readers.stream().anyMatch(Reader::isBusy)) {
+      LockSupport.parkNanos(WAIT_NANOS);
+    }
   }
 
   /** Called when the file is whole, or will never be. */
@@ -206,65 +275,126 @@ final class FullSyncSnapshot {
 
   // ---- reading
 
-  /**
-   * Sends the copy in a bulk string without a final line end, and returns when all of it has been
-   * passed on.
-   *
-   * @param marksEnd whether the client takes a copy whose length is not known yet
-   * @param begins runs before the first byte
-   * @param clock tells for how long the client has taken nothing
-   * @param patienceNanos how long that may be
-   * @return the size of the copy in bytes
-   * @throws IOException when the copy has failed, or the client has gone; the caller must close the
-   *     connection
-   */
-  long sendTo(Session to, boolean marksEnd, Runnable begins, Clock clock, long patienceNanos)
-      throws IOException {
-    while (!isWhole && (!marksEnd || written == 0)) {
-      pause(to);
-    }
-    begins.run();
-    ClientOutput clientOutput = to.output();
-    clientOutput.send(Bytes.of(marksEnd ? "$EOF:" + mark + "\r\n" : "$" + written + "\r\n"));
-    byte[] piece = new byte[PIECE];
-    long before = 0;
-    long movedNanos = clock.nanos();
-    for (long at = 0; ; ) {
-      boolean isAll = isWhole; // first: then nothing is added any more
-      long left = written - at;
-      if (left == 0 && isAll) {
-        break;
-      }
-      long pending = clientOutput.pendingBytes();
-      if (pending != before || pending == 0) {
-        before = pending;
-        movedNanos = clock.nanos();
-      } else if (clock.nanos() - movedNanos > patienceNanos) {
-        throw new IOException("it takes nothing any more");
-      }
-      if (left == 0 || pending > SENT_MAX) {
-        pause(to);
-        continue;
-      }
-      int n = in.read(at, piece, 0, (int) Math.min(PIECE, left));
-      if (n < 0) {
-        throw new EOFException("the file of the copy is too short");
-      }
-      clientOutput.send(Bytes.copy(piece, 0, n));
-      at += n;
-    }
-    if (marksEnd) {
-      clientOutput.send(Bytes.of(mark));
-    }
-    return written;
-  }
+  /** One server's share in the copy, which it must close. */
+  final class Reader implements AutoCloseable {
+    private final boolean marksEnd;
 
-  private void pause(Session to) throws IOException {
-    IOException why = failure;
-    if (why != null) {
-      throw new IOException("the copy has failed: " + why.getMessage(), why);
+    /** What follows the file. */
+    private final Queue<byte[]> relayed = new ConcurrentLinkedQueue<>();
+
+    private final AtomicLong relayedBytes = new AtomicLong();
+
+    /** Whether it lacks a piece, or has left. */
+    private volatile boolean isDropped;
+
+    private long sent;
+
+    private Reader(boolean marksEnd) {
+      this.marksEnd = marksEnd;
     }
-    awaitMore(to);
+
+    Replication replicationOffset() {
+      return replicationOffset;
+    }
+
+    private boolean isBusy() {
+      return !isDropped && relayedBytes.get() > RELAYED_BUSY;
+    }
+
+    private void relay(byte[] piece) {
+      long began = clock.nanos();
+      while (!isDropped && relayedBytes.get() + piece.length > RELAYED_MAX) {
+        if (clock.nanos() - began > STALL_NANOS_MAX) {
+          isDropped = true;
+        }
+        LockSupport.parkNanos(WAIT_NANOS);
+      }
+      if (!isDropped) {
+        relayedBytes.addAndGet(piece.length);
+        relayed.add(piece);
+      }
+    }
+
+    /**
+     * Sends the copy in a bulk string without a final line end, and returns when all of it has been
+     * passed on.
+     *
+     * @param begins runs before the first byte
+     * @param patienceNanos for how long the client may take nothing
+     * @return the size of the copy in bytes
+     * @throws IOException when the copy has failed, or the client has gone; the caller must close
+     *     the connection
+     */
+    long sendTo(Session to, Runnable begins, long patienceNanos) throws IOException {
+      while (!isWhole && diskError == null && (!marksEnd || written == 0)) {
+        pause(to);
+      }
+      if (!marksEnd && diskError instanceof IOException why) {
+        throw new IOException("it needs the length first, and so a file: " + why.getMessage(), why);
+      }
+      begins.run();
+      ClientOutput clientOutput = to.output();
+      clientOutput.send(Bytes.of(marksEnd ? "$EOF:" + mark + "\r\n" : "$" + written + "\r\n"));
+      long before = 0;
+      long movedNanos = clock.nanos();
+      while (!isWhole || sent < written || !relayed.isEmpty()) { // once whole, nothing is added
+        long pending = clientOutput.pendingBytes();
+        if (pending != before || pending == 0) {
+          before = pending;
+          movedNanos = clock.nanos();
+        } else if (clock.nanos() - movedNanos > patienceNanos) {
+          throw new IOException("it takes nothing any more");
+        }
+        byte[] piece = pending > SENT_MAX ? null : next();
+        if (piece == null) {
+          pause(to);
+        } else {
+          clientOutput.send(piece);
+          sent += piece.length;
+        }
+      }
+      requireUnbroken();
+      if (marksEnd) {
+        clientOutput.send(Bytes.of(mark));
+      }
+      return sent;
+    }
+
+    /** Null when it has not been written yet. */
+    private byte @Nullable [] next() throws IOException {
+      boolean hasFileEnded = diskError != null; // first: then it does not grow any more
+      long left = written - sent;
+      if (left > 0) {
+        byte[] piece = new byte[(int) Math.min(PIECE, left)];
+        int n = requireNonNull(file).in.read(sent, piece, 0, piece.length);
+        if (n < 0) {
+          throw new EOFException("the file of the copy is too short");
+        }
+        return n == piece.length ? piece : Bytes.copy(piece, 0, n);
+      }
+      byte[] piece = hasFileEnded ? relayed.poll() : null;
+      relayedBytes.addAndGet(piece == null ? 0 : -piece.length);
+      return piece;
+    }
+
+    private void pause(Session to) throws IOException {
+      requireUnbroken();
+      awaitMore(to);
+    }
+
+    private void requireUnbroken() throws IOException {
+      if (failure instanceof IOException why) {
+        throw new IOException("the copy has failed: " + why.getMessage(), why);
+      } else if (isDropped) {
+        throw new IOException("it is too slow for a copy that the disk has no room for");
+      }
+    }
+
+    @Override
+    public void close() {
+      isDropped = true;
+      leave(this);
+    }
   }
 
   /** Waits a moment. */

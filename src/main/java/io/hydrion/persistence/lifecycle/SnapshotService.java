@@ -359,13 +359,10 @@ public final class SnapshotService {
    *     caller must close the connection, since part of the file may have been sent
    */
   public long send(Taker to) throws IOException {
-    FullSyncSnapshot copy = copyFor(to);
-    try {
+    try (FullSyncSnapshot.Reader copy = copyFor(to)) {
       to.begun(copy.replicationOffset());
       long patienceNanos = TimeUnit.SECONDS.toNanos(settings.get(REPL_TIMEOUT));
-      return copy.sendTo(to.session(), to.findsEnd(), to::sending, context.clock(), patienceNanos);
-    } finally {
-      copy.leave();
+      return copy.sendTo(to.session(), to::sending, patienceNanos);
     }
   }
 
@@ -470,18 +467,18 @@ public final class SnapshotService {
     }
   }
 
-  private FullSyncSnapshot copyFor(Taker to) throws IOException {
+  private FullSyncSnapshot.Reader copyFor(Taker to) throws IOException {
     while (true) {
       synchronized (copies) {
         FullSyncSnapshot current = shared;
         if (current != null
             && to.wantsKeys()
             && to.wantsRest() == current.hasRest()
-            && current.join()) {
+            && current.join(to.findsEnd()) instanceof FullSyncSnapshot.Reader reader) {
           if (to.accepts(current.replicationOffset(), current.isWhole())) {
-            return current;
+            return reader;
           }
-          current.leave();
+          reader.close();
         }
         if (copies.tryAcquire()) {
           return beginCopy(to);
@@ -492,7 +489,7 @@ public final class SnapshotService {
   }
 
   /** Begins to write a copy in a thread of its own, which gives the right to do so back. */
-  private FullSyncSnapshot beginCopy(Taker to) throws IOException {
+  private FullSyncSnapshot.Reader beginCopy(Taker to) throws IOException {
     long id = to.session().id();
     Path path = settings.resolve("temp-sync-" + runId + "-" + id + ".rdb");
     Object token = new Object();
@@ -501,17 +498,28 @@ public final class SnapshotService {
     try {
       FullSyncSnapshot copy =
           new FullSyncSnapshot(
-              disk, path, newMark(), to.wantsRest(), () -> copyFiles.remove(token));
+              disk,
+              context.clock(),
+              path,
+              newMark(),
+              to.wantsRest(),
+              () -> copyFiles.remove(token));
+      FullSyncSnapshot.Reader reader = copy.open(to.findsEnd());
       Snapshot snapshot = to.wantsKeys() ? newSnapshot(to::atMoment) : null;
       if (snapshot != null) {
         copy.begin(snapshot.replicationOffset(), snapshot::abort);
+        snapshot.delayKeys(
+            () -> {
+              copy.awaitReaders();
+              return settings.get(RDB_KEY_SAVE_DELAY);
+            });
         shared = copy;
       }
       Thread thread = new Thread(() -> write(snapshot, copy, to::writeRest), "hydrion-copy-" + id);
       thread.setDaemon(true);
       thread.start();
       isBegun = true;
-      return copy;
+      return reader;
     } catch (IOException e) {
       to.session().output().send(Bytes.of("-ERR BGSAVE failed, replication can't continue\r\n"));
       throw e;

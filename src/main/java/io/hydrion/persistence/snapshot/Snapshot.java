@@ -233,8 +233,8 @@ public final class Snapshot {
   }
 
   /**
-   * Delays {@link #write} by this many microseconds per key, for tests; the supplier is asked
-   * repeatedly.
+   * Delays {@link #write} by this many microseconds per key. The supplier is asked between steps of
+   * the walk, without their locks, and may wait.
    */
   public void delayKeys(LongSupplier micros) {
     keyDelayMicros = micros;

@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.REQUIREPASS;
 import static io.hydrion.protocol.RespWriter.command;
 
 import io.hydrion.acl.AclRules;
+import io.hydrion.acl.NodeLogin;
 import io.hydrion.acl.Users;
 import io.hydrion.cluster.ForwardedClient;
 import io.hydrion.cluster.ForwardingTransport;
@@ -16,6 +17,7 @@ import io.hydrion.server.Backend;
 import io.hydrion.session.ClusterState;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.ConfigText;
+import io.hydrion.util.text.Printable;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -53,6 +55,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   /** Who waits for a reply, after some that nobody needs. */
   private record Expected(int skipped, int bytes, Consumer<byte @Nullable []> then) {}
 
+  private final String node;
   private final boolean isResp3;
   private final Settings settings;
   private final DirectReclaim reclaimer;
@@ -92,6 +95,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
    * @param worker that of the connection's event loop
    */
   NodeLink(Backend backend, Worker worker, String node, boolean isResp3) {
+    this.node = node;
     this.isResp3 = isResp3;
     this.worker = worker;
     settings = backend.settings();
@@ -218,13 +222,64 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
         return;
       }
       channel = ctx.channel();
-      expected.addFirst(new Expected(0, 0, this::takeClientId));
-      expected.addFirst(new Expected(1, 0, this::checkAccepted));
     }
-    ctx.writeAndFlush(
-        Unpooled.wrappedBuffer(
-            hello(), impersonate("", "", ClusterState.Acks.DEFAULT), command("CLIENT", "ID")),
-        ctx.voidPromise());
+    if (NodeLogin.isOn(settings)) {
+      String nonce = NodeLogin.nonce();
+      exchange(
+          command("AUTH", Users.NODE, node, nonce),
+          challenge -> prove(new NodeLogin(settings, node, nonce, challenge)));
+    } else {
+      greet();
+    }
+  }
+
+  private void prove(NodeLogin login) {
+    exchange(
+        command("AUTH", Users.NODE, login.proof()),
+        confirmation -> {
+          if (confirmation.equals(login.confirmation())) {
+            greet();
+          } else {
+            abandon("it does not know cluster-secret");
+          }
+        });
+  }
+
+  /** Sends a command of the login, and passes its status reply on. */
+  private void exchange(byte[] command, Consumer<String> then) {
+    Consumer<byte @Nullable []> onReply =
+        reply -> {
+          if (reply != null && reply[0] == '+') {
+            then.accept(Bytes.string(reply).substring(1).strip());
+          } else if (reply != null) {
+            abandon(Bytes.string(reply).strip());
+          }
+        };
+    sendFirst(List.of(new Expected(0, 0, onReply)), command);
+  }
+
+  private void greet() {
+    sendFirst(
+        List.of(new Expected(1, 0, this::checkAccepted), new Expected(0, 0, this::takeClientId)),
+        hello(),
+        impersonate("", "", ClusterState.Acks.DEFAULT),
+        command("CLIENT", "ID"));
+  }
+
+  /** Sends commands ahead of those that wait for the connection. */
+  private void sendFirst(List<Expected> replies, byte[]... commands) {
+    synchronized (lock) {
+      replies.reversed().forEach(expected::addFirst);
+    }
+    Channel open = Objects.requireNonNull(channel);
+    open.writeAndFlush(Unpooled.wrappedBuffer(commands), open.voidPromise());
+  }
+
+  /** Fails at once, so that nothing else that has been received counts as a reply. */
+  private void abandon(String why) {
+    LOG.warn("This node cannot forward commands to {}: {}", node, Printable.line(why));
+    fail();
+    close();
   }
 
   private void takeClientId(byte @Nullable [] reply) {
@@ -235,11 +290,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
 
   private byte[] hello() {
     String version = isResp3 ? "3" : "2";
-    String nodePassword = Users.nodePassword(settings);
-    String password = settings.getOrNull(REQUIREPASS);
-    if (nodePassword != null) {
-      return command("HELLO", version, "AUTH", Users.NODE, nodePassword);
-    }
+    String password = NodeLogin.isOn(settings) ? null : settings.getOrNull(REQUIREPASS);
     return password == null
         ? command("HELLO", version)
         : command("HELLO", version, "AUTH", "default", ConfigText.toByteString(password));
@@ -254,8 +305,7 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
       }
       accepted.complete(true);
     } else if (reply != null) {
-      LOG.warn("Another node refuses this node's commands: {}", Bytes.string(reply).strip());
-      close();
+      abandon(Bytes.string(reply).strip());
     }
   }
 
@@ -318,7 +368,8 @@ final class NodeLink extends ChannelInboundHandlerAdapter implements ForwardingT
   /** Passes a reply on; false if nobody has asked, or there is no memory. */
   private boolean take(int from, int to) {
     if (input[from] == '>' && pushes instanceof Consumer<byte[]> consumer) {
-      byte[] push = isClosed ? null : copy(from, to); // its successor may get the same
+      // The successor of a closed link may get the same.
+      byte[] push = isClosed || !accepted.isDone() ? null : copy(from, to);
       if (push != null) {
         consumer.accept(push);
       }

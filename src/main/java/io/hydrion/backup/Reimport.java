@@ -1,0 +1,137 @@
+package io.hydrion.backup;
+
+import io.hydrion.event.segment.EventRecord;
+import io.hydrion.persistence.rdb.IgnoredKeys;
+import io.hydrion.persistence.rdb.RdbFileReader;
+import io.hydrion.persistence.rdb.RdbPayloads;
+import io.hydrion.persistence.rdb.encoding.RdbFormatException;
+import io.hydrion.persistence.rdb.encoding.RdbString;
+import io.hydrion.protocol.RespReader.ReplyError;
+import io.hydrion.store.Partition;
+import io.hydrion.util.Bytes;
+import io.hydrion.util.io.Disk;
+import io.hydrion.util.text.Glob;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends the keys, functions and events of a file that a node has set aside to a cluster that has
+ * data of its own. Belongs to one thread.
+ */
+public final class Reimport {
+  private final byte[] pattern;
+  private final boolean hasFunctions;
+  private final boolean replaces;
+  private long restored;
+  private long kept;
+  private long libraries;
+  private long events;
+
+  /**
+   * @param pattern which keys and streams are wanted; functions come only with all of them
+   * @param replaces whether keys and libraries that the cluster has are overwritten
+   */
+  public Reimport(String pattern, boolean replaces) {
+    this.pattern = Bytes.utf8(pattern);
+    this.replaces = replaces;
+    hasFunctions = pattern.equals("*");
+  }
+
+  /** Checks all of a file first, so that nothing of a damaged one is sent. */
+  public void run(Disk disk, Path path, Deployment target) throws IOException {
+    try (Disk.Input checked = disk.open(path);
+        Disk.Input in = disk.open(path);
+        CommandRouter router = new CommandRouter(target, target.map())) {
+      new RdbFileReader(checked, true).read(new IgnoredKeys());
+      RdbPayloads.read(in, name -> Glob.matches(pattern, name), new Sender(router)).close();
+      router.flush();
+    } catch (RdbFormatException e) {
+      throw new IOException(path + " is damaged: " + e.getMessage(), e);
+    }
+  }
+
+  /** What has been sent so far. */
+  public String summary() {
+    return "Keys restored: %d. Keys left as the cluster has them: %d. Function libraries loaded: %d. Events sent: %d."
+        .formatted(restored, kept, libraries, events);
+  }
+
+  private final class Sender implements RdbPayloads.Sink {
+    private final CommandRouter router;
+
+    Sender(CommandRouter router) {
+      this.router = router;
+    }
+
+    @Override
+    public void function(byte[] code) throws IOException {
+      if (!hasFunctions) {
+        return;
+      }
+      boolean isLoaded = false;
+      for (NodeClient node : router.primaries()) {
+        Object reply =
+            replaces
+                ? node.attempt("FUNCTION", "LOAD", "REPLACE", code)
+                : node.attempt("FUNCTION", "LOAD", code);
+        if (!(reply instanceof ReplyError error)) {
+          isLoaded = true;
+        } else if (!error.message().endsWith("already exists")) {
+          throw node.refusal("FUNCTION LOAD", error);
+        }
+      }
+      libraries += isLoaded ? 1 : 0;
+    }
+
+    @Override
+    public void key(RdbPayloads.Key key) throws IOException {
+      if (key.expireAt() != Partition.NEVER && key.expireAt() <= System.currentTimeMillis()) {
+        return; // with REPLACE, it would delete the cluster's key
+      }
+      List<Object> words = Destination.restoreCommand(key);
+      if (replaces) {
+        words.add("REPLACE");
+      }
+      router.attempt(key.database(), key.name(), "BUSYKEY ", this::count, words.toArray());
+    }
+
+    private void count(@Nullable Object reply) {
+      if (reply instanceof ReplyError) {
+        kept++;
+      } else {
+        restored++;
+      }
+    }
+
+    @Override
+    public void auxField(String name, RdbString field) throws IOException {
+      ShardContent.forEachRecord(
+          name,
+          field,
+          record -> {
+            if (record.kind() == EventRecord.Kind.EVENT
+                && Glob.matches(pattern, record.streamBytes())) {
+              append(record);
+            }
+          });
+    }
+
+    private void append(EventRecord event) throws IOException {
+      byte[] stream = event.streamBytes();
+      // An id lets the command be repeated.
+      Object id =
+          event.hasId()
+              ? event.idBytes()
+              : "set-aside-" + event.timeMillis() + "-" + event.version();
+      List<Object> words = new ArrayList<>(List.of("EVENT.APPEND", stream, event.data(), "ID", id));
+      if (event.typeBytes().length > 0) {
+        words.addAll(List.of("TYPE", event.typeBytes()));
+      }
+      router.add(0, stream, reply -> events++, words.toArray());
+      router.flush(); // or the next one would overtake it if it is turned away
+    }
+  }
+}

@@ -1,0 +1,69 @@
+package io.hydrion.testing;
+
+import io.hydrion.util.io.FileDisk;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The real file system, until a test says how much room is left. */
+public final class FullDisk extends FileDisk {
+  private static final String ERROR = "No space left on device";
+
+  private final AtomicLong room = new AtomicLong(Long.MAX_VALUE);
+
+  /** Sets how many more bytes can be written; negative: not even a file can be created. */
+  public void setRoom(long bytes) {
+    room.set(bytes);
+  }
+
+  @Override
+  public Output create(Path file) throws IOException {
+    if (room.get() < 0) {
+      throw new IOException(ERROR);
+    }
+    return new Limited(super.create(file));
+  }
+
+  @Override
+  public Output append(Path file) throws IOException {
+    return new Limited(super.append(file));
+  }
+
+  private final class Limited implements Output {
+    private final Output file;
+
+    Limited(Output file) {
+      this.file = file;
+    }
+
+    @Override
+    public void write(byte[] a, int off, int len, int kept) throws IOException {
+      long left = room.getAndUpdate(bytes -> bytes - Math.clamp(bytes, 0, len));
+      if (left < len) {
+        file.write(a, off, (int) Math.max(0, left), 0);
+        throw new IOException(ERROR);
+      }
+      file.write(a, off, len, kept);
+    }
+
+    @Override
+    public void sync() throws IOException {
+      file.sync();
+    }
+
+    @Override
+    public void truncate(long size) throws IOException {
+      file.truncate(size);
+    }
+
+    @Override
+    public long size() {
+      return file.size();
+    }
+
+    @Override
+    public void close() throws IOException {
+      file.close();
+    }
+  }
+}
