@@ -77,7 +77,7 @@ final class Serve extends Tool {
     log.info("Hydrion {} is starting, Java {}, pid {}", Version.text(), Runtime.version(), pid);
     config.warnings().forEach(log::warn);
     try (Server server = Server.listen(settings)) {
-      Path pidFile = writePid(settings, pid);
+      Path pidFile = writePid(settings, pid, log);
       handleSignals(server, log);
       HeapTrimmer.start();
       settings.addListener(() -> ServerLog.setLevel(settings.get(LOGLEVEL)), LOGLEVEL);
@@ -162,13 +162,19 @@ final class Serve extends Tool {
     stopping.set(server.requestStop(options));
   }
 
-  private static @Nullable Path writePid(Settings settings, long pid) throws IOException {
+  /** As in Redis, a failure does not stop the server: its disk may be full. */
+  private static @Nullable Path writePid(Settings settings, long pid, Logger log) {
     String file = settings.getOrNull(PIDFILE);
     if (file == null) {
       return null;
     }
     Path path = settings.resolve(file);
-    Files.writeString(path, pid + "\n");
-    return path;
+    try {
+      Files.writeString(path, pid + "\n");
+      return path;
+    } catch (IOException e) {
+      log.warn("Failed to write PID file: {}", OsErrors.textWithFile(e));
+      return null;
+    }
   }
 }

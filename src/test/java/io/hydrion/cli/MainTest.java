@@ -123,6 +123,12 @@ class MainTest {
     assertThat(directory.resolve("socket")).doesNotExist();
   }
 
+  @Test
+  void pidFileThatCannotBeWritten_isOnlyLogged() throws Exception {
+    launchServer(freePort(), "--pidfile", "missing/pid");
+    assertThat(output()).contains("Failed to write PID file");
+  }
+
   /** Has a script write to the log, through HTTP and with ids. */
   private static void logThroughHttp(int httpPort, String text) throws IOException {
     String body = "[\"EVAL\",\"redis.log(redis.LOG_WARNING, '" + text + "')\",\"0\"]";

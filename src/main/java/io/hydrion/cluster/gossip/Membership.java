@@ -90,8 +90,12 @@ public final class Membership {
   }
 
   /** Records where this node runs, so that a copy of its directory can look for it there. */
-  public synchronized void runsAt(String address) throws IOException {
-    save(new NodeIdentity(id, saved.cluster(), saved.returns(), saved.former(), address));
+  public synchronized void runsAt(String address) {
+    try {
+      save(new NodeIdentity(id, saved.cluster(), saved.returns(), saved.former(), address));
+    } catch (IOException e) { // the leader still refuses such a copy
+      LOG.warn("Cannot save where this node runs: {}", e.toString());
+    }
   }
 
   /** Called when a topology lists this node. For one that returns, that may be an old topology. */
