@@ -145,14 +145,21 @@ class ClusterMembershipTest extends RealNodes {
     awaitReply(node, "SET a 1", "OK");
     awaitReply(node, "EVENT.APPEND orders paid", "[0, 0]");
     disk.setRoom(0);
-    node.close();
 
-    node = start("a", disk, "appendonly", "yes");
+    for (int i = 0; i < 2; i++) {
+      node.close();
+      node = start("a", disk, "appendonly", "yes");
+      awaitReply(node, "MGET a", "[1]");
+    }
 
-    awaitReply(node, "MGET a", "[1]");
     awaitReply(node, "EVENT.READ orders", "paid");
+    assertThat(call(node, "SET a 2")).startsWith("MISCONF").contains("No space left");
     disk.setRoom(Long.MAX_VALUE);
-    awaitReply(node, "SET a 2", "OK");
+    awaitReply(node, "SET b 2", "OK");
+    node.close();
+    node = start("a", disk, "appendonly", "yes");
+    awaitReply(node, "MGET a", "[1]");
+    awaitReply(node, "MGET b", "[2]");
   }
 
   @Test

@@ -239,7 +239,7 @@ public final class AppendLogService implements AutoCloseable {
       wanted = true;
       load(directory);
       if (wanted && !isPending()) { // nobody has turned it off while it was loaded
-        resume(directory);
+        resumeLoaded(directory);
       }
     } else if (directory(!isWal()).exists()) {
       throw new IOException(
@@ -280,6 +280,17 @@ public final class AppendLogService implements AutoCloseable {
     }
     wanted = true;
     use(begun, true);
+  }
+
+  /** On a full disk, the server starts all the same, and refuses writes until it has a new log. */
+  private void resumeLoaded(LogDirectory directory) throws IOException {
+    try {
+      resume(directory);
+    } catch (IOException e) {
+      AppendLog failed = new AppendLog(directory(isWal()), context.clock(), policy());
+      failed.prepareAfter(e);
+      use(failed, true);
+    }
   }
 
   private void startWithSnapshot() throws IOException {

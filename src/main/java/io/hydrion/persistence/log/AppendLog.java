@@ -122,6 +122,20 @@ public final class AppendLog implements Closeable {
     writer.prepare(from);
   }
 
+  /**
+   * As {@link #prepare}, for a log that has been loaded but has no room to be resumed. It counts as
+   * failed until it is rewritten.
+   *
+   * @throws IOException the cause, if that is not a full disk
+   */
+  public void prepareAfter(IOException cause) throws IOException {
+    if (!LogFailure.isNoSpace(cause)) {
+      throw cause;
+    }
+    prepare(0);
+    health.failToBegin(LogFailure.of(LogFailure.Step.ROTATE, cause, false));
+  }
+
   /** Starts the log's own threads; without them the caller has to call {@link #runOnce}. */
   public void start() {
     threads.start();

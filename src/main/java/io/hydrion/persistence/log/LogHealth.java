@@ -113,6 +113,16 @@ final class LogHealth {
     threads.wantWrite();
   }
 
+  /** Tells why a log that has not begun cannot. */
+  void failToBegin(LogFailure why) {
+    buffer.lock.lock();
+    try {
+      set(why);
+    } finally {
+      buffer.lock.unlock();
+    }
+  }
+
   /** Stops accepting records. */
   void close() {
     buffer.lock.lock();
