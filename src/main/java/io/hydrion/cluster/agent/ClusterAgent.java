@@ -41,8 +41,10 @@ import io.hydrion.config.ClusterFile;
 import io.hydrion.config.Settings;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
+import io.hydrion.util.io.Addresses;
 import io.hydrion.util.io.Disk;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -187,6 +189,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
   private volatile long healthNanos;
+  private volatile Supplier<@Nullable String> writeError = () -> null;
 
   private volatile CompletableFuture<Void> released = new CompletableFuture<>();
   private final CompletableFuture<Void> rejected = new CompletableFuture<>();
@@ -247,6 +250,7 @@ public final class ClusterAgent implements AutoCloseable {
     topologyFile = new TopologyFile(disk, directory);
     bus = new ClusterBus(id, authenticator, tls, clock);
     bus.setVersions(info.versions());
+    bus.setMembers(this::hasMemberAt);
     boolean isOpen = false;
     try {
       bus.listen(settings.get(BIND), port);
@@ -302,7 +306,13 @@ public final class ClusterAgent implements AutoCloseable {
             this::anyAddress);
     proposals =
         new Proposals(
-            bus, clock, loop, this::clearedLeadership, heartbeats::leaderAddress, this::accept);
+            bus,
+            clock,
+            loop,
+            this::clearedLeadership,
+            heartbeats::leaderAddress,
+            membership::cluster,
+            this::accept);
     bus.serve(
         Kind.HELLO, question -> CompletableFuture.completedFuture(ClusterJson.write(metadata())));
     bus.serve(
@@ -335,6 +345,11 @@ public final class ClusterAgent implements AutoCloseable {
     bus.serve(Kind.RECOVER, recovery::answer);
     watch = Thread.startVirtualThread(seeds::watch);
     loop.execute(this::tick);
+  }
+
+  private boolean hasMemberAt(InetAddress address) {
+    return topologyFile.newest().topology().nodes().stream()
+        .anyMatch(node -> address.equals(Addresses.ip(node.info().busAddress())));
   }
 
   /** Keeps a copy of a node's directory from voting and serving beside the original. */
@@ -422,12 +437,16 @@ public final class ClusterAgent implements AutoCloseable {
     return lease.isInGracePeriod(clock.nanos());
   }
 
-  /** Adopts a topology unless a newer one is known, and tells the listeners. */
-  private synchronized void accept(Topology next) {
-    if (next.epoch() > topology.epoch()) {
+  /**
+   * Adopts a topology unless a newer one is known, and tells the listeners.
+   *
+   * @param cluster whose it is: this node may have moved to another while it was on its way
+   */
+  private synchronized void accept(@Nullable String cluster, Topology next) {
+    if (Objects.equals(cluster, membership.cluster()) && next.epoch() > topology.epoch()) {
       bus.setVersions(versions.adopt(next.version()));
       topology = next;
-      topologyFile.remember(membership.cluster(), next);
+      topologyFile.remember(cluster, next);
       if (next.node(id) != null) {
         membership.arrive();
         if (released.isDone()) {
@@ -453,10 +472,11 @@ public final class ClusterAgent implements AutoCloseable {
   }
 
   CompletableFuture<Topology> learn(String node) {
+    String own = membership.cluster();
     return ask(node, Kind.TOPOLOGY, new byte[0], ANSWER_MILLIS)
         .thenApply(
             json -> {
-              accept(ClusterJson.readUnchecked(json, Topology.class));
+              accept(own, ClusterJson.readUnchecked(json, Topology.class));
               return topology;
             });
   }
@@ -483,6 +503,11 @@ public final class ClusterAgent implements AutoCloseable {
     return heartbeats.offset(node);
   }
 
+  /** Sets what tells the error with which the server refuses writes because of its disk. */
+  public void setWriteError(Supplier<@Nullable String> value) {
+    writeError = value;
+  }
+
   ClusterHealth health() {
     boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
@@ -490,6 +515,9 @@ public final class ClusterAgent implements AutoCloseable {
     String diskProblem = voting.problem();
     if (diskProblem != null) {
       known = known.withDiskProblem(info, diskProblem);
+    }
+    if (writeError.get() instanceof String error) {
+      known = known.withWriteError(info, error);
     }
     return refusal == null ? known : known.with(refusal);
   }
@@ -648,7 +676,7 @@ public final class ClusterAgent implements AutoCloseable {
         LOG.error("Cannot save which cluster this node belongs to: {}", e.toString());
       }
       topology = Topology.EMPTY;
-      accept(known);
+      accept(successor, known);
     }
     lead(); // steps down
     heartbeats.forgetLeader();
@@ -755,6 +783,7 @@ public final class ClusterAgent implements AutoCloseable {
   private void report(long now) {
     heartbeats.send(
         this::report,
+        writeError.get(),
         now,
         leaseMillis() / 3,
         verdict -> {
@@ -793,7 +822,7 @@ public final class ClusterAgent implements AutoCloseable {
   private void applyVerdict(long askedNanos, Heartbeats.Verdict verdict) {
     recovery.onVerdict(askedNanos);
     if (verdict.topology() != null) {
-      accept(verdict.topology()); // before the lease: it is for this topology
+      accept(membership.cluster(), verdict.topology()); // before the lease: it is for this topology
     }
     renew(askedNanos, verdict.leaseNanos());
     Node self = topology.node(id);

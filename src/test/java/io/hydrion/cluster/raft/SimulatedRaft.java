@@ -169,6 +169,12 @@ public final class SimulatedRaft {
     current().host().disk().delete(directory.resolve(cluster.toString()));
   }
 
+  @Replaces(TermGuard.class)
+  public static void repair(TermGuard terms) {}
+
+  @Replaces(TermGuard.class)
+  public static void mark(TermGuard terms, long term) {}
+
   @Replaces(Voter.class)
   public static void requireRoom(Path directory) {}
 
