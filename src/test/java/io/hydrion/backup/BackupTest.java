@@ -278,9 +278,7 @@ class BackupTest extends Deployments {
         intercepting(
             (port, text) -> {
               if (text.contains("PSYNC") && !isFrozen.getAndSet(true)) {
-                quorum
-                    .propose(new TopologyChange.Failed(call(old, "CLUSTER MYID"), true))
-                    .join();
+                quorum.propose(new TopologyChange.Failed(call(old, "CLUSTER MYID"), true)).join();
                 quorum
                     .propose(new TopologyChange.Promote(call(replica, "CLUSTER MYID"), true, 0))
                     .join();
