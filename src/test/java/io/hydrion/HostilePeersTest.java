@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.cli.Main;
+import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.RawHttp2;
 import io.hydrion.testing.RealRedis;
 import io.hydrion.tls.TestAuthority;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
 import java.util.zip.GZIPOutputStream;
@@ -558,6 +560,31 @@ class HostilePeersTest {
     attack(port, 300, send(commands.toString()));
     assertClientsAreClosed();
     assertThat(info("used_memory")).isLessThan(info("heap_max") - 56 * MB);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"WATCH", "SUBSCRIBE", "BLPOP"})
+  void halfAMillionTinyNamesInOneCommand_onAFullHeap(String name) throws IOException {
+    start(256, "--maxmemory", "100%", "--maxmemory-policy", "allkeys-lru");
+    fill(200);
+    RespWriter command = new RespWriter();
+    command.array(500_001);
+    command.bulk(name);
+    for (int i = 500_000; i > 0; i--) {
+      command.bulk(Integer.toString(i));
+    }
+    String text = "AUTH secret\r\n" + Bytes.string(command.toBytes());
+    attack(port, 3, send(text));
+    await().until(() -> info("evicted_clients") + info("total_error_replies") >= 3);
+    fill(50);
+  }
+
+  @Test
+  void clientListThatNamesOneIdOverAndOver() throws IOException {
+    startFullCache();
+    long[] ids = new long[500_000];
+    Arrays.fill(ids, client.clientId());
+    assertThatThrownBy(() -> client.clientList(ids)).hasMessageStartingWith("OOM");
   }
 
   @Test

@@ -1,7 +1,6 @@
 package io.hydrion.execution;
 
 import io.hydrion.metrics.WorkerStats;
-import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.BlockedClient;
 import io.hydrion.session.BlockedClients;
@@ -38,9 +37,6 @@ public final class Blocking {
    * second, since the clock may be set.
    */
   private static final long CHECK_MILLIS_MAX = 100;
-
-  /** A wait that takes less memory is counted only by the periodic check of all clients. */
-  private static final int UNCOUNTED_MAX = 4096;
 
   private final ServerContext context;
   private final CommandExecutor executor;
@@ -86,14 +82,10 @@ public final class Blocking {
             deadline,
             wait.timeoutReply(),
             order.getAndIncrement());
-    if (waiter.memory() > UNCOUNTED_MAX && context.clientMemory().isEvictionBehind()) {
-      request.worker().out().error(Errors.OUT_OF_MEMORY);
-      return;
-    }
     session.setHalt(Session.Halt.BLOCKED);
     session.setWaiter(waiter);
     waiters.add(waiter);
-    if (waiter.memory() > UNCOUNTED_MAX) {
+    if (waiter.memory() > BlockedClient.UNCOUNTED_MAX) {
       context.clientMemory().update(session);
     }
     if (deadline != Long.MAX_VALUE) {

@@ -498,6 +498,10 @@ public final class Request implements Arguments {
       long timeoutMillis,
       Consumer<RespWriter> timeoutReply,
       IntFunction<byte @Nullable []> rewritten) {
+    if (!isRetry()
+        && !worker().context().clientMemory().mayBlock(lastKey - firstKey + 1, byteCount())) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    }
     waits = true;
     if (isRetry()) {
       return;

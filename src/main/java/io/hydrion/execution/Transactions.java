@@ -102,7 +102,7 @@ public final class Transactions {
     if (session.watched().isDirty()) {
       return; // EXEC will fail anyway
     }
-    for (int i = firstKey; i < request.argc(); i++) {
+    for (int i = firstKey; i < request.argc() && clientMemory.mayKeepName(session); i++) {
       watches.watch(session, request.db().index(), request.key(i), request.now());
     }
   }

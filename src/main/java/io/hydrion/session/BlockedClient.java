@@ -7,6 +7,9 @@ import java.util.function.Consumer;
 
 /** A blocked client: its command, the keys it waits for, and its deadline. */
 public final class BlockedClient {
+  /** Up to this size, its memory is counted only by the periodic check of all clients. */
+  public static final int UNCOUNTED_MAX = 4096;
+
   public final Session session;
   public final QueuedCommand command;
 
@@ -49,6 +52,10 @@ public final class BlockedClient {
 
   /** The estimated size in bytes: the command, a copy of each key, and its place in a queue. */
   public long memory() {
-    return 2L * command.memory() + (long) Session.NAME_BYTES * keys.size();
+    return memory(keys.size(), command.memory());
+  }
+
+  static long memory(int keyCount, long commandBytes) {
+    return 2 * commandBytes + (long) Session.NAME_BYTES * keyCount;
   }
 }

@@ -32,7 +32,7 @@ public final class ClientLabels {
     libraryVersion = value;
   }
 
-  long bytes() {
+  public long bytes() {
     return (long) name.length() + libraryName.length() + libraryVersion.length();
   }
 }

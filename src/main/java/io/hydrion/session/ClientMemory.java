@@ -55,6 +55,8 @@ public final class ClientMemory {
   /** What {@link Session#heldBytes} says of a client that counts no more. */
   private static final long GONE = -1;
 
+  private static final int NAMES_PER_CHECK = 512;
+
   private static final int LOGGED_NAME_MAX = 128;
 
   /** A reader is slow when a large response has been unsent for so long. */
@@ -186,15 +188,34 @@ public final class ClientMemory {
     }
   }
 
-  /** Whether evicted clients hold so much that no other should block on many keys yet. */
-  public boolean isEvictionBehind() {
-    long bytes =
+  /**
+   * Whether a client may watch or subscribe to one more name. If not, it has been closed. For the
+   * thread that runs its command.
+   */
+  public boolean mayKeepName(Session session) {
+    if (++session.namesAsked % NAMES_PER_CHECK == 0) {
+      update(session);
+      closeIfHeapIsExhausted();
+      if (Heap.isExhausted()) { // what closed clients have kept is freed by their event loops
+        evict(session);
+      }
+    }
+    return !session.isCutOff();
+  }
+
+  /** Whether there is room for a client to block on so many keys, with a command of this size. */
+  public boolean mayBlock(int keys, long commandBytes) {
+    long bytes = BlockedClient.memory(keys, commandBytes);
+    if (bytes <= BlockedClient.UNCOUNTED_MAX) {
+      return true;
+    }
+    long closingBytes =
         closing.stream()
             .map(Session::waiter)
             .filter(Objects::nonNull)
             .mapToLong(BlockedClient::memory)
             .sum();
-    return bytes > bound() / 8;
+    return bytes <= bound() && closingBytes <= bound() / 8 && Heap.hasReserveFor(bytes);
   }
 
   /** Recomputes what all clients hold, and closes those that have not logged in in time. */
@@ -322,10 +343,17 @@ public final class ClientMemory {
     evict(limit, isCandidate, size, sparing ? session -> "" : Session::user);
   }
 
-  /** Closes clients whose requests have stalled, until this many bytes are free. */
+  /**
+   * Closes clients whose requests have stalled, until this many bytes are free; none while they
+   * hold only a small part of the allowance.
+   */
   public synchronized void closeStalled(long bytes) {
     long now = clock.monotonicMillis();
-    evict(total.get() - bytes, session -> session.hasStalled(now), Holder::bytes, Session::user);
+    Predicate<Session> hasStalled = session -> session.hasStalled(now);
+    long held = holders().filter(hasStalled).mapToLong(session -> session.heldBytes.get()).sum();
+    if (held > Math.min(bound(), budget.spare()) / 8) {
+      evict(total.get() - bytes, hasStalled, Holder::bytes, Session::user);
+    }
   }
 
   /**

@@ -38,7 +38,7 @@ public final class Session implements LogTags.Source {
    * The overhead of a watched key or a subscription besides its name: lists, maps and their
    * entries.
    */
-  static final int NAME_BYTES = 200;
+  static final int NAME_BYTES = 360;
 
   /** What is at the other end of the connection. */
   public enum Peer {
@@ -112,6 +112,9 @@ public final class Session implements LogTags.Source {
 
   /** The memory of the client's watched keys and subscriptions, in bytes. */
   private volatile long namesBytes;
+
+  /** How often {@link ClientMemory#mayKeepName} has been asked. */
+  int namesAsked;
 
   /** What {@link ClientMemory} has counted for this client. */
   final AtomicLong heldBytes = new AtomicLong();

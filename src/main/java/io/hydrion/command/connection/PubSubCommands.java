@@ -11,6 +11,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
+import io.hydrion.session.ClientMemory;
 import io.hydrion.session.PubSub;
 import java.util.List;
 import java.util.function.Supplier;
@@ -205,7 +206,8 @@ public final class PubSubCommands {
   }
 
   private void subscribe(Request request, PubSub.Kind kind, RespWriter out) {
-    for (int i = 1; i < request.argc(); i++) {
+    ClientMemory clients = request.worker().context().clientMemory();
+    for (int i = 1; i < request.argc() && clients.mayKeepName(request.session()); i++) {
       pubSub.subscribe(request.session(), kind, request.copy(i), out);
     }
   }

@@ -204,7 +204,7 @@ final class QueryBuffer {
     if (larger == null && mayEvict && whole < backend.context().budget().allowanceMax()) {
       boolean unused = backend.reclaimer().makeRoomOnHeap(worker, size);
     }
-    session.buffers().queryCapacity = larger == null ? size : whole;
+    session.buffers().queryCapacity = larger == null && !isExempt ? size : whole;
     clients.update(session);
     if (session.isCutOff()) {
       return null;
@@ -261,6 +261,12 @@ final class QueryBuffer {
             () -> {
               isWaiting = false;
               isExempt = exempts && hasAsked;
+              if (isExempt) { // it asks no more, so its room must not be promised again
+                long declared = session.decoder().declaredLength();
+                session.buffers().queryCapacity =
+                    Math.max(session.buffers().queryCapacity, declared);
+                backend.context().clientMemory().update(session);
+              }
               awaitProgress();
               readOn.run();
             });
