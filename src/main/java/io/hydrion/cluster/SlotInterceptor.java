@@ -162,6 +162,9 @@ final class SlotInterceptor implements CommandInterceptor {
     boolean hasLease = cluster.hasMajority();
     boolean isUp = view.isUp() && hasLease;
     Routing.Verdict verdict = decide(request, routing, isUp);
+    if (verdict.isDown() && redirectsWithoutLease(view, routing.slot())) {
+      verdict = Routing.Verdict.MOVED;
+    }
     if (runsScript(request) || request.command().has(CommandFlags.LOCKS_QUEUED)) {
       request.worker().admission = isUp ? new Admitted(view, routing.slot()) : null;
     }
@@ -221,6 +224,14 @@ final class SlotInterceptor implements CommandInterceptor {
         settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
   }
 
+  /** A node that stops has given up its lease, but is not cut off: its slot map is good. */
+  private boolean redirectsWithoutLease(TopologyView view, int slot) {
+    return cluster.quorum().isClosed()
+        && view.isUp()
+        && view.topology().owner(slot) instanceof Node owner
+        && !view.isSelf(owner);
+  }
+
   private static boolean isOutdated(Request request, TopologyView view) {
     ClusterState.Epoch known = request.session().cluster().peerEpoch();
     return known != null
@@ -270,7 +281,7 @@ final class SlotInterceptor implements CommandInterceptor {
     TopologyView view = cluster.view();
     Node owner = view.topology().owner(slot);
     if (!view.isUp() || !(cluster.hasMajority() || cluster.quorum().isInGracePeriod())) {
-      return Cluster.DOWN;
+      return redirectsWithoutLease(view, slot) ? "MOVED " + address(session, slot, owner) : Cluster.DOWN;
     } else if (owner == null) {
       return NOT_SERVED;
     }

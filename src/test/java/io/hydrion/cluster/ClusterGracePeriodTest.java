@@ -1,5 +1,9 @@
 package io.hydrion.cluster;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import redis.clients.jedis.Protocol;
+import io.hydrion.cluster.topology.TopologyChange;
+import java.util.BitSet;
 import static io.hydrion.cluster.TwoNodes.call;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -17,18 +21,19 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 
-/** Commands that arrive just after a node's lease has run out. */
+/** Commands that arrive just after a node's lease has run out, or it has given it up to stop. */
 class ClusterGracePeriodTest {
   /** The grace period lasts until the node has asked about it this often. */
   private final AtomicInteger questionsLeft = new AtomicInteger();
 
+  private final LocalQuorum local = new LocalQuorum();
   private volatile boolean isRenewed = true;
+  private volatile boolean isStopping;
   @AutoClose private Hydrion node;
   @AutoClose private Jedis client;
 
   @BeforeEach
   void start() {
-    LocalQuorum local = new LocalQuorum();
     Object quorum =
         Proxy.newProxyInstance(
             getClass().getClassLoader(),
@@ -37,14 +42,18 @@ class ClusterGracePeriodTest {
                 switch (method.getName()) {
                   case "hasMajority" -> questionsLeft.get() <= 0 && isRenewed;
                   case "isInGracePeriod" -> questionsLeft.getAndDecrement() > 0;
+                  case "isClosed" -> isStopping;
                   default -> method.invoke(local, args);
                 });
-    node =
-        TestServers.start(
-            Config.builder().port(0).bind("127.0.0.1").set("cluster-enabled", "yes").build(),
-            (MetadataQuorum) quorum);
+    node = start((MetadataQuorum) quorum);
     client = TwoNodes.direct(node);
     call(client, "CLUSTER ADDSLOTSRANGE 0 16383");
+  }
+
+  private static Hydrion start(MetadataQuorum quorum) {
+    Config.Builder config = Config.builder().port(0).bind("127.0.0.1");
+    return TestServers.start(
+        TestServers.withProxyPort(config).set("cluster-enabled", "yes").build(), quorum);
   }
 
   private String callWithoutLease(String command) {
@@ -80,5 +89,28 @@ class ClusterGracePeriodTest {
     assertThat(callWithoutLease("INCR a")).isEqualTo(Cluster.DOWN);
     isRenewed = true;
     assertThat(call(client, "EXISTS a")).isEqualTo("0");
+  }
+
+  @Test
+  void nodeThatStops_redirectsAndForwards_butServesNoSlotOfItsOwn() {
+    try (Hydrion successor = start(local);
+        Jedis blocked = TwoNodes.direct(node)) {
+      blocked.getConnection().sendCommand(Protocol.Command.BLPOP, "a", "0");
+      blocked.getConnection().getMany(0);
+      TwoNodes.awaitReply(node, "INFO clients", "blocked_clients:1");
+      BitSet moved = new BitSet();
+      moved.set(TwoNodes.slot("a"));
+      isStopping = true;
+      isRenewed = false;
+
+      local.propose(new TopologyChange.Assign(moved, TwoNodes.id(successor), true)).join();
+
+      assertThatThrownBy(blocked.getConnection()::getOne).hasMessageStartingWith("MOVED");
+      assertThat(call(client, "INCR a")).startsWith("MOVED");
+      assertThat(call(node, "INCR a")).as("on the proxy port").isEqualTo("1");
+      assertThat(call(client, "INCR b")).isEqualTo(Cluster.DOWN);
+      isStopping = false;
+      assertThat(call(client, "INCR a")).as("when cut off, as in Redis").isEqualTo(Cluster.DOWN);
+    }
   }
 }

@@ -1,5 +1,7 @@
 package io.hydrion.cluster;
 
+import java.util.HashSet;
+import java.util.Set;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -234,7 +236,7 @@ class ClusterRestartTest {
         if (server == replica && RealRedis.isInstalled("redis-cli")) {
           upgradeAsDocumented(server);
         } else {
-          server.stop();
+          assertThat(repliesWhileStopping(server)).allMatch(reply -> reply.matches("null|MOVED .*"));
           server.start();
         }
         server.awaitReply("INFO replication", "master_link_status:up");
@@ -244,6 +246,21 @@ class ClusterRestartTest {
       isOver.set(true);
     }
     assertThat(counted.join()).isPositive();
+  }
+
+  /** Stops a server, and returns the different replies to a client that ignores redirections. */
+  private static Set<String> repliesWhileStopping(Server server) throws InterruptedException {
+    Set<String> replies = new HashSet<>();
+    try (Jedis client = new Jedis("127.0.0.1", server.port, 60_000)) {
+      client.ping();
+      server.process.destroy();
+      while (true) {
+        replies.add(TwoNodes.call(client, "GET b"));
+      }
+    } catch (JedisConnectionException stopped) {
+      assertThat(server.process.waitFor()).isZero();
+      return replies;
+    }
   }
 
   private void upgradeAsDocumented(Server server) throws Exception {

@@ -37,7 +37,7 @@ public final class RaftQuorum implements MetadataQuorum {
 
   // Guarded by this:
   private @Nullable Service service;
-  private boolean isClosed;
+  private volatile boolean isClosed;
 
   /**
    * Begins to look for other nodes.
@@ -119,6 +119,11 @@ public final class RaftQuorum implements MetadataQuorum {
   @Override
   public boolean isInGracePeriod() {
     return current.isInGracePeriod();
+  }
+
+  @Override
+  public boolean isClosed() {
+    return isClosed;
   }
 
   @Override

@@ -65,6 +65,11 @@ public interface MetadataQuorum extends AutoCloseable {
     return false;
   }
 
+  /** Whether this node is stopping. It says so before it gives up its lease. */
+  default boolean isClosed() {
+    return false;
+  }
+
   /** The replication offset that another node had recently; 0: unknown. */
   long offset(String node);
 
