@@ -242,7 +242,7 @@ public final class ClusterAgent implements AutoCloseable {
     this.progress = progress;
     String path = settings.get(CLUSTER_FILE);
     file = path.isEmpty() ? null : ClusterFile.load(Path.of(path));
-    versions = new VersionGuard(directory, info.versions());
+    versions = new VersionGuard(disk, directory, info.versions());
     NodeIdentity identity = NodeIdentity.loadOrCreate(disk, directory, random);
     id = identity.id();
     membership = new Membership(identity, settings, disk, directory);

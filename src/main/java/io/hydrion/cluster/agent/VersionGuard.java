@@ -1,25 +1,25 @@
 package io.hydrion.cluster.agent;
 
+import java.util.List;
+import io.hydrion.util.io.Disk;
 import io.hydrion.cluster.topology.ClusterVersions;
-import io.hydrion.util.io.AtomicFile;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a node away from a directory or a cluster whose version its build lacks. An empty file such
- * as {@code version-2} marks each cluster version after the first that the directory has seen; it
- * needs no format and no key. Thread-safe.
+ * Keeps a node away from a directory or a cluster whose version its build lacks. A file such
+ * as {@code version-2} marks each cluster version after the first that the directory has seen; only
+ * its name is read, so it needs no format and no key. Thread-safe.
  */
 final class VersionGuard {
   private static final Logger LOG = LogManager.getLogger(VersionGuard.class);
 
   private static final String MARK = "version-";
 
+  private final Disk disk;
   private final Path directory;
   private final ClusterVersions own;
   private volatile @Nullable String refusal;
@@ -32,19 +32,17 @@ final class VersionGuard {
    *
    * @throws IOException if it is too new or too old
    */
-  VersionGuard(Path directory, ClusterVersions own) throws IOException {
+  VersionGuard(Disk disk, Path directory, ClusterVersions own) throws IOException {
+    this.disk = disk;
     this.directory = directory;
     this.own = own;
-    if (Files.isDirectory(directory)) {
-      try (Stream<Path> files = Files.list(directory)) {
-        saved =
-            files
-                .map(file -> String.valueOf(file.getFileName()))
-                .filter(name -> name.matches(MARK + "[0-9]{1,9}"))
-                .mapToInt(name -> Integer.parseInt(name.substring(MARK.length())))
-                .reduce(saved, Math::max);
-      }
-    } else {
+    List<String> names = disk.list(directory);
+    saved =
+        names.stream()
+            .filter(name -> name.matches(MARK + "[0-9]{1,9}"))
+            .mapToInt(name -> Integer.parseInt(name.substring(MARK.length())))
+            .reduce(saved, Math::max);
+    if (names.isEmpty()) {
       save(own.oldest());
     }
     if (!own.contains(saved)) {
@@ -56,8 +54,12 @@ final class VersionGuard {
 
   private void save(int version) throws IOException {
     if (version > saved) {
-      Files.createDirectories(directory);
-      AtomicFile.write(directory.resolve(MARK + version), new byte[0]);
+      Path mark = directory.resolve(MARK + version);
+      disk.createDirectory(directory);
+      if (!disk.exists(mark)) {
+        disk.create(mark).close();
+      }
+      disk.syncDirectory(directory);
       saved = version;
     }
   }

@@ -8,7 +8,10 @@ public record ClusterVersions(int oldest, int newest) {
   /** What a message or a file without a version has. */
   public static final int FIRST = 1;
 
-  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, FIRST);
+  /** Adds {@link Node#departureOffset}. */
+  static final int DEPARTURE_OFFSETS = 2;
+
+  public static final ClusterVersions OF_THIS_BUILD = new ClusterVersions(FIRST, DEPARTURE_OFFSETS);
 
   public ClusterVersions {
     if (oldest < FIRST || newest < oldest) {

@@ -1,5 +1,6 @@
 package io.hydrion.cluster.agent;
 
+import io.hydrion.cluster.topology.Node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -165,5 +166,27 @@ class ClusterVersionsTest {
     assertThat(upgraded.with(new TopologyChange.Upgrade(1)).version()).isEqualTo(2);
     assertThatThrownBy(() -> upgraded.with(new TopologyChange.Join("a", info(1, OLD))))
         .hasMessageContaining("lacks cluster version 2");
+  }
+
+  /** A voter of version 1 ignores the offsets, and must come to the same topology. */
+  @Test
+  void departureOffsets_areKeptOnlyFromVersion2On() throws Exception {
+    Topology topology =
+        Topology.EMPTY
+            .with(new TopologyChange.Join("a", info(1, OLD)))
+            .with(new TopologyChange.Join("b", info(2, NEW)))
+            .with(new TopologyChange.Replicate("b", "a"))
+            .with(new TopologyChange.InSync("a", Set.of("b"), 100));
+    Topology upgraded =
+        topology.with(new TopologyChange.Join("a", info(1, NEW))).with(new TopologyChange.Upgrade(2));
+
+    for (TopologyChange change :
+        List.of(
+            new TopologyChange.InSync("a", Set.of(), 100),
+            new TopologyChange.Promote("b", false, 100),
+            new TopologyChange.SwitchOver("a", "b", 100))) {
+      assertThat(topology.with(change).nodes()).extracting(Node::departureOffset).containsOnly(0L);
+      assertThat(upgraded.with(change).nodes()).extracting(Node::departureOffset).contains(100L);
+    }
   }
 }

@@ -110,6 +110,7 @@ class ClusterBusTest {
     ClusterBus old = bus("", null);
     ClusterBus next = bus("", null);
     ClusterBus newest = bus("", null);
+    old.setVersions(new ClusterVersions(1, 1));
     next.setVersions(new ClusterVersions(1, 2));
     newest.setVersions(new ClusterVersions(2, 3));
 
