@@ -39,7 +39,9 @@ final class Nemesis {
           this::killAll,
           this::restoreBackup,
           this::wipe,
-          this::pause,
+          () -> pause(victim()),
+          () -> pause(healthyPrimary()),
+          this::isolatePrimary,
           this::partition,
           this::partition,
           this::moveSlot,
@@ -87,6 +89,13 @@ final class Nemesis {
     return random.nextInt(3) == 0 && cluster.leader() instanceof SimulatedNode leader
         ? leader
         : any(cluster.nodes);
+  }
+
+  /** Only such a node can outlast its lease. Among overlapping faults, it takes waiting for one. */
+  private SimulatedNode healthyPrimary() {
+    return cluster.await(() -> !cluster.replaceablePrimaries().isEmpty(), 20_000)
+        ? any(cluster.replaceablePrimaries())
+        : victim();
   }
 
   /** The nodes of a shard, the primary last. */
@@ -195,8 +204,7 @@ final class Nemesis {
     return false;
   }
 
-  private void pause() {
-    SimulatedNode node = victim();
+  private void pause(SimulatedNode node) {
     long millis = random.nextLong(4000);
     LOG.info("Fault: {} pauses for {} ms", node, millis);
     node.process().pause(millis * MILLI);
@@ -214,6 +222,17 @@ final class Nemesis {
         cluster.nodes.stream()
             .filter(node -> !side.contains(node) && (!isPartial || random.nextBoolean()))
             .toList();
+    separate(side, rest, random.nextLong(6000));
+  }
+
+  /** For so long that its replica takes over. */
+  private void isolatePrimary() {
+    SimulatedNode primary = healthyPrimary();
+    List<SimulatedNode> rest = cluster.nodes.stream().filter(node -> node != primary).toList();
+    separate(List.of(primary), rest, random.nextLong(2000, 5000));
+  }
+
+  private void separate(List<SimulatedNode> side, List<SimulatedNode> rest, long millis) {
     int kind = random.nextInt(4);
     List<Runnable> repairs = new ArrayList<>();
     if (kind != 0) {
@@ -222,7 +241,7 @@ final class Nemesis {
     if (kind != 1) {
       cut(rest, side, repairs);
     }
-    sleepUpTo(6000);
+    cluster.sleep(millis);
     LOG.info("Healing: {} and {} are connected", side, rest);
     repairs.forEach(Runnable::run);
   }

@@ -246,6 +246,15 @@ final class SimulatedCluster {
         && nodes.stream().allMatch(other -> node.host.reaches(other.host));
   }
 
+  /** The healthy nodes that serve a slot, and have a healthy replica that may take over. */
+  List<SimulatedNode> replaceablePrimaries() {
+    return History.SLOTS.stream()
+        .filter(slot -> serves(slot) && isHealthy(nodeOf(owner(slot))))
+        .filter(slot -> shard(slot).stream().anyMatch(it -> it.isInSync() && isHealthy(nodeOf(it))))
+        .map(slot -> nodeOf(owner(slot)))
+        .toList();
+  }
+
   // ---- the end
 
   @Nullable SimulatedNode leader() {
