@@ -224,9 +224,10 @@ final class SlotInterceptor implements CommandInterceptor {
         settings.get(CLUSTER_ALLOW_PUBSUBSHARD_WHEN_DOWN));
   }
 
-  /** A node that stops has given up its lease, but is not cut off: its slot map is good. */
+  /** A node that starts or stops has no lease, but probably a good slot map. */
   private boolean redirectsWithoutLease(TopologyView view, int slot) {
-    return cluster.quorum().isClosed()
+    return cluster.hasJoined()
+        && cluster.quorum().isStartingOrStopping()
         && view.isUp()
         && view.topology().owner(slot) instanceof Node owner
         && !view.isSelf(owner);

@@ -42,7 +42,7 @@ class ClusterGracePeriodTest {
                 switch (method.getName()) {
                   case "hasMajority" -> questionsLeft.get() <= 0 && isRenewed;
                   case "isInGracePeriod" -> questionsLeft.getAndDecrement() > 0;
-                  case "isClosed" -> isStopping;
+                  case "isStartingOrStopping" -> isStopping;
                   default -> method.invoke(local, args);
                 });
     node = start((MetadataQuorum) quorum);

@@ -433,6 +433,10 @@ public final class ClusterAgent implements AutoCloseable {
     return lease.isHeld(clock.nanos());
   }
 
+  boolean isStarting() {
+    return phase == Phase.STARTING;
+  }
+
   boolean isInGracePeriod() {
     return lease.isInGracePeriod(clock.nanos());
   }

@@ -122,8 +122,8 @@ public final class RaftQuorum implements MetadataQuorum {
   }
 
   @Override
-  public boolean isClosed() {
-    return isClosed;
+  public boolean isStartingOrStopping() {
+    return isClosed || current.isStarting();
   }
 
   @Override

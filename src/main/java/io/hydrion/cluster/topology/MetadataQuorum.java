@@ -65,8 +65,8 @@ public interface MetadataQuorum extends AutoCloseable {
     return false;
   }
 
-  /** Whether this node is stopping. It says so before it gives up its lease. */
-  default boolean isClosed() {
+  /** Whether this node has had no lease since it started, or is giving it up to stop. */
+  default boolean isStartingOrStopping() {
     return false;
   }
 
