@@ -282,7 +282,9 @@ final class SlotInterceptor implements CommandInterceptor {
     TopologyView view = cluster.view();
     Node owner = view.topology().owner(slot);
     if (!view.isUp() || !(cluster.hasMajority() || cluster.quorum().isInGracePeriod())) {
-      return redirectsWithoutLease(view, slot) ? "MOVED " + address(session, slot, owner) : Cluster.DOWN;
+      return redirectsWithoutLease(view, slot)
+          ? "MOVED " + address(session, slot, owner)
+          : Cluster.DOWN;
     } else if (owner == null) {
       return NOT_SERVED;
     }

@@ -1,18 +1,17 @@
 package io.hydrion.cluster;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import redis.clients.jedis.Protocol;
-import io.hydrion.cluster.topology.TopologyChange;
-import java.util.BitSet;
 import static io.hydrion.cluster.TwoNodes.call;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.MetadataQuorum;
+import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import java.lang.reflect.Proxy;
+import java.util.BitSet;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Protocol;
 
 /** Commands that arrive just after a node's lease has run out, or it has given it up to stop. */
 class ClusterGracePeriodTest {

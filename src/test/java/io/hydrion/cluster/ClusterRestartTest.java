@@ -1,7 +1,5 @@
 package io.hydrion.cluster;
 
-import java.util.HashSet;
-import java.util.Set;
 import static io.hydrion.cluster.TwoNodes.PATIENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -14,8 +12,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -236,7 +236,8 @@ class ClusterRestartTest {
         if (server == replica && RealRedis.isInstalled("redis-cli")) {
           upgradeAsDocumented(server);
         } else {
-          assertThat(repliesWhileStopping(server)).allMatch(reply -> reply.matches("null|MOVED .*"));
+          assertThat(repliesWhileStopping(server))
+              .allMatch(reply -> reply.matches("null|MOVED .*"));
           server.start();
         }
         server.awaitReply("INFO replication", "master_link_status:up");

@@ -1,17 +1,17 @@
 package io.hydrion.cluster.agent;
 
-import java.util.List;
-import io.hydrion.util.io.Disk;
 import io.hydrion.cluster.topology.ClusterVersions;
+import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a node away from a directory or a cluster whose version its build lacks. A file such
- * as {@code version-2} marks each cluster version after the first that the directory has seen; only
+ * Keeps a node away from a directory or a cluster whose version its build lacks. A file such as
+ * {@code version-2} marks each cluster version after the first that the directory has seen; only
  * its name is read, so it needs no format and no key. Thread-safe.
  */
 final class VersionGuard {

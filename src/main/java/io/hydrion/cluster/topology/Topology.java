@@ -433,7 +433,8 @@ public final class Topology {
     }
 
     private Node outOfSync(Node node, String primary, long offset) {
-      return node.outOfSync(primary, before.version() < ClusterVersions.DEPARTURE_OFFSETS ? 0 : offset);
+      return node.outOfSync(
+          primary, before.version() < ClusterVersions.DEPARTURE_OFFSETS ? 0 : offset);
     }
 
     private BitSet slotsOf(String id) {

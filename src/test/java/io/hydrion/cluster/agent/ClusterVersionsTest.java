@@ -1,11 +1,11 @@
 package io.hydrion.cluster.agent;
 
-import io.hydrion.cluster.topology.Node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.hydrion.cluster.topology.ClusterVersions;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -178,7 +178,9 @@ class ClusterVersionsTest {
             .with(new TopologyChange.Replicate("b", "a"))
             .with(new TopologyChange.InSync("a", Set.of("b"), 100));
     Topology upgraded =
-        topology.with(new TopologyChange.Join("a", info(1, NEW))).with(new TopologyChange.Upgrade(2));
+        topology
+            .with(new TopologyChange.Join("a", info(1, NEW)))
+            .with(new TopologyChange.Upgrade(2));
 
     for (TopologyChange change :
         List.of(

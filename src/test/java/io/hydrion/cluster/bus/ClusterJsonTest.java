@@ -1,11 +1,11 @@
 package io.hydrion.cluster.bus;
 
-import io.hydrion.cluster.topology.Node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.hydrion.cluster.topology.ClusterVersions;
+import io.hydrion.cluster.topology.Node;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.Topology;
 import io.hydrion.cluster.topology.TopologyChange;
@@ -79,19 +79,22 @@ class ClusterJsonTest {
     String info =
         """
         {"host":"h","port":1,"plainPort":1,"tlsPort":0,"busPort":2,"hostname":"","zone":"",
-         "weight":1,"refusesFailover":false,"versions":{"oldest":1,"newest":1}}""";
+         "weight":1,"refusesFailover":false,"versions":{"oldest":1,"newest":1}}\
+        """;
     String snapshot =
         """
         {"epoch":5,"nodes":[
           {"id":"a","info":%s,"isInSync":false,"hasFailed":false,"configEpoch":1},
           {"id":"b","info":%s,"primary":"a","isInSync":false,"hasFailed":false,"configEpoch":2}],
-         "slots":{"a":"0-16383"},"pinned":"","moves":{},"left":[],"copies":{},"shared":{}}"""
+         "slots":{"a":"0-16383"},"pinned":"","moves":{},"left":[],"copies":{},"shared":{}}\
+        """
             .formatted(info, info);
     String log =
         """
         {"change":"in-sync","primary":"a","replicas":["b"]}
         {"change":"promote","id":"b","isForced":false}
-        {"change":"cede","primary":"b","replica":"a"}""";
+        {"change":"cede","primary":"b","replica":"a"}\
+        """;
 
     Topology topology = ClusterJson.read(snapshot.getBytes(UTF_8), Topology.class);
     for (String entry : log.lines().toList()) {
