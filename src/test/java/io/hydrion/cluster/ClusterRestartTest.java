@@ -12,8 +12,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -234,7 +236,8 @@ class ClusterRestartTest {
         if (server == replica && RealRedis.isInstalled("redis-cli")) {
           upgradeAsDocumented(server);
         } else {
-          server.stop();
+          assertThat(repliesWhileStopping(server))
+              .allMatch(reply -> reply.matches("null|MOVED .*"));
           server.start();
         }
         server.awaitReply("INFO replication", "master_link_status:up");
@@ -244,6 +247,21 @@ class ClusterRestartTest {
       isOver.set(true);
     }
     assertThat(counted.join()).isPositive();
+  }
+
+  /** Stops a server, and returns the different replies to a client that ignores redirections. */
+  private static Set<String> repliesWhileStopping(Server server) throws InterruptedException {
+    Set<String> replies = new HashSet<>();
+    try (Jedis client = new Jedis("127.0.0.1", server.port, 60_000)) {
+      client.ping();
+      server.process.destroy();
+      while (true) {
+        replies.add(TwoNodes.call(client, "GET b"));
+      }
+    } catch (JedisConnectionException stopped) {
+      assertThat(server.process.waitFor()).isZero();
+      return replies;
+    }
   }
 
   private void upgradeAsDocumented(Server server) throws Exception {
@@ -257,7 +275,7 @@ class ClusterRestartTest {
     assertThat(server.process.waitFor()).isZero();
     server.launch();
     shell(steps.get(1), server);
-    assertThat(shell(steps.get(2), server)).contains("cluster_version:1");
+    assertThat(shell(steps.get(2), server)).contains("cluster_version:2");
   }
 
   private String shell(String commands, Server on) throws Exception {

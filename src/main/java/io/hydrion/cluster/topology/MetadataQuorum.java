@@ -65,6 +65,11 @@ public interface MetadataQuorum extends AutoCloseable {
     return false;
   }
 
+  /** Whether this node has had no lease since it started, or is giving it up to stop. */
+  default boolean isStartingOrStopping() {
+    return false;
+  }
+
   /** The replication offset that another node had recently; 0: unknown. */
   long offset(String node);
 
