@@ -55,6 +55,9 @@ public final class ClientMemory {
   /** What {@link Session#heldBytes} says of a client that counts no more. */
   private static final long GONE = -1;
 
+  /** A client with fewer bytes of names and queued commands is not why a heap is full. */
+  private static final int KEPT_MUCH_BYTES = 64 * 1024;
+
   private static final int NAMES_PER_CHECK = 512;
 
   private static final int LOGGED_NAME_MAX = 128;
@@ -181,11 +184,15 @@ public final class ClientMemory {
       synchronized (this) {
         evict(
             Math.max(total.get() / 8 * 7, budget.transientMax()),
-            session -> session.namesBytes() + session.queuedBytes() > CLIENT_BYTES,
+            ClientMemory::keepsMuch,
             onHeap,
             Session::user);
       }
     }
+  }
+
+  private static boolean keepsMuch(Session session) {
+    return session.namesBytes() + session.queuedBytes() > KEPT_MUCH_BYTES;
   }
 
   /**
@@ -196,7 +203,8 @@ public final class ClientMemory {
     if (++session.namesAsked % NAMES_PER_CHECK == 0) {
       update(session);
       closeIfHeapIsExhausted();
-      if (Heap.isExhausted()) { // what closed clients have kept is freed by their event loops
+      // What closed clients have kept is freed only by their event loops.
+      if (keepsMuch(session) && Heap.isExhausted()) {
         evict(session);
       }
     }
