@@ -286,6 +286,7 @@ final class Proxy {
       request.writeTo(out);
       return 1;
     }
+    out.reserve(transaction.memory() + transaction.memory() / 64);
     out.array(1);
     out.bulk("MULTI");
     transaction.commands().forEach(command -> write(command, out));

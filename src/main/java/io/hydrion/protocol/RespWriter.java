@@ -124,6 +124,15 @@ public final class RespWriter {
     return Arrays.copyOf(buffer, length);
   }
 
+  /**
+   * Makes room for this many more bytes at once, instead of by doubling.
+   *
+   * @throws ReplyTooLargeException when there is none
+   */
+  public void reserve(long bytes) {
+    boolean unused = ensure(bytes);
+  }
+
   private boolean ensure(long more) {
     if (muted) {
       return false;

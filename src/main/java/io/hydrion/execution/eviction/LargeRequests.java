@@ -26,7 +26,7 @@ public final class LargeRequests {
   /** Smaller requests never wait. */
   public static final int MEDIUM_BYTES = 32 * 1024;
 
-  /** Smaller requests wait only when clients are about to be closed. */
+  /** Smaller requests wait only for the clients' allowance, not for the heap. */
   public static final int LARGE_BYTES = 256 * 1024;
 
   /** A request has stalled when less than this arrives within {@link #PATIENCE_MILLIS}. */
@@ -108,19 +108,19 @@ public final class LargeRequests {
   }
 
   /**
-   * Whether all that is under way can be copied, and takes a third of the clients' allowance at
-   * most: an array from the pool may be twice as long as is counted, and fills up before its client
-   * waits. For a medium request it is half of the allowance.
+   * Whether clients hold a third of their allowance at most: an array from the pool may be twice as
+   * long as is counted, and those who wait hold some, too. For a large request, there must also be
+   * room to copy all that is under way.
    *
    * @param promised the bytes of other requests that are about to go on
    */
   private boolean fits(Session session, long bytes, long promised) {
     long more = promised + bytes - held(session);
-    if (bytes < LARGE_BYTES) {
-      return clients.total() + more <= clients.bound() / 2;
+    if (bytes < LARGE_BYTES && more <= 0) {
+      return true; // it has been counted in full when it was admitted
     }
-    return COPIES * (budget.inTransit() + more) <= budget.spare()
-        && clients.total() + more <= clients.bound() / 3;
+    return clients.total() + more <= clients.bound() / 3
+        && (bytes < LARGE_BYTES || COPIES * (budget.inTransit() + more) <= budget.spare());
   }
 
   /**

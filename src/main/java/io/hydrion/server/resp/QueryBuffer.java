@@ -191,7 +191,7 @@ final class QueryBuffer {
     int whole = Math.clamp(session.decoder().declaredLength(), size, LENGTH_MAX);
     // Netty reads on when a waiting client hangs up. That gets only the room that there is.
     boolean hasHungUp = isWaiting && !session.output().isEncrypted();
-    if (!isAdmitted(whole)) {
+    if (!isAdmitted(Math.max(session.decoder().declaredLength(), needed))) {
       size = (int) Math.min(size, needed + needed / 8); // for what has been read already
       whole = size;
     }
@@ -204,7 +204,9 @@ final class QueryBuffer {
     if (larger == null && mayEvict && whole < backend.context().budget().allowanceMax()) {
       boolean unused = backend.reclaimer().makeRoomOnHeap(worker, size);
     }
-    session.buffers().queryCapacity = larger == null && !isExempt ? size : whole;
+    // One that will not wait again counts in full, or its room would be promised to others too.
+    boolean isReserved = isExempt || (hasAsked && whole < LargeRequests.LARGE_BYTES);
+    session.buffers().queryCapacity = larger == null && !isReserved ? size : whole;
     clients.update(session);
     if (session.isCutOff()) {
       return null;

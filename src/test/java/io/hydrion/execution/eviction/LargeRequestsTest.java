@@ -136,23 +136,23 @@ class LargeRequestsTest {
     return requests.admits(session, MEDIUM_BYTES, isExempt -> resume(session, isExempt));
   }
 
-  private void holdHalfOfTheAllowance() {
-    first.buffers().queryCapacity = engine.context().clientMemory().bound() / 2;
+  private void holdAThirdOfTheAllowance() {
+    first.buffers().queryCapacity = engine.context().clientMemory().bound() / 3;
     engine.context().clientMemory().update(first);
   }
 
   @Test
-  void mediumRequests_waitOnlyWhenClientsHoldHalfOfTheirAllowance() {
+  void mediumRequests_waitOnlyWhenClientsHoldAThirdOfTheirAllowance() {
     contend();
     Session other = new TestClient(engine).session;
     assertThat(admitsMedium(other)).isTrue();
-    holdHalfOfTheAllowance();
+    holdAThirdOfTheAllowance();
     assertThat(admitsMedium(other)).isFalse();
   }
 
   @Test
   void turnOfAMediumRequest_endsWithTheNextTick() {
-    holdHalfOfTheAllowance();
+    holdAThirdOfTheAllowance();
     assertThat(admitsMedium(second)).isTrue();
     assertThat(admitsMedium(third)).isFalse();
     pass(0);

@@ -138,7 +138,8 @@ class ConnectionLimitsTest {
           }
           assertThat(large.isClosed()).isTrue();
         } catch (SocketException e) {
-          assertThat(e).hasMessageContaining("reset"); // closed while it was still sending
+          // closed while it was still sending
+          assertThat(e).hasMessageFindingMatch("reset|Broken pipe");
         }
         assertThat(info("evicted_clients")).isPositive();
       }
