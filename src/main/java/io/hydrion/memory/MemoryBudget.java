@@ -233,13 +233,23 @@ public final class MemoryBudget implements AutoCloseable {
    * less, and not much more than maxmemory.
    */
   public long allowance(Part part) {
+    return allowance(part, 0);
+  }
+
+  /**
+   * The clients' {@link #allowance} besides their largest request. It fits without evictions, or
+   * each eviction would admit more of them.
+   */
+  public long crowdAllowance() {
+    return allowance(Part.CLIENTS, Heap.unaccountedMax());
+  }
+
+  private long allowance(Part part, long unaccounted) {
     long heap = Heap.capacity();
     // The clients of both ports share one allowance.
     long others =
         sampledTransient
             - (part == Part.CLIENTS ? bytes(Part.HTTP) : part.isExact() ? 0 : bytes(part));
-    // Clients must fit without evictions, or each eviction would admit more of them.
-    long unaccounted = part == Part.CLIENTS ? Heap.unaccountedMax() : 0;
     long left = heap - unaccounted - storeBytes() - sampledResident - others;
     return Math.min(Math.max(left, heap / 8), allowanceMax());
   }

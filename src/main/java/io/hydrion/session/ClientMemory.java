@@ -133,9 +133,19 @@ public final class ClientMemory {
     bufferLimit = bytes / SHARE;
   }
 
-  /** How many bytes all clients may hold, whatever the settings allow. */
+  /** How many bytes all clients may hold besides one request, whatever the settings allow. */
   public long bound() {
-    return Math.min(bufferLimit, budget.allowance(Part.CLIENTS));
+    return Math.min(bufferLimit, budget.crowdAllowance());
+  }
+
+  /** With the largest request or reply, for which keys make room. */
+  private long boundWithLargest() {
+    long largest =
+        holders()
+            .mapToLong(each -> each.buffers().queryCapacity + each.output().pendingBytes())
+            .max()
+            .orElse(0);
+    return Math.min(bound() + largest, Math.min(bufferLimit, budget.allowance(Part.CLIENTS)));
   }
 
   /**
@@ -304,7 +314,7 @@ public final class ClientMemory {
     holders().forEach(this::count);
     long wanted = wantedLimit();
     evict(wanted, true);
-    evict(bound(), false);
+    evict(boundWithLargest(), false);
     long left = total.get();
     exhaustedUpTo = left > wanted ? left + left / 16 : 0;
   }
