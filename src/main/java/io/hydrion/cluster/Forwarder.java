@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -96,6 +97,11 @@ final class Forwarder implements ClusterState.Forwarding {
   private final ClientMemory memory;
   private final AtomicLong heldBytes = new AtomicLong();
   private volatile @Nullable Watch watch;
+
+  /**
+   * How many waits {@link #checkPermissions} may end. A late attempt ends the client's next one.
+   */
+  private final AtomicInteger ownUnblocks = new AtomicInteger();
 
   /** The connections on which the client is blocked. */
   private final Map<ForwardingTransport.Link, NodeInfo> waits = new ConcurrentHashMap<>();
@@ -244,7 +250,7 @@ final class Forwarder implements ClusterState.Forwarding {
             waits.remove(link);
             blocked = null;
           }
-          if (reply != null && Replies.hasCode(reply, "UNBLOCKED") && hasOldRules(call)) {
+          if (reply != null && Replies.hasCode(reply, "UNBLOCKED") && takeOwnUnblock()) {
             transmit(call.by(ForwardedClient.of(session)), topology, asks);
           } else {
             take(call, reply);
@@ -397,8 +403,21 @@ final class Forwarder implements ClusterState.Forwarding {
   public void checkPermissions() {
     Call call = blocked;
     if (call != null && !isClosed && hasOldRules(call)) {
-      var unused = unblock(true).thenRun(() -> timers.after(RETRY_MS, this::checkPermissions));
+      ownUnblocks.incrementAndGet();
+      var unused =
+          unblock(true)
+              .thenAccept(
+                  reply -> {
+                    if (!Arrays.equals(reply, UNBLOCKED)) {
+                      takeOwnUnblock();
+                    }
+                    var unusedTimer = timers.after(RETRY_MS, this::checkPermissions);
+                  });
     }
+  }
+
+  private boolean takeOwnUnblock() {
+    return ownUnblocks.getAndUpdate(count -> Math.max(0, count - 1)) > 0;
   }
 
   private boolean hasOldRules(Call call) {
