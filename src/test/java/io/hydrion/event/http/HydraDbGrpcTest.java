@@ -29,6 +29,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -265,7 +266,7 @@ class HydraDbGrpcTest {
       request.cancel();
       append("a", "1");
     }
-    assertThat(http.info("connected_clients")).isLessThan(clients + 10);
+    Awaitility.await().until(() -> http.info("connected_clients") < clients + 10);
   }
 
   @Test

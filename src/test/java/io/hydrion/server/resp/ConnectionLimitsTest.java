@@ -66,11 +66,9 @@ class ConnectionLimitsTest {
     return new WireClient(server.port());
   }
 
-  private void storeBig() throws IOException {
-    try (WireClient wire = connect()) {
-      wire.send("*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$" + VALUE + "\r\n" + "x".repeat(VALUE) + "\r\n");
-      assertThat(wire.line()).isEqualTo("+OK");
-    }
+  /** Without a connection, which would count as a client until the server has seen it close. */
+  private void storeBig() {
+    server.client().call("SET", "big", "x".repeat(VALUE));
   }
 
   private void set(String name, String value) {

@@ -99,8 +99,11 @@ class MessageStreamTest {
       while (client.call("PUBLISH", "chat", message).equals(1L)) {
         assertThat(++sent).isLessThan(200);
       }
-      String info = Bytes.string((byte[]) client.call("INFO", "stats", "memory"));
-      assertThat(info).contains(count + ":1\r\n", "mem_clients_normal:0\r\n");
+      await()
+          .untilAsserted(
+              () ->
+                  assertThat(Bytes.string((byte[]) client.call("INFO", "stats", "memory")))
+                      .contains(count + ":1\r\n", "mem_clients_normal:0\r\n"));
     }
   }
 
