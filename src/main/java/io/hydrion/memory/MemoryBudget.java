@@ -11,7 +11,7 @@ public final class MemoryBudget implements AutoCloseable {
   private enum Charge {
     /** In full. */
     RESIDENT,
-    /** Together up to a twentieth of the limit: a burst of requests must not empty a cache. */
+    /** Together up to a small share of the limit: a burst of requests must not empty a cache. */
     TRANSIENT,
     /** Not at all, as in Redis: evictions make these parts grow. */
     EXEMPT
@@ -63,6 +63,10 @@ public final class MemoryBudget implements AutoCloseable {
 
   private static final Part[] PARTS = Part.values();
   private static final int TRANSIENT_SHARE = 20;
+
+  /** The share that counts even when the heap has room: enough for the usual connections. */
+  private static final int TRANSIENT_SHARE_MIN = 100;
+
   private static final long TRANSIENT_MIN = 1 << 20;
 
   /** A transient part may hold this much even when maxmemory is less. */
@@ -159,11 +163,19 @@ public final class MemoryBudget implements AutoCloseable {
 
   /** How much of {@link #used} counts towards the limit. */
   public long charged() {
-    long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, transientMax(limit()));
+    long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, chargedTransientMax());
     return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident + inTransit;
   }
 
-  /** How many bytes of keys the transient parts may displace. */
+  /** The part of {@link #transientMax} that does not fit between the limit and the heap's. */
+  private long chargedTransientMax() {
+    long limit = limit();
+    long most = transientMax(limit);
+    long least = Math.max(TRANSIENT_MIN, limit / TRANSIENT_SHARE_MIN);
+    return Math.clamp(most - (heapLimit() - limit), least, most);
+  }
+
+  /** How many bytes of keys the transient parts may displace where the heap is the limit. */
   public long transientMax() {
     return transientMax(limit());
   }

@@ -1,6 +1,7 @@
 package io.hydrion.execution.eviction;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.Settings;
@@ -8,6 +9,7 @@ import io.hydrion.engine.Commands;
 import io.hydrion.engine.Engine;
 import io.hydrion.engine.EngineParts;
 import io.hydrion.execution.Worker;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.store.Shard;
 import io.hydrion.testing.ManualClock;
@@ -99,6 +101,17 @@ class EvictionTest {
     engine.context().budget().refresh();
     assertThat(EngineParts.eviction(engine).makeRoom(worker)).isTrue();
     assertThat(engine.context().keyspace().memory()).isBetween(8L << 20, 10L << 20);
+  }
+
+  @Test
+  void transientMemory_countsOnlyAHundredth_unlessTheHeapIsTheLimit() {
+    MemoryBudget budget = engine.context().budget();
+    budget.register(Part.QUERIES, budget::capacity);
+    budget.refresh();
+    budget.setMaxmemory(200 << 20);
+    assertThat(budget.charged()).isCloseTo(2L << 20, within(100_000L));
+    budget.setMaxmemory(budget.capacity());
+    assertThat(budget.charged()).isCloseTo(budget.capacity() / 20, within(100_000L));
   }
 
   @Test
