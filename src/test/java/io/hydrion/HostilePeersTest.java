@@ -491,6 +491,32 @@ class HostilePeersTest {
     assertMostKeysAreLeft(keys);
   }
 
+  /** What an idle thread kept of its last command was in no part of the budget. */
+  @Test
+  void largeCommandsThatHaveEnded_leaveNothingOnTheHeap() throws IOException {
+    start(512);
+    byte[] data = Bytes.of("x".repeat(15 * MB));
+    command("EVENT.APPEND e", data);
+    assertThat(http("GET /streams/e?count=1", Bytes.EMPTY).length()).isGreaterThan(15 * MB);
+    command("MULTI");
+    command("SET a", data);
+    command("EXEC");
+    client.eval(Bytes.of("redis.call('set', 'b', ARGV[1])"), 0, data);
+    try (Socket blocked = connect(port)) {
+      send("AUTH secret\r\nBLPOP list 0\r\n").run(blocked);
+      await().until(() -> info("blocked_clients") == 1);
+      command("RPUSH list", data);
+    }
+    command("EVENT.READ e");
+    client.flushAll();
+    await()
+        .untilAsserted(
+            () -> {
+              client.memoryPurge();
+              assertThat(info("heap_used")).isLessThan(45 * MB);
+            });
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"http1 /cache/a", "http2 /get/a"})
   void largeResponses_displaceFewKeys(String request) throws IOException {

@@ -339,15 +339,14 @@ public final class CommandExecutor {
    * @return the reply; null when the client keeps waiting, or no longer waits
    */
   byte @Nullable [] serve(Worker worker, BlockedClient waiter) {
+    RespWriter out = worker.servingOut();
+    Request request = worker.servingRequest();
     worker.locks().awaitAll(waiter.shardSet);
     try {
       if (waiter.done.get()) {
         return null;
       }
-      RespWriter out = worker.servingOut();
-      out.clear();
       out.setResp3(waiter.session.isResp3());
-      Request request = worker.servingRequest();
       request.point(waiter.command, waiter.session);
       request.setRetry();
       CommandInterceptor current = interceptor;
@@ -369,6 +368,8 @@ public final class CommandExecutor {
       context.waiters().remove(waiter);
       return out.toBytes();
     } finally {
+      out.clear();
+      request.clear();
       worker.locks().release();
     }
   }
@@ -410,9 +411,10 @@ public final class CommandExecutor {
     byte[] reply = BufferPool.tryAllocate(out.length());
     if (reply == null) {
       request.session().output().close(true);
-      return Bytes.EMPTY;
+      reply = Bytes.EMPTY;
     }
     System.arraycopy(out.bytes(), 0, reply, 0, reply.length);
+    out.clear();
     return reply;
   }
 

@@ -132,12 +132,16 @@ public final class Request implements Arguments {
     if (retried) {
       retried = false;
     }
+    forgetWait();
+    database.select(toSession.database());
+  }
+
+  private void forgetWait() {
     if (waits) {
       waits = false;
       wait = null;
       work = null;
     }
-    database.select(toSession.database());
   }
 
   /**
@@ -180,6 +184,7 @@ public final class Request implements Arguments {
    */
   void clear() {
     bytes = Bytes.EMPTY;
+    forgetWait();
     for (Entry entry : entries) {
       entry.clear();
     }

@@ -335,7 +335,7 @@ public final class Worker implements MessageSender {
 
   /** Ends what {@link #beginNested} began. */
   public void endNested() {
-    depth--;
+    nested.get(--depth).clear();
     nestedMicros = depth == 0 ? 0 : nestedMicros;
     writeHeldMessages();
   }

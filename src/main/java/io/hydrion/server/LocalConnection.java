@@ -60,6 +60,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   private final User user;
   private final Deque<Call> calls = new ArrayDeque<>();
   private byte @Nullable [] served;
+  private boolean isDisconnected;
   private long servedPosition;
   private @Nullable PendingReplies servedUnconfirmed;
   private boolean isHalted;
@@ -197,6 +198,7 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     call.position = Math.max(call.position, worker.effects().takePosition());
     take(call, out.bytes(), out.length(), worker.takePendingReplies());
     out.clear();
+    out.setSink(null);
     isHalted = session.halt() != Session.Halt.NONE && !session.isClosing();
     boolean isTimeSliceOver =
         worker.isTimeSliceOver() && call.at < call.length && !session.isClosing();
@@ -300,6 +302,9 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
   @Override
   public void reply(byte[] bytes, long position, @Nullable PendingReplies pending) {
     synchronized (this) {
+      if (isDisconnected) {
+        return;
+      }
       int before = served == null ? 0 : served.length;
       servedUnconfirmed = PendingReplies.join(servedUnconfirmed, pending, before);
       served = served == null ? bytes : Bytes.concat(served, bytes);
@@ -389,8 +394,16 @@ public final class LocalConnection implements ClientOutput, AutoCloseable {
     executor.execute(
         () -> {
           backend.clients().disconnected(session);
+          dropServed();
           isHalted = false;
           run();
         });
+  }
+
+  /** Idle workers still point at the session, and so would keep a reply that nobody takes. */
+  private synchronized void dropServed() {
+    isDisconnected = true;
+    served = null;
+    servedBytes = 0;
   }
 }
