@@ -128,7 +128,7 @@ public final class Settings {
    * that way.
    */
   public List<String> get(List<String> patterns) {
-    Map<String, String> matches = new LinkedHashMap<>();
+    Map<String, List<String>> matches = new LinkedHashMap<>();
     Object[] now = values;
     for (String pattern : patterns) {
       if (Glob.isPattern(pattern)) {
@@ -140,12 +140,10 @@ public final class Settings {
         }
       }
     }
-    List<String> flat = new ArrayList<>(matches.size() * 2);
-    matches.forEach((name, value) -> flat.addAll(List.of(name, value)));
-    return flat;
+    return matches.values().stream().flatMap(List::stream).toList();
   }
 
-  private static void getMatching(String pattern, Object[] now, Map<String, String> matches) {
+  private static void getMatching(String pattern, Object[] now, Map<String, List<String>> matches) {
     for (Directive<?> directive : Directive.all()) {
       if (directive.hidden() || directive.statement()) {
         continue;
@@ -161,13 +159,10 @@ public final class Settings {
   }
 
   private static void addMatch(
-      String name, Directive<?> directive, Object[] now, Map<String, String> matches) {
-    for (String other : matches.keySet()) {
-      if (other.equalsIgnoreCase(name)) {
-        return;
-      }
-    }
-    matches.put(name, directive.kind().format(now[directive.index()]));
+      String name, Directive<?> directive, Object[] now, Map<String, List<String>> matches) {
+    matches.computeIfAbsent(
+        name.toLowerCase(Locale.ROOT),
+        any -> List.of(name, directive.kind().format(now[directive.index()])));
   }
 
   /** CONFIG SET from within the process, with the permissions of a local client. */
