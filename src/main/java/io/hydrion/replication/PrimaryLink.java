@@ -313,7 +313,7 @@ public final class PrimaryLink implements Runnable {
                 .loading()
                 .loadInBackground(transfer.input(), copyBytes, this::receiveAuxField);
         stream = transfer.end(copy.rest());
-        replication.setAsideOwnData(handshake.hasOwnKeys(), () -> isClosed);
+        replication.setAsideOwnData(handshake.hasOwnData(copy), () -> isClosed);
         replication.replaceKeys(applier, copy, answer);
         primary.selectDatabase(copy.database());
         retryMillis = RETRY_MILLIS_MIN;

@@ -431,9 +431,9 @@ public final class Replication implements AutoCloseable {
    *
    * @param isAborted checked repeatedly; if true, this fails
    */
-  void setAsideOwnData(boolean hasOwnKeys, BooleanSupplier isAborted) throws IOException {
+  void setAsideOwnData(boolean hasOwnData, BooleanSupplier isAborted) throws IOException {
     ReplicatedState.Surplus surplus = setAside.isOn() ? replicatedState.surplus(isAborted) : null;
-    if (!hasOwnKeys && surplus == null) {
+    if (!hasOwnData && surplus == null) {
       return;
     }
     // Whoever closes the link waits for this thread, and may hold locks that a snapshot needs.
@@ -442,7 +442,7 @@ public final class Replication implements AutoCloseable {
             () -> {
               setAside.save(
                   "full-sync",
-                  hasOwnKeys ? null : new BitSet(),
+                  hasOwnData ? null : new BitSet(),
                   to -> {
                     if (surplus != null) {
                       surplus.write(to::writeAuxField);

@@ -10,6 +10,7 @@ import static io.hydrion.config.Directives.TLS_PORT;
 import io.hydrion.acl.NodeLogin;
 import io.hydrion.acl.Users;
 import io.hydrion.config.Settings;
+import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.protocol.RespClient;
 import io.hydrion.tls.Tls;
@@ -43,7 +44,7 @@ final class ReplicationHandshake {
   record Answer(boolean isFull, String id, long offset) {}
 
   private final boolean isEncrypted;
-  private boolean hasOwnKeys;
+  private boolean mayHaveOwnData;
 
   ReplicationHandshake(
       RespClient client, String primary, boolean isEncrypted, Replication replication) {
@@ -138,9 +139,13 @@ final class ReplicationHandshake {
     }
   }
 
-  /** Whether a full sync would drop keys that the primary is not known to have seen. */
-  boolean hasOwnKeys() {
-    return hasOwnKeys;
+  /** Whether a full sync would drop keys or functions that the primary may never have seen. */
+  boolean hasOwnData(DatasetLoader.Copy copy) {
+    return mayHaveOwnData && (hasKeys() || copy.lacksFunctions());
+  }
+
+  private boolean hasKeys() {
+    return !replication.context().keyspace().isEmpty();
   }
 
   private void compareKeys() throws IOException {
@@ -148,7 +153,8 @@ final class ReplicationHandshake {
     if (setAside.isBackingOff()) { // another copy would be in vain
       throw new IOException("this node's data has not been set aside yet");
     }
-    hasOwnKeys = setAside.isOn() && !replication.context().keyspace().isEmpty() && !isIncluded();
+    mayHaveOwnData =
+        setAside.isOn() && (hasKeys() || replication.loading().hasFunctions()) && !isIncluded();
   }
 
   private boolean isIncluded() throws IOException {

@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.Jedis;
 
 /** Wherever a node drops data that no other is known to have, a file keeps it. */
@@ -142,6 +144,17 @@ class ClusterSetAsideTest extends TwoNodes {
 
     run(second, "hydrion cluster reimport FILE --replace --match PATTERN", file, "*");
     assertThat(call(replica, "FCALL shared 1 b")).isEqualTo("2");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void nodeWithoutKeys_setsItsFunctionsAside_ifItsPrimaryLacksThem(boolean lacks) throws Exception {
+    Hydrion node = join(Map.of());
+    loadFunction(first, "f", 1);
+    loadFunction(node, "f", lacks ? 2 : 1);
+    assertThat(call(node, "CLUSTER REPLICATE " + id(first))).isEqualTo("OK");
+    awaitSync(node);
+    assertThat(files(node)).hasSize(lacks ? 1 : 0);
   }
 
   private static void loadFunction(Hydrion node, String name, int result) {

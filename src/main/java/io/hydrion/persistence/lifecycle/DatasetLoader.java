@@ -27,9 +27,12 @@ import io.hydrion.util.io.Disk;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -307,6 +310,13 @@ public final class DatasetLoader {
       return rest;
     }
 
+    /** Whether this server has a library of functions that the copy has not, or has otherwise. */
+    public boolean lacksFunctions() {
+      Set<ByteBuffer> theirs =
+          by.functions().stream().map(ByteBuffer::wrap).collect(Collectors.toSet());
+      return !functions.codes().stream().map(ByteBuffer::wrap).allMatch(theirs::contains);
+    }
+
     /**
      * Replaces all functions by those of the copy, while no command runs.
      *
@@ -372,6 +382,11 @@ public final class DatasetLoader {
   /** How many expired keys the last loaded RDB file had. */
   public long keysExpired() {
     return keysExpired;
+  }
+
+  /** Whether this server has any functions. */
+  public boolean hasFunctions() {
+    return functions.count() > 0;
   }
 
   /** The libraries of functions, which every file contains. */
