@@ -2,6 +2,7 @@ package io.hydrion;
 
 import io.hydrion.config.Config;
 import io.hydrion.config.ConfigException;
+import io.hydrion.config.Directives;
 import io.hydrion.config.ShutdownOption;
 import io.hydrion.engine.Server;
 import io.hydrion.time.Clock;
@@ -26,10 +27,12 @@ public final class Hydrion implements AutoCloseable {
   final Server server;
   private final Store store;
   private @Nullable HydrionClient client;
+  private @Nullable HydrionClient storeClient;
 
   Hydrion(Server server) {
     this.server = server;
-    store = new Store(server.engine().directAccess());
+    boolean isNode = server.settings().get(Directives.CLUSTER_ENABLED);
+    store = new Store(server.engine().directAccess(), isNode ? this::storeClient : null);
   }
 
   /** Starts a server with default settings on a free port of the loopback interface. */
@@ -77,6 +80,14 @@ public final class Hydrion implements AutoCloseable {
     return store;
   }
 
+  /** Not the shared one, which may be in a transaction or blocked. */
+  private synchronized HydrionClient storeClient() {
+    if (storeClient == null) {
+      storeClient = newClient();
+    }
+    return storeClient;
+  }
+
   /** A client shared by all callers; {@link #newClient} creates a separate one. */
   public synchronized HydrionClient client() {
     if (client == null) {
@@ -109,6 +120,9 @@ public final class Hydrion implements AutoCloseable {
   public synchronized void close() {
     if (client != null) {
       client.close();
+    }
+    if (storeClient != null) {
+      storeClient.close();
     }
     server.close();
   }

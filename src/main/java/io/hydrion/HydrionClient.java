@@ -1,5 +1,7 @@
 package io.hydrion;
 
+import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.WordArguments;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.protocol.Errors;
@@ -9,7 +11,10 @@ import io.hydrion.server.LocalConnection;
 import io.hydrion.util.Bytes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -24,14 +29,8 @@ import org.jspecify.annotations.Nullable;
  * command at a time.
  */
 public final class HydrionClient implements AutoCloseable {
-  /** The server replied with an error; the message is its text, code first. */
-  public static final class CommandException extends RuntimeException {
-    private static final long serialVersionUID = 1;
-
-    CommandException(String message) {
-      super(message);
-    }
-  }
+  /** So much of each argument tells which of them are keys. */
+  private static final int KEYWORD_MAX = 128;
 
   /** The maximum number of messages waiting to be fetched; beyond it the oldest are dropped. */
   private static final int MESSAGES_MAX = 10_000;
@@ -78,9 +77,30 @@ public final class HydrionClient implements AutoCloseable {
     }
     Object reply = reply(run(encode(arguments)));
     if (reply instanceof RespReader.ReplyError error) {
-      throw new CommandException(error.message());
+      throw refusal(error.message(), arguments);
     }
     return reply;
+  }
+
+  private CommandException refusal(String reply, byte[][] arguments) {
+    List<String> words =
+        Arrays.stream(arguments)
+            .map(each -> Bytes.string(each, 0, Math.min(each.length, KEYWORD_MAX)))
+            .toList();
+    String operation = words.isEmpty() ? "" : words.getFirst();
+    CommandSpec command = backend.context().commands().find(operation);
+    if (command != null && !command.subcommands().isEmpty() && words.size() > 1) {
+      command = command.subcommands().get(words.get(1).toLowerCase(Locale.ROOT));
+      operation += command == null ? "" : " " + words.get(1);
+    }
+    List<byte[]> keys = new ArrayList<>();
+    boolean hasKey =
+        command != null
+            && command.accepts(words.size())
+            && command.keys(new WordArguments(words), (i, flags) -> keys.add(arguments[i]))
+            && !keys.isEmpty();
+    return CommandException.of(
+        reply, operation.toUpperCase(Locale.ROOT), hasKey ? keys.getFirst() : null);
   }
 
   private byte[] encode(byte[][] arguments) {
@@ -93,7 +113,7 @@ public final class HydrionClient implements AutoCloseable {
             ? null
             : BufferPool.tryAllocate((int) length);
     if (request == null) {
-      throw new CommandException(Errors.OUT_OF_MEMORY);
+      throw refusal(Errors.OUT_OF_MEMORY, arguments);
     }
     ByteBuffer to = ByteBuffer.wrap(request).put(Bytes.of("*" + arguments.length + "\r\n"));
     for (byte[] argument : arguments) {

@@ -1,43 +1,76 @@
 package io.hydrion;
 
 import io.hydrion.execution.dispatch.DirectAccess;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
+import io.hydrion.store.arena.StoreFullException;
+import io.hydrion.util.Bytes;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Direct access to the keys of a server's database 0, without commands. It shares the keys with all
- * clients, and its changes trigger WATCH and keyspace events. When a call returns, its change is in
- * the append log, if there is one, as the settings demand; the call throws an {@link
- * java.io.UncheckedIOException} when the log fails. Thread-safe.
+ * clients, and its changes trigger WATCH and keyspace events. On a node of a cluster it sends
+ * commands after all, one at a time, so that each reaches the node that has its key. Thread-safe.
+ *
+ * <p>A call that is refused throws a {@link CommandException}. When a call returns, its change is
+ * in the append log, if there is one, as the settings demand; the call throws an {@link
+ * java.io.UncheckedIOException} when the log fails.
  */
 public final class Store {
   private final DirectAccess access;
+  private final @Nullable Supplier<HydrionClient> cluster;
 
-  Store(DirectAccess access) {
+  /**
+   * @param cluster the client for a node of a cluster; null: the server is none
+   */
+  Store(DirectAccess access, @Nullable Supplier<HydrionClient> cluster) {
     this.access = access;
+    this.cluster = cluster;
   }
 
   /**
    * The value of a key, as a new array; null when the key does not exist.
    *
-   * @throws ClassCastException when the key holds another type than a string
+   * @throws CommandException.WrongType when the key holds another type than a string
    */
   public byte @Nullable [] get(byte[] key) {
-    return access.get(key);
+    try {
+      return cluster == null ? access.get(key) : (byte[]) cluster.get().call(Bytes.of("GET"), key);
+    } catch (CommandError | StoreFullException e) {
+      throw refusal(e, "GET", key);
+    }
   }
 
   /**
    * Copies the value of a key into an array.
    *
    * @return the value's length, which may exceed the array's; -1 when the key does not exist
-   * @throws ClassCastException when the key holds another type than a string
+   * @throws CommandException.WrongType when the key holds another type than a string
    */
   public int get(byte[] key, byte[] into) {
-    return access.get(key, into);
+    if (cluster == null) {
+      try {
+        return access.get(key, into);
+      } catch (CommandError e) {
+        throw refusal(e, "GET", key);
+      }
+    }
+    byte[] value = get(key);
+    if (value == null) {
+      return -1;
+    }
+    System.arraycopy(value, 0, into, 0, Math.min(value.length, into.length));
+    return value.length;
   }
 
-  /** Sets a key, and removes its expiry. */
+  /**
+   * Sets a key, and removes its expiry.
+   *
+   * @throws CommandException.StorageFull when there is no memory, and nothing to evict
+   */
   public void set(byte[] key, byte[] value) {
-    access.set(key, value, 0);
+    put(key, value, 0);
   }
 
   /** Sets a key with a time to live in milliseconds, at least 1. */
@@ -45,21 +78,50 @@ public final class Store {
     if (ttlMillis < 1) {
       throw new IllegalArgumentException("ttlMillis: " + ttlMillis);
     }
-    access.set(key, value, ttlMillis);
+    put(key, value, ttlMillis);
+  }
+
+  private void put(byte[] key, byte[] value, long ttlMillis) {
+    try {
+      if (cluster == null) {
+        access.set(key, value, ttlMillis);
+      } else if (ttlMillis == 0) {
+        cluster.get().call(Bytes.of("SET"), key, value);
+      } else {
+        cluster.get().call(Bytes.of("SET"), key, value, Bytes.of("PX"), Bytes.of("" + ttlMillis));
+      }
+    } catch (CommandError | StoreFullException e) {
+      throw refusal(e, "SET", key);
+    }
   }
 
   /** Deletes a key; false when it did not exist. */
   public boolean delete(byte[] key) {
-    return access.delete(key);
+    try {
+      return cluster == null ? access.delete(key) : isOne(cluster.get().call(Bytes.of("DEL"), key));
+    } catch (CommandError e) {
+      throw refusal(e, "DEL", key);
+    }
   }
 
   /** Whether a key exists. */
   public boolean exists(byte[] key) {
-    return access.exists(key);
+    return cluster == null
+        ? access.exists(key)
+        : isOne(cluster.get().call(Bytes.of("EXISTS"), key));
   }
 
-  /** The number of keys. */
+  /** The number of keys on this server; in a cluster, DBSIZE counts those of all. */
   public long size() {
     return access.size();
+  }
+
+  private static boolean isOne(@Nullable Object reply) {
+    return reply instanceof Long count && count == 1;
+  }
+
+  private static CommandException refusal(RuntimeException cause, String operation, byte[] key) {
+    String reply = cause instanceof CommandError error ? error.getMessage() : Errors.OUT_OF_MEMORY;
+    return CommandException.of(reply, operation, key);
   }
 }

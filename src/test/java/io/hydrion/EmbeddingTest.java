@@ -2,6 +2,8 @@ package io.hydrion;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -19,8 +21,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import redis.clients.jedis.Jedis;
 
 /** Servers inside a process: as many as one likes, and nothing is left of them. */
@@ -170,12 +175,52 @@ class EmbeddingTest {
     }
   }
 
-  @Test
-  void errorReply_isAnException() {
+  @ParameterizedTest
+  @CsvSource({
+    "rename none b, KeyNotFound, RENAME, none",
+    "xinfo stream none, KeyNotFound, XINFO STREAM, none",
+    "LPUSH text x, WrongType, LPUSH, text",
+    "LMPOP 1 text LEFT, WrongType, LMPOP, text",
+    "NOSUCH a, InvalidCommand, NOSUCH,",
+    "CONFIG NOSUCH, InvalidCommand, CONFIG,",
+    "GET, InvalidCommand, GET,",
+    "SET a b c, InvalidCommand, SET, a",
+    "INCR text, CommandException, INCR, text",
+    "AUTH user secret, CommandException, AUTH,"
+  })
+  void errorReply_isATypedException_thatNamesTheOperationAndTheKey(
+      String command, String type, String operation, @Nullable String key) {
     try (Hydrion server = Hydrion.start(config())) {
-      assertThatThrownBy(() -> server.client().call("NOSUCH"))
-          .isInstanceOf(HydrionClient.CommandException.class)
-          .hasMessageStartingWith("ERR unknown command 'NOSUCH'");
+      server.client().set("text", "x");
+      CommandException error =
+          catchThrowableOfType(
+              CommandException.class, () -> server.client().call(command.split(" ")));
+      assertThat(error.getClass().getSimpleName()).isEqualTo(type);
+      assertThat(error.operation()).isEqualTo(operation);
+      assertThat(error.key()).isEqualTo(key == null ? null : Bytes.of(key));
+      assertThat(error)
+          .hasMessage(error.reply() + " [" + operation + (key == null ? "" : " " + key) + "]");
+    }
+  }
+
+  @Test
+  void store_throwsWhatAClientGets() {
+    try (Hydrion server = Hydrion.start(config())) {
+      byte[] key = Bytes.of("k");
+      server.client().call("LPUSH", "k", "x");
+      assertThatThrownBy(() -> server.store().get(key))
+          .isInstanceOf(CommandException.WrongType.class)
+          .hasMessageEndingWith("[GET k]");
+      assertThatThrownBy(() -> server.store().get(key, new byte[1]))
+          .isInstanceOf(CommandException.WrongType.class);
+      server.client().call("CONFIG", "SET", "maxmemory", "1");
+      assertThatThrownBy(() -> server.store().set(key, key))
+          .isInstanceOf(CommandException.StorageFull.class)
+          .hasMessage(catchThrowable(() -> server.client().set("k", "k")).getMessage());
+      server.client().call("REPLICAOF", "127.0.0.1", "1");
+      assertThatThrownBy(() -> server.store().delete(key))
+          .isInstanceOf(CommandException.class)
+          .hasMessageMatching("READONLY .*\\[DEL k]");
     }
   }
 

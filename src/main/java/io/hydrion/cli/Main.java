@@ -32,9 +32,13 @@ public final class Main {
 
   public static void main(String[] args) {
     List<String> words = args.length == 0 ? List.of("--help") : List.of(args);
-    Serve serve = new Serve(System.out, System.err, System.in, words.subList(1, words.size()));
+    List<String> options = words.subList(1, words.size());
+    if (words.getFirst().equals("serve")) {
+      options = Serve.optionsOfServe(options, System.getenv());
+    }
+    Serve serve = new Serve(System.out, System.err, System.in, options);
     // A server's options are directives, which config parses. Loading picocli would take 0.2 s.
-    if (words.getFirst().equals("server")
+    if (List.of("server", "serve").contains(words.getFirst())
         && words.stream().noneMatch(List.of("-h", "--help", "-v", "--version")::contains)) {
       System.exit(serve.run());
     }

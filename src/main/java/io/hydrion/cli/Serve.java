@@ -23,7 +23,9 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.logging.log4j.LogManager;
@@ -34,13 +36,16 @@ import picocli.CommandLine.Command;
 /** Runs a server until it is told to stop. */
 @Command(
     name = "server",
+    aliases = "serve",
     customSynopsis = "hydrion server [/path/to/hydrion.conf] [options] [-]",
     description = {
       "Runs a server.",
       "Every directive of the configuration file is an option, --directive value, and an"
           + " environment variable, HYDRION_DIRECTIVE. A file whose name ends in .yaml, .yml or"
           + " .json holds the same keys in that format. With - more configuration is read from"
-          + " standard input."
+          + " standard input.",
+      "With serve, --port is the HTTP port, 8080 without a configuration file, and options may be"
+          + " written as --directive=value."
     },
     footer = {
       "Examples:",
@@ -59,6 +64,21 @@ final class Serve extends Tool {
     this.err = err;
     this.in = in;
     this.args = args;
+  }
+
+  /** Translates the options of {@code serve}, which memstore's users know, to those of a server. */
+  static List<String> optionsOfServe(List<String> args, Map<String, String> environment) {
+    List<String> options = new ArrayList<>();
+    boolean hasFile = !args.isEmpty() && !args.getFirst().startsWith("--");
+    if (!hasFile && !environment.containsKey("HYDRION_HTTP_PORT")) {
+      options.addAll(List.of("--http-port", "8080"));
+    }
+    for (String arg : args) {
+      for (String word : arg.startsWith("--") ? arg.split("=", 2) : new String[] {arg}) {
+        options.add(word.equals("--port") ? "--http-port" : word);
+      }
+    }
+    return options;
   }
 
   @Override

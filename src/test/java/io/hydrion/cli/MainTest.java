@@ -337,6 +337,25 @@ class MainTest {
     }
   }
 
+  @Test
+  void serve_takesItsPortForHttp() throws Exception {
+    int httpPort = freePort();
+    Files.writeString(directory.resolve("resp.conf"), "port " + freePort());
+    launch("serve", "resp.conf", "--port=" + httpPort, "--bind=127.0.0.1");
+    awaitOutput("HTTP port: " + httpPort);
+    assertThat(execute(httpPort, "{\"cmd_type\":\"get\",\"key\":\"a\"}"))
+        .isEqualTo("{\"results\":[\"\"]}");
+  }
+
+  @Test
+  void serve_hasItsOwnDefaultPort_unlessSomethingElseMaySetIt() {
+    assertThat(Serve.optionsOfServe(List.of(), Map.of())).containsExactly("--http-port", "8080");
+    assertThat(Serve.optionsOfServe(List.of("--port", "1", "--requirepass=a=b"), Map.of()))
+        .containsExactly("--http-port", "8080", "--http-port", "1", "--requirepass", "a=b");
+    assertThat(Serve.optionsOfServe(List.of("a.conf"), Map.of())).containsExactly("a.conf");
+    assertThat(Serve.optionsOfServe(List.of(), Map.of("HYDRION_HTTP_PORT", "1"))).isEmpty();
+  }
+
   private static String execute(int httpPort, String command) throws Exception {
     URI uri = URI.create("http://127.0.0.1:" + httpPort + "/v1/execute");
     try (HttpClient client = HttpClient.newHttpClient()) {

@@ -6,12 +6,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
+import io.hydrion.Store;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
 import io.hydrion.testing.RealRedis;
+import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import io.lettuce.core.RedisURI;
 import java.nio.file.Files;
@@ -94,6 +97,35 @@ class ClusterTest {
 
   private static Jedis direct(int node) {
     return new Jedis("127.0.0.1", SERVERS.get(node).port());
+  }
+
+  @Test
+  void store_ofAnyNode_reachesTheNodeThatHasTheKey() {
+    Store first = SERVERS.getFirst().store();
+    Store last = SERVERS.getLast().store();
+    for (String name : List.of("a", "b", "c")) { // one of each node
+      byte[] key = Bytes.of(name);
+      first.set(key, key, 100_000);
+      assertThat(SERVERS.get(1).client().get(name)).isEqualTo(name);
+      assertThat((Long) SERVERS.get(1).client().call("PTTL", name)).isPositive();
+      last.set(key, Bytes.of("value"));
+      byte[] room = new byte[3];
+      assertThat(first.get(key, room)).isEqualTo(5);
+      assertThat(room).isEqualTo(Bytes.of("val"));
+      assertThat(first.exists(key)).isTrue();
+      assertThat(first.delete(key)).isTrue();
+      assertThat(last.get(key, room)).isEqualTo(-1);
+    }
+  }
+
+  @Test
+  void store_ofANodeWithoutSlots_takesNoWrite() {
+    Config config = Config.builder().port(0).set("cluster-enabled", "yes").build();
+    try (Hydrion alone = TestServers.start(config, new LocalQuorum())) {
+      assertThatThrownBy(() -> alone.store().set(Bytes.of("a"), Bytes.of("1")))
+          .isInstanceOf(CommandException.ClusterDown.class)
+          .hasMessageEndingWith("[SET a]");
+    }
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.hydrion.testing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
@@ -78,8 +79,8 @@ public abstract class CommandTest {
   public static @Nullable Object run(HydrionClient by, String... arguments) {
     try {
       return plain(by.call(Arrays.stream(arguments).map(Bytes::of).toArray(byte[][]::new)));
-    } catch (HydrionClient.CommandException e) {
-      return "-" + e.getMessage();
+    } catch (CommandException e) {
+      return "-" + e.reply();
     }
   }
 

@@ -5,6 +5,7 @@ import io.hydrion.acl.Denial;
 import io.hydrion.acl.User;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandSpec;
+import io.hydrion.commandspec.WordArguments;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.protocol.Errors;
 import io.hydrion.server.Backend;
@@ -74,8 +75,9 @@ enum EventPermission {
     }
     CommandSpec command = command(backend);
     String key = stream == null ? "" : Bytes.string(Bytes.utf8(stream));
-    Call call =
-        new Call(subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
+    Arguments call =
+        new WordArguments(
+            subcommand.isEmpty() ? List.of(name, key) : List.of(name, subcommand, key));
     Denial denial = user.check(command, call);
     if (denial == null && stream == null && !user.mayAccessAnyKey(command, call, false)) {
       denial = new Denial(Denial.Reason.KEY, 0);
@@ -103,48 +105,5 @@ enum EventPermission {
         Objects.requireNonNull(
             backend.context().commands().findOriginal(Bytes.of(name), 0, name.length()));
     return subcommand.isEmpty() ? row : Objects.requireNonNull(row.subcommands().get(subcommand));
-  }
-
-  /** The arguments that ACL rules look at, with one character per byte. */
-  private record Call(List<String> words) implements Arguments {
-    @Override
-    public byte[] bytes() {
-      return Bytes.of(String.join("", words));
-    }
-
-    @Override
-    public int offset(int i) {
-      return i == 0 ? 0 : offset(i - 1) + length(i - 1);
-    }
-
-    @Override
-    public int length(int i) {
-      return words.get(i).length();
-    }
-
-    @Override
-    public int argc() {
-      return words.size();
-    }
-
-    @Override
-    public boolean is(int i, String word) {
-      return words.get(i).equalsIgnoreCase(word);
-    }
-
-    @Override
-    public boolean isLong(int i) {
-      return Bytes.isLong(bytes(), offset(i), length(i));
-    }
-
-    @Override
-    public long longAt(int i) {
-      return Long.parseLong(words.get(i));
-    }
-
-    @Override
-    public boolean isRedacted(int i) {
-      return false;
-    }
   }
 }

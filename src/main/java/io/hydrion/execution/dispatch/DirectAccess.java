@@ -13,6 +13,8 @@ import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.execution.eviction.Eviction;
 import io.hydrion.execution.eviction.Reclaimer;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.Errors;
 import io.hydrion.session.InternalSession;
 import io.hydrion.session.PendingReplies;
 import io.hydrion.store.Entry;
@@ -23,8 +25,6 @@ import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.SeededHash;
 import io.hydrion.util.Slots;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -148,7 +148,7 @@ public final class DirectAccess {
   private Caller beginChange(byte[] key) {
     String error = context.flags().writeError();
     if (error != null) {
-      throw new UncheckedIOException(new IOException(error));
+      throw new CommandError(error);
     }
     while (true) {
       Caller caller = begin(key);
@@ -261,7 +261,7 @@ public final class DirectAccess {
       return false;
     }
     if (!entry.isString()) {
-      throw new ClassCastException("the key holds a " + entry.typeName());
+      throw new CommandError(Errors.WRONG_TYPE);
     }
     return true;
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.TestServers;
@@ -249,7 +250,7 @@ class DurabilityTest {
       assertThat(reader.call("LLEN", "list")).isEqualTo(":2\r\n");
       assertThat(info(server.client(), "aof_last_write_status")).isEqualTo("err");
       assertThatThrownBy(() -> server.store().set(Bytes.of("a"), Bytes.of("b")))
-          .isInstanceOf(UncheckedIOException.class)
+          .isInstanceOf(CommandException.class)
           .hasMessageContaining("No space");
       disk.failAll(null);
       await().atMost(LONG).until(() -> pusher.push().startsWith(":"));

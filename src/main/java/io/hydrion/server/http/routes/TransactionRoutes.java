@@ -13,6 +13,7 @@ import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.HttpException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 
 /**
  * {@code POST /v1/execute}: GET and SET commands that run atomically. The results are the values
@@ -78,7 +79,7 @@ public final class TransactionRoutes implements Routes {
 
   private static Operation parse(JsonNode command) {
     byte[] key = Bytes.utf8(text(command, "key"));
-    return switch (command.path("cmd_type").asText()) {
+    return switch (command.path("cmd_type").asText().toUpperCase(Locale.ROOT)) {
       case "GET" -> new Operation(key, Bytes.EMPTY);
       case "SET" -> new Operation(key, Bytes.utf8("=" + text(command, "value")));
       default -> throw new HttpException(400, "unknown command");

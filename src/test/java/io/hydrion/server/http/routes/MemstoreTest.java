@@ -63,6 +63,16 @@ class MemstoreTest {
   }
 
   @Test
+  void execute_takesNamesInLowerCase() {
+    String sets = set("foo", "bar") + "," + set("foo2", "bar2");
+    assertThat(execute(sets.replace("SET", "set")))
+        .isEqualTo("200 {\"results\":[\"bar\",\"bar2\"]}");
+    assertThat(execute(get("foo").replace("GET", "get"))).isEqualTo("200 {\"results\":[\"bar\"]}");
+    assertThat(execute(set("any", "literally").replace("SET", "will_cause_error")))
+        .isEqualTo("400 {\"error\":\"unknown command\"}");
+  }
+
+  @Test
   void execute_unknownCommand_appliesNothing() {
     String unknown = "{\"cmd_type\":\"DROP\",\"key\":\"a\"}";
     assertThat(execute(set("a", "1") + "," + unknown))
