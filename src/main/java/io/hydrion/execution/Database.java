@@ -758,6 +758,7 @@ public final class Database implements AggregateValue.Owner {
    * @param lazily whether Redis would free them in the background
    */
   public void flush(boolean lazily) {
+    keyspace.markIncomplete();
     for (int i = 0; i < keyspace.shardCount(); i++) {
       Partition partition = keyspace.shard(i).partition(index);
       if (partition != null) {
@@ -793,6 +794,7 @@ public final class Database implements AggregateValue.Owner {
    * that exist in either.
    */
   public void swap(int one, int other) {
+    keyspace.markIncomplete();
     boolean isFullSync = Math.max(one, other) >= keyspace.databases();
     Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
     for (int i = 0; i < keyspace.shardCount() && one != other; i++) {

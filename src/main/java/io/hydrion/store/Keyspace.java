@@ -26,6 +26,9 @@ public final class Keyspace {
   /** Never changed, only replaced. */
   private volatile BitSet hidden = new BitSet();
 
+  /** The hidden slots that have lost keys by eviction or a flush. Guarded by this. */
+  private final BitSet incomplete = new BitSet();
+
   private final int databases;
   private final int slotShift;
   private final long seed;
@@ -134,6 +137,7 @@ public final class Keyspace {
 
   /** Deletes all keys of all databases; the locks of all shards are held. */
   public void clear() {
+    markIncomplete();
     for (int i = 0; i < shardCount(); i++) {
       for (int db = 0; db < databases(); db++) {
         shard(i).drop(db);
@@ -179,6 +183,24 @@ public final class Keyspace {
       next.andNot(slots);
     }
     hidden = next;
+    incomplete.andNot(slots);
+  }
+
+  /**
+   * Records that a hidden slot loses a key. Later commands for that key would leave a part of it.
+   */
+  public synchronized void markIncomplete(int slot) {
+    incomplete.set(slot, isHidden(slot));
+  }
+
+  /** As above, for all hidden slots. */
+  public synchronized void markIncomplete() {
+    incomplete.or(hidden);
+  }
+
+  /** Whether any of these slots has been marked since it was hidden. */
+  public synchronized boolean isIncomplete(BitSet slots) {
+    return incomplete.intersects(slots);
   }
 
   public boolean isHidden(int slot) {

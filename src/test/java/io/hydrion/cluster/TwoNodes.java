@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.hydrion.Hydrion;
 import io.hydrion.TestServers;
 import io.hydrion.cluster.topology.LocalQuorum;
+import io.hydrion.cluster.topology.MetadataQuorum;
 import io.hydrion.cluster.topology.NodeInfo;
 import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Config;
@@ -41,6 +42,10 @@ public abstract class TwoNodes {
     return config;
   }
 
+  MetadataQuorum quorum() {
+    return authority;
+  }
+
   Hydrion join() throws IOException {
     return join(Map.of());
   }
@@ -56,7 +61,7 @@ public abstract class TwoNodes {
             .set("cluster-secret", "s3cret")
             .set("cluster-rebalance", "no");
     directives.forEach(configure(TestServers.withProxyPort(config))::set);
-    servers.add(TestServers.start(config.build(), authority));
+    servers.add(TestServers.start(config.build(), quorum()));
     return servers.getLast();
   }
 

@@ -258,7 +258,11 @@ public final class SlotExport {
     server.cluster().beginSwitchover(slots);
     try {
       send(changes, filter, changes.behind());
-      settle(); // the last changes were acknowledged to clients too
+      if (isUnsettled) {
+        settle(); // the last changes were acknowledged to clients too
+      } else { // the new node tells whether it still has everything
+        transfer(Kind.COMMANDS, new byte[0]);
+      }
       String refusal = server.cluster().commitMigration(change);
       if (refusal != null) {
         throw new IOException(refusal);

@@ -118,8 +118,14 @@ final class SlotImport {
     switch (message.kind()) {
       case BEGIN -> begin();
       case EVENTS -> server.streams().receive(message.body());
-      case COMMANDS -> receive(message.body());
-      case SETTLE -> settle(message.body().length > 0);
+      case COMMANDS -> {
+        receive(message.body());
+        checkComplete();
+      }
+      case SETTLE -> {
+        checkComplete();
+        settle(message.body().length > 0);
+      }
       case TAKE -> {
         end(true);
         if (!server.cluster().owns(server.cluster().id(), slots)) { // a voter may know already
@@ -141,6 +147,12 @@ final class SlotImport {
     applier.receive(commands, 0, commands.length);
     if (applier.hasFailed()) {
       throw new IOException("a command has failed here");
+    }
+  }
+
+  private void checkComplete() throws IOException {
+    if (server.context().keyspace().isIncomplete(slots)) {
+      throw new IOException("keys that had arrived have been flushed, or evicted for maxmemory");
     }
   }
 

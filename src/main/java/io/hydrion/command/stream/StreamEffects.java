@@ -9,8 +9,8 @@ final class StreamEffects {
   private StreamEffects() {}
 
   /**
-   * Logs the current pending entry of the group, with its consumer. When replayed, this removes the
-   * pending entry if the stream no longer has the entry.
+   * Logs the current pending entry of the group, with its consumer. If the stream no longer has the
+   * entry, a replay removes the pending entry, or creates it if there is none.
    *
    * @param key the position of the key
    * @param groupName the position of the group's name

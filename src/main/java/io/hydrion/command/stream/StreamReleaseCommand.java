@@ -125,7 +125,9 @@ public final class StreamReleaseCommand {
       group.release(count(group.deliveries()));
       return true;
     }
-    if (isForced && stream.cursor().find(id.ms, id.seq)) {
+    // With one ID, it has been logged because it had an effect, or it copies a pending entry.
+    boolean isCopy = request.isReplaying() && end - first == 1;
+    if (isForced && (isCopy || stream.cursor().find(id.ms, id.seq))) {
       group.addReleased(id.ms, id.seq, count(0));
       return true;
     }

@@ -46,6 +46,9 @@ public final class Eviction {
   /** A worker that holds locks never waits for another; it gives up after this many attempts. */
   private static final int NESTED_ATTEMPTS_MAX = 256;
 
+  /** For so many attempts, the keys of slots that are arriving stay: their move would fail. */
+  private static final int SPARING_ATTEMPTS = 64;
+
   /** How many partitions are sampled for one eviction while the pool is nearly empty. */
   private static final int DRAWS_MAX = 16;
 
@@ -235,16 +238,20 @@ public final class Eviction {
         return NOTHING_LEFT;
       }
       boolean waits = outer == null && attempt >= ATTEMPTS_WITHOUT_WAITING;
+      boolean spares = attempt < SPARING_ATTEMPTS;
       boolean samples = pool.isSampleDue();
       for (int draws = 1; samples; draws++) {
         if (!pool.drawPartition(!policy.allKeys())) {
           return NOTHING_LEFT;
         }
-        sample(worker, policy, waits);
+        sample(worker, policy, waits, spares);
         samples = pool.isLow() && !isRandom(policy) && draws < DRAWS_MAX;
       }
       Candidate best = pool.poll();
-      long freed = best == null ? TRY_AGAIN : remove(worker, best, policy, waits, isForced, outer);
+      long freed =
+          best == null || (spares && keyspace.isHidden(best.slot))
+              ? TRY_AGAIN
+              : remove(worker, best, policy, waits, isForced, outer);
       if (freed != TRY_AGAIN) {
         return freed;
       }
@@ -263,7 +270,7 @@ public final class Eviction {
   }
 
   /** Offers keys of the drawn partition to the worker's pool. */
-  private void sample(Worker worker, MaxmemoryPolicy policy, boolean waits) {
+  private void sample(Worker worker, MaxmemoryPolicy policy, boolean waits, boolean spares) {
     EvictionPool pool = worker.evictionPool();
     Shard shard = keyspace.shard(pool.drawnShard());
     if (!lock(worker, shard, waits)) {
@@ -279,7 +286,11 @@ public final class Eviction {
             settings.get(MAXMEMORY_SAMPLES) * EvictionPool.EVICTIONS_PER_SAMPLE,
             volatileOnly,
             pool.entry,
-            key -> pool.offer(key, score(key, policy, worker.nowMillis())));
+            key -> {
+              if (!spares || !keyspace.isHidden(key.slot())) {
+                pool.offer(key, score(key, policy, worker.nowMillis()));
+              }
+            });
       } else if (partition.random(pool.entry, pool.random, volatileOnly)) {
         pool.offer(pool.entry, Long.MIN_VALUE);
       }
@@ -325,6 +336,9 @@ public final class Eviction {
       }
       if (!(isForced ? flags.expiresKeys() : isNeeded())) {
         return 0;
+      }
+      if (keyspace.isHidden(candidate.slot)) {
+        keyspace.markIncomplete(candidate.slot);
       }
       long before = shard.memory();
       // The deletion must follow what the outer command has done to the shard, in its record.
