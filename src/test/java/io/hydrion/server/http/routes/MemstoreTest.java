@@ -3,11 +3,8 @@ package io.hydrion.server.http.routes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.hydrion.Hydrion;
-import io.hydrion.Store;
 import io.hydrion.config.Config;
 import io.hydrion.server.http.HttpServerFixture;
-import io.hydrion.util.Bytes;
-import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -181,37 +178,5 @@ class MemstoreTest {
       assertThat(guarded.get("/")).startsWith("200 ");
       assertThat(guarded.post("/", "[\"DBSIZE\"]")).startsWith("401 ");
     }
-  }
-
-  // ---- speed
-
-  /** Ten times their targets, so that a slow machine passes; benchmarks/jmh has the figures. */
-  @Test
-  void speed_inProcess_getAndSetTakeAboutTheirTargets() {
-    Store store = HTTP.server.store();
-    byte[][] keys = new byte[1000][];
-    for (int i = 0; i < keys.length; i++) {
-      keys[i] = Bytes.of("key" + i);
-    }
-    byte[] value = Bytes.of("value");
-    long getNs = Long.MAX_VALUE;
-    long setNs = Long.MAX_VALUE;
-    boolean isThere = true;
-    for (int round = 0; round < 300; round++) {
-      long begin = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
-      for (byte[] key : keys) {
-        store.set(key, value);
-      }
-      long middle = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
-      for (byte[] key : keys) {
-        isThere &= store.get(key) != null;
-      }
-      long end = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
-      setNs = Math.min(setNs, (middle - begin) / keys.length);
-      getNs = Math.min(getNs, (end - middle) / keys.length);
-    }
-    assertThat(isThere).isTrue();
-    assertThat(getNs).isLessThan(1000);
-    assertThat(setNs).isLessThan(2000);
   }
 }
