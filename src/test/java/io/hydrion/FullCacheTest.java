@@ -1,6 +1,7 @@
 package io.hydrion;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -215,6 +216,51 @@ class FullCacheTest {
       assertThatThrownBy(() -> client.eval(loop + " do t[i] = s .. i end"))
           .hasMessageContaining("memory");
       assertThat(client.eval(loop + " do t[1] = s .. i end return 1")).isEqualTo(1L);
+    }
+  }
+
+  /** It got what the buffer still held of an earlier reply, and went on. */
+  @Test
+  void script_failsWhenTheReplyToItsCommandDoesNotFit() throws IOException {
+    start(true, "--maxmemory 160mb --maxmemory-policy allkeys-lru --busy-reply-threshold 0");
+    client.sadd("set", "x".repeat(1000));
+    String move =
+        "local all = redis.call('srandmember', KEYS[1], -400000) redis.call('del', KEYS[1])";
+    assertThatThrownBy(() -> client.eval(move, 1, "set")).hasMessageStartingWith("OOM");
+    assertThat(client.eval("return redis.call('scard', KEYS[1])", 1, "set")).isEqualTo(1L);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void largeScripts_doNotEmptyTheCache(boolean isLoaded) throws IOException {
+    start(true, "--maxmemory 100mb --maxmemory-policy allkeys-lru");
+    write(110 * MB, 10_000);
+    ThrowingCallable flood =
+        () -> {
+          for (int i = 0; i < 250; i++) {
+            String script = "return " + i + " --" + "x".repeat(200_000);
+            Object unused = isLoaded ? client.scriptLoad(script) : client.eval(script);
+          }
+        };
+    if (isLoaded) {
+      assertThatThrownBy(flood).hasMessageContainingAll("OOM", "SCRIPT FLUSH");
+    } else {
+      assertThatCode(flood).doesNotThrowAnyException();
+    }
+    assertThat(write(MB, 10_000)).isZero();
+    assertThat(info("used_memory_dataset")).isGreaterThan((isLoaded ? 70 : 90) * MB);
+  }
+
+  @Test
+  void frameThatInflatesBeyondTheHeap_isRefused() throws IOException {
+    start(true, "--maxmemory 150mb --maxmemory-policy allkeys-lru");
+    write(160 * MB, 4000);
+    String block = "\2\0\20x"; // 128 KB of that letter
+    byte[] frame = Bytes.of("(\265/\375\0X" + block.repeat(3199) + "\3\0\20x");
+    for (int i = 0; i < 8; i++) {
+      assertThatThrownBy(
+              () -> client.sendCommand(() -> Bytes.of("CODEC.DECODE"), Bytes.of("ZSTD"), frame))
+          .hasMessageStartingWith("OOM");
     }
   }
 

@@ -661,7 +661,11 @@ public final class CommandExecutor {
     } catch (ReplyTooLargeException e) {
       effects.dropUnfinished();
       out.truncate(out.drained() == drained ? length : 0);
-      session.closeAfterReply();
+      if (request.worker().isCalledByScript()) {
+        out.error("OOM there is no room for the reply to the script's command");
+      } else {
+        session.closeAfterReply();
+      }
     } catch (RuntimeException | AssertionError | StackOverflowError e) {
       LOG.error("command {} failed", request.command().fullName(), e);
       effects.dropUnfinished();

@@ -5,6 +5,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.text.DoubleText;
 import java.util.Arrays;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,7 @@ public final class RespWriter {
   private static final byte[] NIL3 = Bytes.of("_\r\n");
   private static final byte[] NIL_ARRAY = Bytes.of("*-1\r\n");
 
+  private final LongSupplier limit;
   private byte[] buffer = new byte[INITIAL];
   private int length;
   private boolean resp3;
@@ -38,6 +40,17 @@ public final class RespWriter {
   private long drained;
   private @Nullable ReplySink sink;
   private @Nullable Consumer<String> errorListener;
+
+  public RespWriter() {
+    this(() -> Long.MAX_VALUE);
+  }
+
+  /**
+   * @param limit how many bytes a large buffer may have, if the heap has room for them
+   */
+  public RespWriter(LongSupplier limit) {
+    this.limit = limit;
+  }
 
   public void setResp3(boolean value) {
     resp3 = value;
@@ -148,11 +161,12 @@ public final class RespWriter {
       drain();
     }
     long needed = length + more;
-    if (needed > Integer.MAX_VALUE - 16) {
-      throw new ReplyTooLargeException();
-    }
     if (needed > buffer.length) {
-      long doubled = Math.min(buffer.length * 2L, Integer.MAX_VALUE - 16);
+      long most = Math.clamp(limit.getAsLong(), KEPT_MAX, Integer.MAX_VALUE - 16);
+      if (needed > most) {
+        throw new ReplyTooLargeException();
+      }
+      long doubled = Math.min(buffer.length * 2L, most);
       byte[] grown = Heap.tryBytes((int) Math.max(doubled, needed));
       if (grown == null) {
         throw new ReplyTooLargeException();

@@ -14,6 +14,7 @@ import io.hydrion.execution.Worker;
 import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
+import io.hydrion.memory.MemoryBudget.Part;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.session.NoOutput;
@@ -34,7 +35,7 @@ final class CommandCaller {
   private final CommandExecutor executor;
   private final LuaState lua;
   private final RespToLua replies;
-  private final RespWriter out = new RespWriter();
+  private final RespWriter out;
 
   /** The session that runs the commands. It uses the script's database and protocol. */
   private final Session session = new Session(0, new NoOutput(), "", "", true, false, 0);
@@ -52,6 +53,7 @@ final class CommandCaller {
     this.executor = executor;
     this.lua = lua;
     replies = new RespToLua(lua);
+    out = new RespWriter(() -> context.budget().allowance(Part.LUA));
     out.setErrorListener(context.telemetry().errors()::count);
   }
 

@@ -10,6 +10,7 @@ import io.hydrion.lua.LuaState;
 import io.hydrion.lua.LuaString;
 import io.hydrion.lua.LuaTable;
 import io.hydrion.lua.stdlib.Rand48;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.protocol.RespWriter;
 import org.jspecify.annotations.Nullable;
 
@@ -24,10 +25,12 @@ final class LuaHost {
 
   private final LuaState lua;
   private final CommandCaller caller;
+  private final MemoryBudget budget;
   private long preparedBytes;
 
   LuaHost(ServerContext context, CommandExecutor executor, Rand48 random, LuaMemory memory) {
     lua = Sandbox.open(context.settings(), context.clock(), random, memory);
+    budget = context.budget();
     caller = new CommandCaller(context, executor, lua);
     RedisLibrary.install(lua, caller);
   }
@@ -101,7 +104,7 @@ final class LuaHost {
       LuaTable names = arguments(request, HEAD, HEAD + keys);
       Object result =
           LuaFunction.first(program.run(names, arguments(request, HEAD + keys, request.argc())));
-      new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result);
+      new LuaToResp(out, caller.isResp3(), lua.heldBytes()).write(result, budget.allowanceMax());
     } catch (LuaError e) {
       boolean isNew = !(e.value() instanceof LuaTable table && ScriptErrors.isCounted(table));
       out.error(ScriptErrors.describe(e, run.name), isNew);

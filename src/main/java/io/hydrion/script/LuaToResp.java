@@ -80,9 +80,9 @@ final class LuaToResp {
     this.isResp3 = isResp3;
   }
 
-  /** Writes the reply, or throws {@link ReplyTooLargeException}. */
-  void write(@Nullable Object value) {
-    long end = out.drained() + out.length() + Sandbox.REPLY_MAX;
+  /** Writes the reply, or throws {@link ReplyTooLargeException} beyond about this many bytes. */
+  void write(@Nullable Object value, long bytesMax) {
+    long end = out.drained() + out.length() + bytesMax;
     writeOne(value);
     while (!open.isEmpty()) {
       if (elementsLeft < 0 || out.drained() + out.length() > end) {

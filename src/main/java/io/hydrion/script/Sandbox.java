@@ -29,9 +29,6 @@ import org.jspecify.annotations.Nullable;
  * that can be reached from them, are read-only.
  */
 final class Sandbox {
-  /** How much of the heap the reply of one program may take: a quarter. */
-  static final long REPLY_MAX = Runtime.getRuntime().maxMemory() / 4;
-
   private static final List<String> DEPRECATED = List.of("newproxy", "setfenv", "getfenv");
   private static final LuaString INDEX = LuaString.of("__index");
 

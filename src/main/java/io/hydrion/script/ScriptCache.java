@@ -3,6 +3,7 @@ package io.hydrion.script;
 import io.hydrion.commandspec.CommandTable;
 import io.hydrion.lua.LuaError;
 import io.hydrion.lua.parser.Chunk;
+import io.hydrion.protocol.CommandError;
 import io.hydrion.util.ByteKey;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -12,25 +13,37 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Caches scripts by SHA-1. Scripts added only by EVAL are evicted when there are too many; those
- * added by SCRIPT LOAD stay until SCRIPT FLUSH. Thread-safe.
+ * Caches scripts by SHA-1. Scripts added only by EVAL are evicted when there are too many, or they
+ * take too much memory; those added by SCRIPT LOAD stay until SCRIPT FLUSH. Thread-safe.
  */
 final class ScriptCache {
   private static final int EVALUATED_MAX = 500;
 
+  /** The fractions (one nth) of the memory limit for scripts of EVAL, and of SCRIPT LOAD. */
+  private static final int EVALUATED_SHARE = 25;
+
+  private static final int LOADED_SHARE = 4;
+
+  /** Either kind may take this much, however low the limit is. */
+  private static final long SHARE_MIN = 4 << 20;
+
   private final CommandTable commands;
+  private final LongSupplier memoryLimit;
   private final Map<String, Script> bySha = new ConcurrentHashMap<>();
   private final Map<ByteKey, Script> byBody = new ConcurrentHashMap<>();
   private final AtomicLong evicted = new AtomicLong();
   private int evaluated;
+  private long evaluatedBytes;
   private volatile long codeBytes;
   private long uses;
 
-  ScriptCache(CommandTable commands) {
+  ScriptCache(CommandTable commands, LongSupplier memoryLimit) {
     this.commands = commands;
+    this.memoryLimit = memoryLimit;
   }
 
   /** The script with this SHA-1, in upper or lower case. */
@@ -51,6 +64,7 @@ final class ScriptCache {
    * Returns the script with this source, adding it if it is not cached.
    *
    * @param forGood whether it is exempt from eviction
+   * @throws CommandError when such scripts have used up their share of the memory
    */
   Script get(byte[] body, boolean forGood) throws InvalidScriptException {
     ByteKey key = new ByteKey(body);
@@ -60,21 +74,38 @@ final class ScriptCache {
 
   private synchronized Script add(ByteKey body, boolean forGood) throws InvalidScriptException {
     Script script = byBody.get(body);
+    boolean isNew = script == null || script.isTransient;
+    if (forGood && isNew && codeBytes - evaluatedBytes > share(LOADED_SHARE)) {
+      throw new CommandError("OOM loaded scripts take a quarter of the memory; use SCRIPT FLUSH");
+    }
     if (script == null) {
       script = parse(body);
       script.isTransient = !forGood;
       script.lastUse = ++uses;
-      if (!forGood && ++evaluated > EVALUATED_MAX) {
-        evictOne();
+      if (!forGood) {
+        long room = share(EVALUATED_SHARE) - script.chunk.bytes();
+        while (evaluated >= EVALUATED_MAX || (evaluated > 0 && evaluatedBytes > room)) {
+          evictOne();
+        }
+        countEvaluated(script, 1);
       }
       byBody.put(body, script);
       bySha.put(script.sha, script);
       codeBytes += script.chunk.bytes();
     } else if (forGood && script.isTransient) {
       script.isTransient = false;
-      evaluated--;
+      countEvaluated(script, -1);
     }
     return script;
+  }
+
+  private long share(int parts) {
+    return Math.max(SHARE_MIN, memoryLimit.getAsLong() / parts);
+  }
+
+  private void countEvaluated(Script script, int change) {
+    evaluated += change;
+    evaluatedBytes += change * script.chunk.bytes();
   }
 
   /** Evicts the least recently used script. */
@@ -87,7 +118,7 @@ final class ScriptCache {
               bySha.remove(script.sha);
               byBody.remove(script.body);
               codeBytes -= script.chunk.bytes();
-              evaluated--;
+              countEvaluated(script, -1);
               evicted.incrementAndGet();
             });
   }
@@ -107,6 +138,7 @@ final class ScriptCache {
     bySha.clear();
     byBody.clear();
     evaluated = 0;
+    evaluatedBytes = 0;
     codeBytes = 0;
   }
 

@@ -53,7 +53,7 @@ public final class Scripts {
     memory = new LuaMemory(() -> context.budget().allowance(Part.LUA));
     this.executor = executor;
     this.eviction = eviction;
-    cache = new ScriptCache(context.commands());
+    cache = new ScriptCache(context.commands(), context.budget()::limit);
     running = new RunningScripts(context, timers);
     functions = new Functions(this, timers);
     context.budget().register(Part.SCRIPTS, () -> cache.codeBytes() + functions.codeBytes());

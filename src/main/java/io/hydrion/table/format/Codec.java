@@ -6,6 +6,7 @@ import com.aayushatharva.brotli4j.encoder.BrotliOutputStream;
 import com.aayushatharva.brotli4j.encoder.Encoder;
 import com.github.luben.zstd.ZstdInputStream;
 import com.github.luben.zstd.ZstdOutputStream;
+import io.hydrion.memory.Heap;
 import io.hydrion.table.data.MemoryTracker;
 import io.hydrion.table.data.Scratch;
 import io.hydrion.table.data.TableException;
@@ -14,8 +15,8 @@ import io.hydrion.table.encoding.ByteWriter;
 import io.hydrion.table.encoding.Longs;
 import io.hydrion.table.encoding.Packer;
 import io.hydrion.table.encoding.SegmentCodec;
+import io.hydrion.util.Bytes;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -105,32 +106,57 @@ public enum Codec {
   private static final int BROTLI_QUALITY = 5;
 
   private static final int BUFFER = 64 * 1024;
+  private static final int LENGTH_MAX = Integer.MAX_VALUE - Heap.ARRAY_HEADER;
 
   abstract void encode(byte[] from, OutputStream to, Packer packer) throws IOException;
 
   abstract void decode(byte[] from, Output to, Packer packer) throws IOException;
 
-  /** Collects decoded data up to a limit, whatever size a header announces. */
-  static final class Output {
-    private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+  /** Collects data up to a limit, whatever size a header announces, if the heap has room. */
+  static final class Output extends OutputStream {
     private final long max;
     private final MemoryTracker memory;
     private final Runnable check;
+    private byte[] bytes = Bytes.EMPTY;
+    private int length;
 
     Output(long max, MemoryTracker memory, Runnable check) {
-      this.max = max;
+      this.max = Math.min(max, LENGTH_MAX);
       this.memory = memory;
       this.check = check;
     }
 
-    void write(byte[] from, int start, int n) {
+    @Override
+    public void write(int b) {
+      write(new byte[] {(byte) b}, 0, 1);
+    }
+
+    @Override
+    public void write(byte[] from, int start, int n) {
       check.run();
-      if (bytes.size() + (long) n > max) {
+      if (length + (long) n > max) {
         throw new TableException(
             TableException.Reason.MEMORY, "the data are longer than the %d bytes of a string", max);
       }
       memory.take(2L * n); // two copies exist while the array grows
-      bytes.write(from, start, n);
+      if (bytes.length - length < n) {
+        bytes = resized((int) Math.clamp(2L * bytes.length, length + n, max));
+      }
+      System.arraycopy(from, start, bytes, length, n);
+      length += n;
+    }
+
+    private byte[] resized(int to) {
+      byte[] array = Heap.tryBytes(to);
+      if (array == null) {
+        throw new TableException(TableException.Reason.MEMORY, "no room on the heap for the data");
+      }
+      System.arraycopy(bytes, 0, array, 0, length);
+      return array;
+    }
+
+    byte[] toBytes() {
+      return resized(length);
     }
 
     void copy(InputStream stream) throws IOException {
@@ -155,7 +181,7 @@ public enum Codec {
 
   /** The same, with the packer to use for integers. */
   public byte[] encode(byte[] data, Packer packer) {
-    ByteArrayOutputStream to = new ByteArrayOutputStream();
+    Output to = new Output(LENGTH_MAX, MemoryTracker.unlimited(), () -> {});
     try {
       encode(data, to, packer);
     } catch (IOException e) {
@@ -163,7 +189,7 @@ public enum Codec {
     } catch (NoClassDefFoundError e) {
       throw missing();
     }
-    return to.toByteArray();
+    return to.toBytes();
   }
 
   /**
@@ -187,7 +213,7 @@ public enum Codec {
     } catch (NoClassDefFoundError e) {
       throw missing();
     }
-    return to.bytes.toByteArray();
+    return to.toBytes();
   }
 
   /** An embedded server has only the libraries that its application has added. */

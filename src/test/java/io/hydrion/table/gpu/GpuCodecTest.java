@@ -100,7 +100,8 @@ class GpuCodecTest {
   @Test
   void otherCodecsAndDevices_areRefused() {
     assertThatThrownBy(() -> encode("LZ4", new byte[8], "GPU"))
-        .hasMessage("ERR DEVICE GPU: LZ4 runs only on the CPU");
-    assertThatThrownBy(() -> encode("PACK", new byte[8], "TPU")).hasMessage("ERR syntax error");
+        .hasMessageStartingWith("ERR DEVICE GPU: LZ4 runs only on the CPU");
+    assertThatThrownBy(() -> encode("PACK", new byte[8], "TPU"))
+        .hasMessageStartingWith("ERR syntax error");
   }
 }

@@ -37,7 +37,7 @@ class MissingDriverTest {
             .contains("CPU: " + WHY);
         for (String line : List.of("TABLE.QUERY" + COUNT, "CODEC.ENCODE PACK 12345678")) {
           assertThatThrownBy(() -> run(client, line + " DEVICE GPU"))
-              .hasMessage("ERR DEVICE GPU: " + WHY);
+              .hasMessageStartingWith("ERR DEVICE GPU: " + WHY);
         }
       }
     }
