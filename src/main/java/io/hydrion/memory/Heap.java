@@ -161,7 +161,9 @@ public final class Heap {
       ALLOCATING.addAndGet(length);
     }
     try {
-      return new byte[length];
+      byte[] array = new byte[length];
+      sample(); // a collection that made room for it has not counted it, and no holder does yet
+      return array;
     } catch (OutOfMemoryError e) { // the estimate was wrong, or the room is not in one piece
       return null;
     } finally {
@@ -231,12 +233,15 @@ public final class Heap {
   private static long liveBytes() {
     synchronized (LOCK) {
       long held = heldBytes();
-      long unaccounted = Math.max(0, OldGeneration.sum(MemoryPoolMXBean::getUsage) - held);
+      // The newest slabs are young. So is whatever a full old generation had no room for.
+      long unaccounted = Math.max(0, usedBytes() - held);
+      long unaccountedOld = OldGeneration.sum(MemoryPoolMXBean::getUsage) - held;
       long survived = OldGeneration.sum(MemoryPoolMXBean::getCollectionUsage);
       foreign = Math.min(foreign, unaccounted);
-      freed = Math.min(freed + Math.max(0, lastHeld - held), unaccounted - foreign);
+      freed = Math.min(freed + Math.max(0, lastHeld - held), Math.max(0, unaccountedOld - foreign));
       if (survived != lastSurvived) {
-        foreign = Math.clamp(survived - held - freed, 0, unaccounted - freed);
+        foreign =
+            Math.clamp(survived + OldGeneration.survivedOutside() - held - freed, 0, unaccounted);
       }
       lastHeld = held;
       lastSurvived = survived;
@@ -246,11 +251,8 @@ public final class Heap {
 
   /** The memory pools for large arrays: with some collectors only a part of the heap. */
   private static final class OldGeneration {
-    static final List<MemoryPoolMXBean> POOLS =
-        ManagementFactory.getMemoryPoolMXBeans().stream()
-            .filter(pool -> pool.getType() == MemoryType.HEAP && pool.isUsageThresholdSupported())
-            .toList();
-
+    static final List<MemoryPoolMXBean> POOLS = pools(true);
+    static final List<MemoryPoolMXBean> YOUNG = pools(false);
     static final long MAX =
         POOLS.stream().mapToLong(pool -> pool.getUsage().getMax()).max().orElse(-1);
 
@@ -258,9 +260,26 @@ public final class Heap {
       return MAX > 0 ? MAX : Long.MAX_VALUE;
     }
 
+    private static List<MemoryPoolMXBean> pools(boolean areOld) {
+      return ManagementFactory.getMemoryPoolMXBeans().stream()
+          .filter(pool -> pool.getType() == MemoryType.HEAP)
+          .filter(pool -> pool.isUsageThresholdSupported() == areOld)
+          .toList();
+    }
+
+    /** What the last collection has left in the young generation. */
+    static long survivedOutside() {
+      return sum(YOUNG, MemoryPoolMXBean::getCollectionUsage);
+    }
+
     static long sum(Function<MemoryPoolMXBean, @Nullable MemoryUsage> figure) {
+      return sum(POOLS, figure);
+    }
+
+    private static long sum(
+        List<MemoryPoolMXBean> pools, Function<MemoryPoolMXBean, @Nullable MemoryUsage> figure) {
       long sum = 0;
-      for (MemoryPoolMXBean pool : POOLS) {
+      for (MemoryPoolMXBean pool : pools) {
         MemoryUsage usage = figure.apply(pool);
         sum += usage == null ? 0 : usage.getUsed();
       }
