@@ -87,6 +87,9 @@ public final class Controller {
     /** Whether it has restarted as a primary, perhaps without its keys. */
     boolean isRestarted;
 
+    /** Whether it refuses writes because of its disk, or would as a primary. */
+    boolean refusesWrites;
+
     /** The epoch when it was last suspect. Older reports of its primary say nothing about it. */
     long suspectEpoch;
 
@@ -117,6 +120,15 @@ public final class Controller {
 
   public void setRules(Rules rules) {
     this.rules = rules;
+  }
+
+  /** Records whether a node refuses writes because of its disk, or would as a primary. */
+  public void setRefusesWrites(String id, boolean value) {
+    seen(id).refusesWrites = value;
+  }
+
+  private boolean takesWrites(Node node) {
+    return !seen(node.id()).refusesWrites;
   }
 
   private NodeState seen(String id) {
@@ -403,7 +415,10 @@ public final class Controller {
     return nowNanos - seen(id).heardNanos <= rules.leaseNanos / 2;
   }
 
-  /** The most up-to-date replica that loses nothing by taking over; null if none is available. */
+  /**
+   * The most up-to-date replica that loses nothing by taking over; null if none is available. One
+   * that accepts writes goes first, unless that may cost acknowledged ones.
+   */
   private @Nullable Node successor(Node primary, Topology topology, long nowNanos) {
     boolean areAllKnown =
         !isSilent(primary.id(), nowNanos, 1) && awaitedReplica(primary, topology, nowNanos) == null;
@@ -417,11 +432,21 @@ public final class Controller {
                 (replica.isInSync() && !isSuspect(replica.id()))
                     || (areAllKnown && hasMore(replica, primary)))
         .max(
-            Comparator.comparingLong(this::sharedOffset)
+            Comparator.<Node, Boolean>comparing(replica -> !rules.mayLose && isSpare(replica))
+                .thenComparingLong(this::sharedOffset)
                 .thenComparing(Node::isInSync)
+                .thenComparing(this::takesWrites)
                 .thenComparingLong(replica -> offset(replica.id()))
                 .thenComparing(Node::id, Comparator.reverseOrder()))
         .orElse(null);
+  }
+
+  /** Whether a replica could take over by itself, and would then accept writes. */
+  private boolean isSpare(Node replica) {
+    return replica.isInSync()
+        && !replica.info().refusesFailover()
+        && !isSuspect(replica.id())
+        && takesWrites(replica);
   }
 
   /** How much of its shard's stream a replica has: a former primary may have gone its own way. */
@@ -531,8 +556,7 @@ public final class Controller {
     for (String id : topology.slots().keySet()) {
       long successors =
           topology.replicas(id).stream()
-              .filter(replica -> replica.isInSync() && !replica.info().refusesFailover())
-              .filter(replica -> !isSuspect(replica.id()) && !isSilent(replica.id(), nowNanos, 1))
+              .filter(replica -> isSpare(replica) && !isSilent(replica.id(), nowNanos, 1))
               .count();
       shards.put(id, (int) successors - (isSilent(id, nowNanos, 1) ? 1 : 0));
     }
@@ -630,7 +654,9 @@ public final class Controller {
       Topology topology, List<Node> primaries, boolean lacksPrimary, List<TopologyChange> changes) {
     for (Node primary : primaries) {
       List<Node> replicas =
-          topology.replicas(primary.id()).stream().filter(node -> !node.hasFailed()).toList();
+          topology.replicas(primary.id()).stream()
+              .filter(node -> !node.hasFailed() && takesWrites(node))
+              .toList();
       if (replicas.size() <= rules.replicas) {
         continue;
       }

@@ -120,6 +120,7 @@ public final class Leader {
 
   /** Records with which error a node refuses writes; null: it does not. */
   void onWriteError(String node, @Nullable String error) {
+    controller.setRefusesWrites(node, error != null);
     if (error == null) {
       writeErrors.remove(node);
     } else if (topology.get().node(node) != null) {

@@ -533,6 +533,24 @@ class ControllerTest {
     assertThat(health.leastShardTolerance()).isOne();
   }
 
+  @ParameterizedTest
+  @CsvSource({"true, 100, false", "true, 101, true", "false, 101, false"})
+  void replicaThatRefusesWrites_takesOver_onlyIfAcknowledgedWritesMayDependOnIt(
+      boolean mayLose, long offset, boolean takesOver) throws Exception {
+    controller.setRules(new Controller.Rules(LEASE, 2, true, true, mayLose));
+    start(0, 3);
+    run(10);
+    String primary = topology.owner(0).id();
+    List<String> replicas = topology.replicas(primary).stream().map(Node::id).sorted().toList();
+    controller.setRefusesWrites(replicas.getFirst(), true);
+    data.put(replicas.getFirst(), new Data(offset, true));
+
+    alive.remove(primary);
+    run(3);
+
+    assertThat(topology.owner(0).id()).isEqualTo(replicas.get(takesOver ? 0 : 1));
+  }
+
   @Test
   void primaryThatRestartsEmpty_underANewLeader_leavesItsSlotsToItsReplica() throws Exception {
     start(0, 2);
