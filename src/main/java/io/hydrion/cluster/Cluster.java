@@ -143,6 +143,8 @@ public final class Cluster implements AutoCloseable {
     view = new TopologyView(quorum.topology(), id, settings, held);
     inSync = new InSyncReplicas(context, replication, view);
     replication.ackTracker().setInSync(inSync::offset);
+    replication.setMayTakeOver(this::mayTakeOver);
+    context.flags().setAwaitsRole(() -> quorum.isStartingOrStopping() && !hasMajority());
     executor.setInterceptor(interceptor);
   }
 
@@ -237,6 +239,11 @@ public final class Cluster implements AutoCloseable {
    */
   public boolean hasMajority() {
     return (hasJoined && quorum.hasMajority()) || view.hasLeft();
+  }
+
+  /** Whether the cluster may count on this replica's keys, for all that it knows. */
+  private boolean mayTakeOver() {
+    return !hasMajority() || (view.self() instanceof Node self && self.isInSync());
   }
 
   /** Whether all of these slots belong to a node. */

@@ -149,13 +149,13 @@ final class ClusterMember implements AutoCloseable {
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
         engine.context.keyspace().size(0) > 0,
         cluster == null ? Set.of() : cluster.inSync().report(),
-        moves != null && moves.isStopping(),
+        (moves != null && moves.isStopping()) || engine.replication.hasDroppedKeys(),
         acceptsLoss(engine));
   }
 
   /** The first sentence of the error that writes get because of the disk; null: none. */
   private static @Nullable String writeError(ServerFlags flags) {
-    String error = flags.writeError(ServerFlags.CANNOT_LOG | ServerFlags.CANNOT_SAVE);
+    String error = flags.diskError();
     return error == null ? null : error.split("\\. ", 2)[0];
   }
 

@@ -19,6 +19,7 @@ import io.hydrion.session.Session;
 import io.hydrion.store.KeyListener;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -73,6 +74,7 @@ public final class ServerFlags {
   private final Settings settings;
   private final Map<Integer, Supplier<@Nullable String>> writeErrors =
       new ConcurrentSkipListMap<>();
+  private volatile BooleanSupplier awaitsRole = () -> false;
   private volatile int restrictions;
   private volatile int notifiedClasses;
   private volatile String busyError = "";
@@ -145,8 +147,12 @@ public final class ServerFlags {
     return writeError(-1);
   }
 
-  /** As above, for some restrictions only. */
-  public @Nullable String writeError(int among) {
+  /** The error reply to writes because of the disk; null: none. */
+  public @Nullable String diskError() {
+    return writeError(CANNOT_LOG | CANNOT_SAVE);
+  }
+
+  private @Nullable String writeError(int among) {
     for (Map.Entry<Integer, Supplier<@Nullable String>> entry : writeErrors.entrySet()) {
       if ((restrictions & among & entry.getKey()) != 0) {
         String error = entry.getValue().get();
@@ -164,7 +170,13 @@ public final class ServerFlags {
    * keys existed, and on a replica always.
    */
   public boolean expiresKeys() {
-    return (restrictions & (PAUSED | KEEPS_EXPIRED | REPLICA | IMPORTING)) == 0;
+    return (restrictions & (PAUSED | KEEPS_EXPIRED | REPLICA | IMPORTING)) == 0
+        && !awaitsRole.getAsBoolean();
+  }
+
+  /** Sets what tells that the server may still turn out to be a replica: no key expires then. */
+  public void setAwaitsRole(BooleanSupplier value) {
+    awaitsRole = value;
   }
 
   /** Whether the server is a replica to which clients may write. */

@@ -19,6 +19,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.SocketTimeoutException;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
@@ -58,6 +59,9 @@ public final class PrimaryLink implements Runnable {
     CONNECTED
   }
 
+  /** Keys that have been set aside, and are superseded by any copy with this replication id. */
+  private record Fallback(Path file, String id) {}
+
   private final Replication replication;
   private final Settings settings;
   private final Clock clock;
@@ -76,6 +80,7 @@ public final class PrimaryLink implements Runnable {
   private long acknowledgedMillis;
   private long unacknowledgedBytes;
   private long notedOffset;
+  private @Nullable Fallback fallback;
   private long retryMillis = RETRY_MILLIS_MIN;
   private volatile @Nullable ReplicationApplier applying;
 
@@ -316,10 +321,17 @@ public final class PrimaryLink implements Runnable {
         replication.setAsideOwnData(handshake.hasOwnData(copy), () -> isClosed);
         replication.replaceKeys(applier, copy, answer);
         primary.selectDatabase(copy.database());
+        if (fallback != null && fallback.id.equals(answer.id())) {
+          replication.setAside().discard(fallback.file);
+        }
+        fallback = null;
         retryMillis = RETRY_MILLIS_MIN;
       } catch (IOException e) {
         if (e.getCause() instanceof StoreFullException) {
-          replication.makeRoomForCopy(applier);
+          Path file = replication.makeRoomForCopy(applier, () -> isClosed);
+          if (file != null && handshake.includesKeys()) {
+            fallback = new Fallback(file, answer.id());
+          }
         }
         throw e;
       } finally {

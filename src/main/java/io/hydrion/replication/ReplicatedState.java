@@ -28,6 +28,11 @@ public interface ReplicatedState {
         public void write(AuxFields copy) {}
 
         @Override
+        public long end() {
+          return 0;
+        }
+
+        @Override
         public void notifyEnd() {}
 
         @Override
@@ -50,6 +55,9 @@ public interface ReplicatedState {
    * the call.
    */
   void write(AuxFields copy) throws IOException;
+
+  /** The end position; 0: there is nothing. May block. */
+  long end() throws IOException;
 
   /**
    * Announces the end position, so that a replica with missing data requests a full sync. Does not

@@ -25,6 +25,7 @@ import io.hydrion.util.Scheduler;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.Network;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -70,6 +71,8 @@ public final class Replication implements AutoCloseable {
   private volatile @Nullable PrimaryLink link;
   private volatile Consumer<Boolean> onRole = isReplica -> {};
   private volatile @Nullable NodePair nodes;
+  private volatile BooleanSupplier mayTakeOver = () -> false;
+  private volatile boolean hasDroppedKeys;
   private boolean isClosed;
 
   /**
@@ -333,6 +336,7 @@ public final class Replication implements AutoCloseable {
     old.close();
     replicas.disconnect(); // they can resume, but must learn the new id
     history.lead();
+    hasDroppedKeys = false;
     link = null;
     replicas.countGoodReplicas();
     settings.update(REPLICAOF, "no one");
@@ -405,25 +409,47 @@ public final class Replication implements AutoCloseable {
     history.rename();
   }
 
+  /** Sets what tells whether a cluster counts on this replica's keys, which it then keeps. */
+  public void setMayTakeOver(BooleanSupplier value) {
+    mayTakeOver = value;
+  }
+
+  /** Whether this replica has dropped its keys for a copy that has not arrived yet. */
+  public boolean hasDroppedKeys() {
+    return hasDroppedKeys;
+  }
+
   /**
-   * Called when the primary's keys did not fit beside this replica's. A cache that may evict any
-   * key drops its outdated ones for the next attempt; other data is never given up unasked.
+   * Called when the primary's keys did not fit beside this replica's. It drops its own for the next
+   * attempt if it is a cache that may evict any key, or a node that can set them aside.
+   *
+   * @param isAborted checked repeatedly; if true, this fails
+   * @return the file in which they have been set aside; null: none
    */
-  void makeRoomForCopy(ReplicationApplier applier) throws IOException {
+  @Nullable Path makeRoomForCopy(ReplicationApplier applier, BooleanSupplier isAborted)
+      throws IOException {
     if (context.keyspace().isEmpty()) {
-      return;
+      return null;
     }
-    Settings limits = context.settings();
-    if (limits.get(MAXMEMORY) == 0 || !limits.get(MAXMEMORY_POLICY).allKeys()) {
+    boolean isCache = settings.get(MAXMEMORY) != 0 && settings.get(MAXMEMORY_POLICY).allKeys();
+    if (!isCache && !setAside.isStarted()) {
       LOG.warn(
           "There is no room for the primary's data beside this replica's. Add memory, or start the"
               + " replica with an empty directory.");
-      return;
+      return null;
+    } else if (mayTakeOver.getAsBoolean()) {
+      LOG.warn("This replica keeps its keys for as long as the cluster may count on them.");
+      return null;
     }
-    LOG.warn("There is no room for the primary's keys beside this replica's, which are evicted.");
     context.keyspace().dropLoaded();
+    context.keyspace().slabs().releaseEmpty(); // a snapshot needs buffers
+    // Even if the primary has all of them: it may fail before the copy is complete.
+    Path file = isCache ? null : save(null, null, isAborted);
+    LOG.warn("There is no room for the primary's keys beside this replica's, which are dropped.");
+    hasDroppedKeys = true;
     replicas.disconnect();
     durability.replaceKeys(() -> applier.replaceKeys(history::forget));
+    return file;
   }
 
   /**
@@ -433,24 +459,28 @@ public final class Replication implements AutoCloseable {
    */
   void setAsideOwnData(boolean hasOwnData, BooleanSupplier isAborted) throws IOException {
     ReplicatedState.Surplus surplus = setAside.isOn() ? replicatedState.surplus(isAborted) : null;
-    if (!hasOwnData && surplus == null) {
-      return;
+    if (hasOwnData || surplus != null) {
+      Path unused = save(hasOwnData ? null : new BitSet(), surplus, isAborted);
     }
+  }
+
+  /** See {@link SetAsideFiles#save}. */
+  private @Nullable Path save(
+      @Nullable BitSet slots, ReplicatedState.@Nullable Surplus surplus, BooleanSupplier isAborted)
+      throws IOException {
     // Whoever closes the link waits for this thread, and may hold locks that a snapshot needs.
-    FutureTask<@Nullable Void> saving =
+    FutureTask<@Nullable Path> saving =
         new FutureTask<>(
-            () -> {
-              setAside.save(
-                  "full-sync",
-                  hasOwnData ? null : new BitSet(),
-                  to -> {
-                    if (surplus != null) {
-                      surplus.write(to::writeAuxField);
-                    }
-                  },
-                  isAborted);
-              return null;
-            });
+            () ->
+                setAside.save(
+                    "full-sync",
+                    slots,
+                    to -> {
+                      if (surplus != null) {
+                        surplus.write(to::writeAuxField);
+                      }
+                    },
+                    isAborted));
     Thread.ofPlatform().daemon().name("hydrion-set-aside").start(saving);
     while (!saving.isDone() && !isAborted.getAsBoolean()) {
       LockSupport.parkNanos(WAIT_NANOS);
@@ -460,6 +490,7 @@ public final class Replication implements AutoCloseable {
           "this node's data has not been set aside: "
               + (saving.isDone() ? saving.exceptionNow() : "replication has been stopped"));
     }
+    return saving.resultNow();
   }
 
   /** Replaces all keys by the primary's, and continues its stream from there. */
@@ -475,6 +506,7 @@ public final class Replication implements AutoCloseable {
                   copy.replaceFunctions();
                   history.adopt(from.id(), from.offset(), copy.database());
                 }));
+    hasDroppedKeys = false;
     LOG.info("MASTER <-> REPLICA sync: Finished with success");
   }
 

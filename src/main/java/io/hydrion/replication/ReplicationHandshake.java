@@ -65,6 +65,7 @@ final class ReplicationHandshake {
     if (isError(pong)
         && !pong.startsWith("-NOAUTH")
         && !pong.startsWith("-NOPERM")
+        && !pong.startsWith("-MISCONF") // its disk is full, so it needs a replica all the more
         && !pong.startsWith("-ERR operation not permitted")) {
       throw new IOException("Error reply to PING from master: '" + pong + "'");
     }
@@ -144,6 +145,11 @@ final class ReplicationHandshake {
     return mayHaveOwnData && (hasKeys() || copy.lacksFunctions());
   }
 
+  /** Whether the primary is known to have seen all changes of the keys that are set aside. */
+  boolean includesKeys() {
+    return !mayHaveOwnData;
+  }
+
   private boolean hasKeys() {
     return !replication.context().keyspace().isEmpty();
   }
@@ -185,7 +191,7 @@ final class ReplicationHandshake {
   private Answer synchronize(boolean handsOver) throws IOException {
     ReplicationHistory history = replication.history();
     boolean mayResume = history.isKept(); // otherwise nobody has counted the bytes
-    String id = mayResume ? history.ids().id() : "?";
+    String id = mayResume ? idToResume() : "?";
     String next = mayResume ? Long.toString(history.offset() + 1) : "-1";
     LOG.info("Trying a partial resynchronization (request {}:{}).", id, next);
     String reply = handsOver ? ask("PSYNC", id, next, "FAILOVER") : ask("PSYNC", id, next);
@@ -201,6 +207,21 @@ final class ReplicationHandshake {
       return new Answer(true, id(words[1]), Long.parseLong(words[2]));
     }
     throw new IOException("Unexpected reply to PSYNC from master: " + reply);
+  }
+
+  /**
+   * A node of a cluster starts as a primary with a new id, but its files may be a replica's. Its
+   * events may be newer than their offset; resuming compares only those that the primary has.
+   */
+  private String idToResume() throws IOException {
+    String restored = replication.nodes() == null ? null : replication.history().restoredId();
+    if (restored != null) {
+      long end = replication.replicatedState().end();
+      if (end == 0 || !isError(ask("REPLCONF", "cluster-events", Long.toString(end)))) {
+        return restored;
+      }
+    }
+    return replication.history().ids().id();
   }
 
   private static String id(String text) throws IOException {

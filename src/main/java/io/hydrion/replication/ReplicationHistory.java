@@ -42,6 +42,10 @@ public final class ReplicationHistory {
   private final Supplier<BacklogSpill> newOverflow;
   private final AtomicInteger tails = new AtomicInteger();
   private volatile Ids ids;
+
+  /** Where the loaded files end; null once the keys belong to another stream. */
+  private volatile RdbFileWriter.@Nullable Replication restored;
+
   private volatile @Nullable Backlog backlog;
 
   /**
@@ -185,6 +189,7 @@ public final class ReplicationHistory {
     close();
     journal.follow(offset, database);
     ids = Ids.of(id);
+    restored = null;
     keep(next);
   }
 
@@ -208,9 +213,16 @@ public final class ReplicationHistory {
         replicationOffset.offset(),
         database,
         saved == null ? newBacklog() : saved);
+    restored = replicationOffset;
     if (isPrimary) {
       lead();
     }
+  }
+
+  /** The id of the stream in the loaded files, if nothing has been added since; otherwise null. */
+  @Nullable String restoredId() {
+    RdbFileWriter.Replication place = restored;
+    return place != null && place.offset() == offset() ? place.id() : null;
   }
 
   /** Keeps no more than fits into memory: no replica will be served any more. */
@@ -239,6 +251,7 @@ public final class ReplicationHistory {
     if (!id.equals(old.id)) {
       ids = new Ids(id, old.id, journal.offset());
     }
+    restored = null;
     Backlog unused = open(false);
   }
 
@@ -269,6 +282,7 @@ public final class ReplicationHistory {
 
   /** Gives the stream a new id, so that no replica can resume. */
   public synchronized void rename() {
+    restored = null;
     ids = Ids.of(newId.get());
   }
 

@@ -38,6 +38,7 @@ class ClusterRestartTest {
   @TempDir private Path directory;
   private final List<Hydrion> bystanders = new ArrayList<>();
   private final List<Server> servers = new ArrayList<>();
+  private List<String> heap = List.of("-Xmx200m");
   private Server primary;
   private Server replica;
 
@@ -57,7 +58,8 @@ class ClusterRestartTest {
     void launch() throws IOException {
       List<String> command = new ArrayList<>();
       command.add(ProcessHandle.current().info().command().orElse("java"));
-      command.addAll(List.of("-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"));
+      command.addAll(heap);
+      command.addAll(List.of("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"));
       command.addAll(List.of(System.getProperty("java.class.path"), Main.class.getName()));
       command.addAll(List.of("server", "--save", ""));
       String common =
@@ -223,6 +225,44 @@ class ClusterRestartTest {
 
     awaitInfo("cluster_state:ok", "cluster_shard_tolerance:1");
     assertThat(primary.call("GET a")).isEqualTo("2");
+  }
+
+  @Test
+  void replicaWithoutRoomForTwoCopies_setsItsKeysAside_untilItHasThePrimarys() throws Exception {
+    heap = // as with --dev
+        List.of(
+            "-Xmn6m",
+            "-Xmx48m",
+            "-XX:+UseCompactObjectHeaders",
+            "-XX:+ExitOnOutOfMemoryError",
+            "-Dhydrion.dev=true");
+    form("--enable-debug-command yes --repl-diskless-sync-delay 0");
+    try (Jedis client = new Jedis("127.0.0.1", primary.port, 60_000)) {
+      String value = " " + "x".repeat(4000);
+      for (int i = 0; TwoNodes.call(client, "SET " + i + value).equals("OK"); ) {
+        i++;
+      }
+    }
+    replica.awaitReply("DEBUG DIGEST", primary.call("DEBUG DIGEST"));
+    assertThat(replica.call("SAVE")).isEqualTo("OK");
+
+    // First the primary is known to have everything, and then it is not.
+    for (String cause : List.of("DISK.PURGE", "DEBUG CHANGE-REPL-ID")) {
+      replica.kill();
+      awaitInfo("cluster_replicas_in_sync:0");
+      assertThat(primary.call("DEL " + cause.length())).isEqualTo("1");
+      assertThat(primary.call(cause)).isEqualTo("OK");
+      replica.start();
+
+      await()
+          .atMost(PATIENCE)
+          .until(() -> replica.call("INFO replication").contains("master_link_status:up"));
+      assertThat(replica.call("DEBUG DIGEST")).isEqualTo(primary.call("DEBUG DIGEST"));
+      assertThat(replica.home.resolve("out")).content().contains("has been set aside");
+      assertThat(replica.call("CLUSTER INFO"))
+          .contains("cluster_set_aside_files:" + (cause.equals("DISK.PURGE") ? 0 : 1));
+      awaitInfo("cluster_shard_tolerance:1");
+    }
   }
 
   @Test

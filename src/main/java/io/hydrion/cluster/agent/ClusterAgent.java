@@ -103,11 +103,11 @@ public final class ClusterAgent implements AutoCloseable {
    * @param offset see {@link Heartbeat#offset}
    * @param hasKeys whether it has data that clients would miss
    * @param inSync the replicas that have all acknowledged writes, as {@code host:port}
-   * @param isStopping whether it is about to save its keys for the last time
+   * @param isSuspect whether it is about to save its keys for the last time, or has dropped them
    * @param acceptsLoss see {@link Heartbeat#acceptsLoss}
    */
   public record Progress(
-      long offset, boolean hasKeys, Set<String> inSync, boolean isStopping, boolean acceptsLoss) {}
+      long offset, boolean hasKeys, Set<String> inSync, boolean isSuspect, boolean acceptsLoss) {}
 
   /** The life cycle. It only moves forward. */
   private enum Phase {
@@ -780,7 +780,7 @@ public final class ClusterAgent implements AutoCloseable {
         phase.isShuttingDown(),
         !phase.hasServed(),
         current.hasKeys(),
-        isSuspect || current.isStopping(),
+        isSuspect || current.isSuspect(),
         current.acceptsLoss());
   }
 

@@ -272,7 +272,8 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** Answers a primary that stops: with the reason why this node has not taken over, if any. */
   private byte[] succeed() {
-    return Bytes.utf8(Objects.requireNonNullElse(takeOver(), ""));
+    String error = server.context().flags().diskError();
+    return Bytes.utf8(error != null ? error : Objects.requireNonNullElse(takeOver(), ""));
   }
 
   /**

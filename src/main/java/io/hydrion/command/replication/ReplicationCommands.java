@@ -262,6 +262,10 @@ public final class ReplicationCommands {
         return hasReplica(request.text(value)) ? null : "ERR That is no replica of this node";
       case "cluster-includes":
         return includes(request.text(value)) ? null : "ERR This node lacks some of that";
+      case "cluster-events":
+        return request.isLong(value) && events.replication().hasReached(request.longAt(value))
+            ? null
+            : "ERR This node lacks some of that";
       case "version":
         return null;
       default:

@@ -129,6 +129,16 @@ public final class EventReplication implements ReplicatedState {
   }
 
   @Override
+  public long end() throws IOException {
+    return events.exists() ? events.store().end() : 0;
+  }
+
+  /** Whether the stream has got as far as this position. Does not wait for the store to open. */
+  public synchronized boolean hasReached(long position) {
+    return position <= told;
+  }
+
+  @Override
   public void notifyEnd() {
     if (replication.link() == null && events.exists()) {
       var unused = events.whenOpen().thenRun(this::sendHeartbeat);

@@ -235,9 +235,7 @@ final class CommandPreconditions {
     if (request.hasFlag(CommandFlags.WRITE)) {
       return serverFlags.writeError();
     }
-    return request.command().name().equals("ping")
-        ? serverFlags.writeError(ServerFlags.CANNOT_SAVE | ServerFlags.CANNOT_LOG)
-        : null;
+    return request.command().name().equals("ping") ? serverFlags.diskError() : null;
   }
 
   private static final byte[] QUEUED = Bytes.of("+QUEUED\r\n");

@@ -81,6 +81,10 @@ public final class SetAsideFiles {
     timers.every(CHECK_MILLIS, () -> Thread.startVirtualThread(this::check));
   }
 
+  public boolean isStarted() {
+    return isStarted;
+  }
+
   public boolean isOn() {
     return isStarted && settings.get(CLUSTER_SET_ASIDE_SECONDS) > 0;
   }
@@ -116,13 +120,14 @@ public final class SetAsideFiles {
    * @param slots whose keys it gets; null: all
    * @param rest what follows the keys
    * @param isAborted checked repeatedly; if true, this fails
+   * @return the file; null when this is off
    * @throws IOException when there is no such file: the caller must keep the data
    */
-  public void save(
+  public @Nullable Path save(
       String reason, @Nullable BitSet slots, RdbFileWriter.Part rest, BooleanSupplier isAborted)
       throws IOException {
     if (!isOn()) {
-      return;
+      return null;
     } else if (isBackingOff()) {
       throw new IOException(problem());
     } else if (!context.keyspace().shard(0).isHeld()) {
@@ -147,6 +152,7 @@ public final class SetAsideFiles {
           file,
           settings.get(CLUSTER_SET_ASIDE_SECONDS));
       prune(true);
+      return file;
     } catch (IOException e) {
       snapshots.deleteQuietly(unfinished);
       if (!isAborted.getAsBoolean()) {
@@ -213,6 +219,13 @@ public final class SetAsideFiles {
   private void delete(String name, String why) throws IOException {
     LOG.warn("Deleting the data that was set aside in {}: {}", directory().resolve(name), why);
     disk.delete(directory().resolve(name));
+  }
+
+  /** Deletes a file whose data this node has received again. */
+  public void discard(Path file) {
+    LOG.info("Deleting {}: the primary has sent all of its data", file);
+    snapshots.deleteQuietly(file);
+    check();
   }
 
   /** Deletes all files, including one that is being written. */

@@ -24,6 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** A primary whose disk is full passes a full sync through a little memory. */
 class FullSyncWithoutRoomTest {
+  private static final Duration PATIENCE = Duration.ofSeconds(30);
   private static final String VALUE = "x".repeat(10_000);
 
   private final FullDisk disk = new FullDisk();
@@ -65,13 +66,35 @@ class FullSyncWithoutRoomTest {
 
     try (Hydrion replica = Hydrion.start(KeptServers.config(other))) {
       run(replica.client(), "REPLICAOF", "127.0.0.1", "" + primary.port());
-      await()
-          .atMost(Duration.ofSeconds(30))
-          .until(() -> run(replica.client(), "INFO", "replication").contains("link_status:up"));
+      awaitInfo(replica, "link_status:up");
       assertThat(run(replica.client(), "DEBUG", "DIGEST"))
           .isEqualTo(run(primary.client(), "DEBUG", "DIGEST"));
       assertThat(run(replica.client(), "EVENT.READ", "orders")).contains("paid");
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"appendonly, yes, SET a 1", "save, 3600 1, BGSAVE"})
+  void primaryThatRefusesWrites_takesANewReplica_andOneThatReconnects(
+      String setting, String value, String failing, @TempDir Path other) throws IOException {
+    start(10, setting, value);
+    disk.setRoom(-1);
+    try (FakeReplica client = new FakeReplica(primary.port())) {
+      client.send(failing.split(" "));
+      await().atMost(PATIENCE).until(() -> run(primary.client(), "PING").startsWith("-MISCONF"));
+    }
+
+    try (Hydrion replica = Hydrion.start(KeptServers.config(other))) {
+      run(replica.client(), "REPLICAOF", "127.0.0.1", "" + primary.port());
+      awaitInfo(replica, "link_status:up");
+      assertThat(run(replica.client(), "GET", "9")).isEqualTo(VALUE);
+      run(replica.client(), "CLIENT", "KILL", "TYPE", "master");
+      awaitInfo(primary, "sync_partial_ok:1");
+    }
+  }
+
+  private static void awaitInfo(Hydrion server, String part) {
+    await().atMost(PATIENCE).until(() -> run(server.client(), "INFO").contains(part));
   }
 
   @Test
