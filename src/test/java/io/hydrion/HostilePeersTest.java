@@ -3,6 +3,7 @@ package io.hydrion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.CodedOutputStream;
 import io.hydrion.cli.Main;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.testing.RawHttp2;
@@ -361,17 +362,57 @@ class HostilePeersTest {
   void compressedGrpcMessages_onAFullServer() throws IOException {
     start(128);
     fill(70);
-    ByteArrayOutputStream packed = new ByteArrayOutputStream();
-    try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
-      out.write(new byte[] {0x7a, (byte) 0x80, (byte) 0x80, (byte) 0x80, 8}); // an unknown field
-      out.write(new byte[16 * MB]);
-    }
+    byte[] message = compressedField(15, 16 * MB); // an unknown field
     RawHttp2 http2 = new RawHttp2(connect(httpPort), 0);
     for (int i = 0; i < 5; i++) {
-      int stream = call(http2, "/eventstore.EventStore/AppendMany", "gzip");
-      http2.data(stream, message(true, packed.size(), packed.toByteArray()), MB);
+      http2.data(call(http2, "/eventstore.EventStore/AppendMany", "gzip"), message, MB);
     }
     http2.sync();
+  }
+
+  /** A compressed message with one long field. */
+  private static byte[] compressedField(int number, int length) throws IOException {
+    ByteArrayOutputStream packed = new ByteArrayOutputStream();
+    try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
+      CodedOutputStream fields = CodedOutputStream.newInstance(out);
+      fields.writeString(number, "e".repeat(length));
+      fields.flush();
+    }
+    return message(true, packed.size(), packed.toByteArray());
+  }
+
+  private static Attack calls(String method, int count, byte[] message) {
+    return socket -> {
+      RawHttp2 http2 = new RawHttp2(socket, MB);
+      for (int i = 0; i < count; i++) {
+        int call = call(http2, "/eventstore.EventStore/" + method, "gzip");
+        http2.data(call, message, MB);
+        http2.end(call);
+      }
+      http2.sync();
+    };
+  }
+
+  @Test
+  void compressedStreamNames_costNoKeys() throws IOException {
+    start(256, "--maxmemory", "150mb", "--maxmemory-policy", "allkeys-lru");
+    fill(160);
+    client.aclSetUser("nobody", "+@all", "~*");
+    long keys = client.dbSize();
+    attackAtOnce(httpPort, 10, calls("ReadStream", 3, compressedField(1, 15 * MB)));
+    assertThat(client.dbSize()).isGreaterThan(keys * 94 / 100);
+    assertThat(info("evicted_clients")).isZero();
+  }
+
+  /** The denials count the messages that were decompressed before the PING was answered. */
+  @Test
+  void compressedAppends_letOthersBeServed_andEndWithTheirClient() throws IOException {
+    start(512);
+    byte[] message = compressedField(3, 15 * MB);
+    attack(httpPort, 1, calls("Append", 60, message));
+    sockets.getFirst().close();
+    await().until(() -> info("connected_clients") == 1);
+    assertThat(info("acl_access_denied_cmd")).isLessThan(60);
   }
 
   @Test

@@ -49,9 +49,9 @@ final class AppendCall {
 
   void begin() {
     call.request.pause();
-    call.receiveEach(message -> take(EventMessages.batch(message), message.length));
-    call.request.endHandler(
-        end -> {
+    call.receiveEach(
+        message -> take(EventMessages.batch(message), message.length),
+        () -> {
           hasEnded = true;
           respond();
         });

@@ -87,25 +87,31 @@ public final class EventGrpc implements Routes {
   }
 
   private GrpcServer server(Vertx vertx) {
+    DecompressionQueue queue = new DecompressionQueue(vertx);
     return GrpcServer.server(
             vertx, new GrpcServerOptions().setMaxMessageSize(EventMessages.MESSAGE_MAX))
-        .addService(service(EventMessages.service(), this::serve))
-        .addService(service(GrpcHealth.SERVICE, GrpcHealth::serve))
+        .addService(service(EventMessages.service(), queue, this::serve))
+        .addService(service(GrpcHealth.SERVICE, queue, GrpcHealth::serve))
         .addService(ReflectionService.v1());
   }
 
   private Service service(
-      ServiceDescriptor descriptor, BiConsumer<MethodDescriptor, GrpcCall> handler) {
+      ServiceDescriptor descriptor,
+      DecompressionQueue queue,
+      BiConsumer<MethodDescriptor, GrpcCall> handler) {
     ServiceName name = ServiceName.create(descriptor.getFullName());
     ServiceBuilder service = Service.service(name, descriptor);
     for (MethodDescriptor method : descriptor.getMethods()) {
       ServiceMethod<Buffer, Buffer> bound =
           ServiceMethod.server(
               name, method.getName(), GrpcMessageEncoder.IDENTITY, GrpcMessageDecoder.IDENTITY);
+      long messageMax = EventMessages.requestMax(method);
       service.bind(
           bound,
           request ->
-              handler.accept(method, new GrpcCall(Objects.requireNonNull(arriving), request)));
+              handler.accept(
+                  method,
+                  new GrpcCall(Objects.requireNonNull(arriving), request, messageMax, queue)));
     }
     return service.build();
   }

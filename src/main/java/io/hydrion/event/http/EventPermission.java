@@ -6,6 +6,7 @@ import io.hydrion.acl.User;
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandSpec;
 import io.hydrion.commandspec.WordArguments;
+import io.hydrion.event.segment.EventRecord;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.protocol.Errors;
 import io.hydrion.server.Backend;
@@ -54,6 +55,9 @@ enum EventPermission {
    * @throws HttpException when it is refused
    */
   void check(Exchange exchange, @Nullable String stream) {
+    if (stream != null && stream.length() > EventRecord.TEXT_MAX) { // before it is copied
+      throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
+    }
     checkUser(exchange, stream);
     int restrictions = exchange.backend().context().flags().restrictions();
     if ((restrictions & ServerFlags.STALE) != 0) {

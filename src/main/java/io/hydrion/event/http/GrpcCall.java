@@ -1,8 +1,6 @@
 package io.hydrion.event.http;
 
-import io.hydrion.event.proto.EventMessages;
 import io.hydrion.server.http.Exchange;
-import io.hydrion.util.Bytes;
 import io.netty.buffer.Unpooled;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -12,11 +10,10 @@ import io.vertx.grpc.common.GrpcMessage;
 import io.vertx.grpc.common.GrpcStatus;
 import io.vertx.grpc.server.GrpcServerRequest;
 import io.vertx.grpc.server.GrpcServerResponse;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Objects;
-import java.util.zip.GZIPInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,16 +29,6 @@ final class GrpcCall {
     void take(byte[] message) throws IOException;
   }
 
-  private static final EventFailure TOO_LONG =
-      new EventFailure(
-          413,
-          GrpcStatus.RESOURCE_EXHAUSTED,
-          "a message has more than " + EventMessages.MESSAGE_MAX + " bytes",
-          null);
-
-  /** A compressed message is checked for room once it turns out to be longer than this. */
-  private static final int SMALL_BYTES = 256 * 1024;
-
   /** A message is copied when it is taken, when it is parsed, and for the store. */
   private static final int COPIES = 3;
 
@@ -49,18 +36,44 @@ final class GrpcCall {
   private final CountedRequest input;
   final GrpcServerRequest<Buffer, Buffer> request;
   private final GrpcServerResponse<Buffer, Buffer> response;
+  private final long messageMax;
+  private final DecompressionQueue decompression;
+
+  /** Compressed messages, and those behind them. They still count as part of the request. */
+  private final Deque<GrpcMessage> waiting = new ArrayDeque<>();
+
+  private Receiver receiver = message -> {};
+
+  /** What is to be done at the request's end, which came while messages were waiting. */
+  private @Nullable Runnable afterWaiting;
+
   private @Nullable GrpcMessage only;
   private boolean hasSentHeaders;
   private boolean isOver;
 
-  GrpcCall(CountedRequest input, GrpcServerRequest<Buffer, Buffer> request) {
+  /**
+   * @param messageMax the length of the longest message, after decompression
+   */
+  GrpcCall(
+      CountedRequest input,
+      GrpcServerRequest<Buffer, Buffer> request,
+      long messageMax,
+      DecompressionQueue decompression) {
+    this.messageMax = messageMax;
+    this.decompression = decompression;
     this.input = input;
     exchange = input.exchange;
     this.request = request;
     response = request.response();
-    exchange.onEnd(() -> isOver = true);
+    exchange.onEnd(
+        () -> {
+          isOver = true;
+          decompression.remove(this);
+          waiting.forEach(message -> input.taken(message.payload().length()));
+          waiting.clear();
+        });
     request.errorHandler(cancelled -> isOver = true);
-    request.invalidMessageHandler(invalid -> fail(TOO_LONG));
+    request.invalidMessageHandler(invalid -> failAsTooLong());
   }
 
   boolean isOver() {
@@ -69,12 +82,22 @@ final class GrpcCall {
 
   // ---- the request
 
-  void receiveEach(Receiver receiver) {
-    request.messageHandler(message -> deliver(message, receiver));
+  void receiveEach(Receiver each, Runnable atEnd) {
+    receiver = each;
+    request.messageHandler(this::arrived);
+    request.endHandler(
+        end -> {
+          if (waiting.isEmpty()) {
+            atEnd.run();
+          } else {
+            afterWaiting = atEnd;
+          }
+        });
   }
 
   /** Receives a request that must have exactly one message. */
-  void receiveOne(Receiver receiver) {
+  void receiveOne(Receiver one) {
+    receiver = one;
     request.messageHandler(
         message -> {
           if (only != null) {
@@ -87,26 +110,60 @@ final class GrpcCall {
           if (only == null) {
             fail(new IllegalArgumentException("the request has no message"));
           } else {
-            deliver(only, receiver);
+            arrived(only);
           }
         });
   }
 
-  private void deliver(GrpcMessage message, Receiver receiver) {
-    input.taken(message.payload().length());
-    only = null; // it counts no more
-    if (isOver || exchange.isClosing()) {
-      return;
+  private void arrived(GrpcMessage message) {
+    only = null;
+    if (isOver || (waiting.isEmpty() && !isCompressed(message))) {
+      long unused = deliver(message);
+    } else {
+      waiting.add(message);
+      decompression.add(this);
     }
+  }
+
+  private static boolean isCompressed(GrpcMessage message) {
+    return !"identity".equals(message.encoding());
+  }
+
+  /** Delivers the first waiting message; returns how many bytes of work that was. */
+  long takeTurn() {
+    GrpcMessage message = waiting.poll();
+    long bytes = message == null ? 0 : deliver(message);
+    Runnable atEnd = afterWaiting;
+    if (!waiting.isEmpty()) {
+      decompression.add(this);
+    } else if (atEnd != null) {
+      afterWaiting = null;
+      atEnd.run();
+    }
+    return bytes;
+  }
+
+  /** Returns the length that was admitted. Nothing is copied before it has been counted. */
+  private long deliver(GrpcMessage message) {
+    Buffer payload = message.payload();
+    input.taken(payload.length());
+    if (isOver || exchange.isClosing()) {
+      return 0;
+    }
+    long length = 0;
     try {
-      exchange.requireRoom((long) COPIES * message.payload().length());
-      byte[] bytes = decompress(message);
-      if (bytes.length > EventMessages.MESSAGE_MAX) {
-        fail(TOO_LONG);
-      } else {
-        exchange.holdInput(bytes.length);
-        receiver.take(bytes);
+      long stated = isCompressed(message) ? GzipMessage.length(payload) : payload.length();
+      if (stated > messageMax) {
+        failAsTooLong();
+        return 0;
       }
+      length = stated;
+      exchange.holdInput(length);
+      exchange.requireRoom(COPIES * Math.max(length, payload.length()));
+      receiver.take(
+          isCompressed(message)
+              ? GzipMessage.decompress(payload, (int) length)
+              : payload.getBytes());
     } catch (IOException e) {
       fail(
           new IllegalArgumentException(
@@ -114,22 +171,12 @@ final class GrpcCall {
     } catch (IllegalArgumentException | HttpException e) {
       fail(e);
     }
+    return length;
   }
 
-  /** Stops one byte beyond the longest message; Vert.x would continue until memory runs out. */
-  private byte[] decompress(GrpcMessage message) throws IOException {
-    byte[] payload = message.payload().getBytes();
-    if ("identity".equals(message.encoding())) {
-      return payload;
-    }
-    try (InputStream in = new GZIPInputStream(new ByteArrayInputStream(payload))) {
-      byte[] first = in.readNBytes(SMALL_BYTES);
-      if (first.length < SMALL_BYTES) {
-        return first;
-      }
-      exchange.requireRoom((long) COPIES * EventMessages.MESSAGE_MAX);
-      return Bytes.concat(first, in.readNBytes((int) EventMessages.MESSAGE_MAX + 1 - SMALL_BYTES));
-    }
+  private void failAsTooLong() {
+    String text = "a message has more than " + messageMax + " bytes";
+    fail(new EventFailure(413, GrpcStatus.RESOURCE_EXHAUSTED, text, null));
   }
 
   // ---- the response

@@ -2,6 +2,7 @@ package io.hydrion.event.proto;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedInputStream;
+import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.Message;
@@ -12,6 +13,7 @@ import io.hydrion.event.AppendResult;
 import io.hydrion.event.Event;
 import io.hydrion.event.NewEvent;
 import io.hydrion.event.StoredSnapshot;
+import io.hydrion.event.segment.EventRecord;
 import io.hydrion.event.store.EventStore;
 import java.io.IOException;
 import java.util.List;
@@ -24,6 +26,9 @@ public final class EventMessages {
   /** Fits an event with the largest data, and its names. */
   public static final long MESSAGE_MAX = Event.DATA_MAX + (1 << 20);
 
+  /** Fits the longest name of a stream, and some numbers. */
+  private static final long WITHOUT_DATA_MAX = EventRecord.TEXT_MAX + 1024;
+
   /** How many events a batch may have. */
   public static final int EVENTS_MAX = 10_000;
 
@@ -31,6 +36,13 @@ public final class EventMessages {
 
   public static ServiceDescriptor service() {
     return Proto.getDescriptor().findServiceByName("EventStore");
+  }
+
+  /** The length of a method's longest request message. */
+  public static long requestMax(MethodDescriptor method) {
+    boolean hasData =
+        method.isClientStreaming() || method.getInputType().findFieldByName("data") != null;
+    return hasData ? MESSAGE_MAX : WITHOUT_DATA_MAX;
   }
 
   /** Parses a client's message, without keeping fields that we do not know. */

@@ -8,7 +8,10 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.DynamicMessage;
+import io.hydrion.event.NewEvent;
 import io.hydrion.event.proto.EventMessages;
+import io.hydrion.event.proto.Proto;
+import io.hydrion.event.segment.EventRecord;
 import io.hydrion.server.http.HttpServerFixture;
 import io.hydrion.util.Bytes;
 import io.vertx.core.Future;
@@ -234,6 +237,36 @@ class HydraDbGrpcTest {
     assertThat(status("Append", "gzip", new byte[20 << 20])).isEqualTo("RESOURCE_EXHAUSTED");
     byte[] tooMany = Bytes.of("\n\0".repeat(EventMessages.EVENTS_MAX + 1));
     assertThat(status("AppendMany", "identity", tooMany)).isEqualTo("INVALID_ARGUMENT");
+  }
+
+  @Test
+  void grpc_messagesWithoutData_areShort() {
+    String longest = "e".repeat(EventRecord.TEXT_MAX);
+    for (String encoding : List.of("identity", "gzip")) {
+      assertThat(status("ReadStream", encoding, read(longest))).isEqualTo("NOT_FOUND");
+      assertThat(status("ReadStream", encoding, read(longest + "e"))).isEqualTo("INVALID_ARGUMENT");
+      assertThat(status("ReadStream", encoding, read(longest + longest)))
+          .isEqualTo("RESOURCE_EXHAUSTED");
+    }
+  }
+
+  private static byte[] read(String stream) {
+    return Proto.ReadStreamRequest.newBuilder().setStreamId(stream).build().toByteArray();
+  }
+
+  @Test
+  void grpc_compressedBatches_keepTheirOrder() {
+    byte[][] batches = new byte[40][];
+    for (int i = 0; i < batches.length; i++) {
+      NewEvent event = new NewEvent("", "", new byte[i % 3 == 0 ? 1 << 20 : 1]);
+      batches[i] =
+          Proto.AppendBatch.newBuilder()
+              .addEvents(EventMessages.of("a", event, i))
+              .build()
+              .toByteArray();
+    }
+    assertThat(status("AppendMany", "gzip", batches)).isEqualTo("OK");
+    assertThat(call("ReadStream", "stream_id", "a", "from_version", 38L)).hasSize(3).endsWith("OK");
   }
 
   /** The status of a call with these messages. */
