@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -522,6 +523,70 @@ class FullCacheTest {
     assertThatThrownBy(() -> table("LOAD", "t", "FORMAT", "CSV", rows, "REPLACE"))
         .hasMessageStartingWith("OOM");
     assertThat(client.get("other")).isEqualTo("1");
+  }
+
+  @Test
+  void tableWrites_inACacheThatFillsTheHeap_evict() throws IOException {
+    start(
+        true,
+        "--maxmemory 100% --maxmemory-policy volatile-random --appendonly yes"
+            + " --auto-aof-rewrite-percentage 0");
+    table("CREATE", "t", "SCHEMA", "2", "id", "I64", "s", "TEXT");
+    StringBuilder csv = new StringBuilder("id,s");
+    List<String> insert = new ArrayList<>(words("INSERT t ROWS 4000"));
+    byte[] text = new byte[500];
+    Random random = new Random(1);
+    for (int i = 0; i < 12_000; i++) {
+      random.nextBytes(text);
+      csv.append('\n').append(i).append(',').append(HexFormat.of().formatHex(text));
+      if (i < 4000) {
+        insert.addAll(List.of("" + i, HexFormat.of().formatHex(text)));
+      }
+    }
+    for (List<String> command :
+        List.of(
+            List.of("LOAD", "t", "FORMAT", "CSV", csv.toString()),
+            List.of("UPDATE", "t", "SET", "1", "id", "id + 1", "WHERE", "id < 6000"),
+            List.of("SQL", "1", "t", "INTO", "u", "SELECT * FROM t WHERE id < 6000"),
+            insert)) {
+      while (info("used_memory") < info("maxmemory_effective") / 100 * 97) {
+        try (Pipeline pipeline = client.pipelined()) {
+          for (int i = 0; i < 100; i++) {
+            pipeline.setex(key(keys++), 1000, value(0, 50_000));
+          }
+        }
+      }
+      assertThatCode(() -> table(command.toArray(String[]::new)))
+          .as(command.getFirst())
+          .doesNotThrowAnyException();
+      assertThat(info("used_memory_dataset")).isGreaterThan(MAXMEMORY / 3);
+    }
+    assertThat(table("DELETE", "t", "WHERE", "id >= 0")).isEqualTo(16_000L);
+  }
+
+  @Test
+  void indexOfManyNewStreams_displacesFewKeys() throws IOException {
+    start(true, "--maxmemory 10mb --maxmemory-policy allkeys-lru --events-durability async");
+    write(12 * MB, 1000);
+    long before = client.dbSize();
+    try (Pipeline pipeline = client.pipelined()) {
+      for (int i = 0; i < 40_000; i++) {
+        pipeline.sendCommand(() -> Bytes.of("EVENT.APPEND"), "stream" + i, "data");
+      }
+      assertThat(pipeline.syncAndReturnAll()).noneMatch(reply -> reply instanceof Exception);
+    }
+    assertThat(client.dbSize()).isGreaterThan(before * 3 / 4);
+  }
+
+  @Test
+  void partsThatCrowdOutTheKeys_areLogged() throws IOException {
+    start(true, "--maxmemory 10mb --maxmemory-policy allkeys-lru");
+    for (int i = 0; i < 7; i++) {
+      client.scriptLoad("return '" + i + "x".repeat(MB) + "'");
+    }
+    await()
+        .untilAsserted(
+            () -> assertThat(directory.resolve("out")).content().contains("budget.scripts"));
   }
 
   @Test

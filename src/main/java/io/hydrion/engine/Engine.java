@@ -92,6 +92,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -204,8 +205,9 @@ public final class Engine implements AutoCloseable {
             pause,
             disk,
             new ReadMemory(Heap.capacity(), this::awaitRoomForEvents),
-            context.clientMemory());
-    tables = new TableService(clock, context.budget());
+            context.clientMemory(),
+            context.budget());
+    tables = new TableService(clock, context.budget(), this::makeRoomForRows);
     purge =
         new DiskPurge(
             () -> expiry.catchUp(cron),
@@ -262,9 +264,18 @@ public final class Engine implements AutoCloseable {
   }
 
   private boolean awaitRoomForEvents(long bytes) {
+    return withWorker(worker -> reclaimer.makeRoomForReply(worker, bytes, true));
+  }
+
+  private boolean makeRoomForRows(long bytes, long httpBytes, long waitingBytes) {
+    return withWorker(
+        worker -> reclaimer.makeRoomForRequest(worker, bytes, httpBytes, waitingBytes));
+  }
+
+  private boolean withWorker(Predicate<Worker> step) {
     Worker worker = executor.workers().take();
     try {
-      return reclaimer.makeRoomForReply(worker, bytes, true);
+      return step.test(worker);
     } finally {
       executor.workers().release(worker);
     }

@@ -1,5 +1,7 @@
 package io.hydrion.memory;
 
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.LongSupplier;
@@ -165,6 +167,17 @@ public final class MemoryBudget implements AutoCloseable {
   public long charged() {
     long inTransit = Math.min(read(Part.CLIENTS) + sampledTransient, chargedTransientMax());
     return read(Part.KEYS) + read(Part.SCRIPTS) + sampledResident + inTransit;
+  }
+
+  /** The largest part besides the keys, if those that count in full take half of the limit. */
+  public @Nullable Part crowdingPart() {
+    if (sampledResident + bytes(Part.SCRIPTS) <= limit() / 2) {
+      return null;
+    }
+    return Arrays.stream(PARTS)
+        .filter(part -> part.charge == Charge.RESIDENT && part != Part.KEYS)
+        .max(Comparator.comparingLong(this::bytes))
+        .orElseThrow();
   }
 
   /** The part of {@link #transientMax} that does not fit between the limit and the heap's. */

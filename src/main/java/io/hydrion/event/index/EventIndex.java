@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +56,7 @@ public final class EventIndex {
   private final Path directory;
   private final OpenFiles files;
   private final int recentMax;
+  private final LongSupplier recentBytesMax;
   private final Digest seed;
 
   /** Held while a file is made. */
@@ -75,6 +77,7 @@ public final class EventIndex {
    *
    * @param logEnd the position after the last event; a file that extends beyond it is deleted
    * @param recentMax how many events there may be in memory
+   * @param recentBytesMax how much memory they may take
    */
   public EventIndex(
       Disk disk,
@@ -82,12 +85,14 @@ public final class EventIndex {
       OpenFiles files,
       RandomGenerator random,
       long logEnd,
-      int recentMax)
+      int recentMax,
+      LongSupplier recentBytesMax)
       throws IOException {
     this.disk = disk;
     this.directory = directory;
     this.files = files;
     this.recentMax = recentMax;
+    this.recentBytesMax = recentBytesMax;
     List<IndexPart> found = new ArrayList<>();
     Digest sharedSeed = null;
     long end = 0;
@@ -265,7 +270,9 @@ public final class EventIndex {
    */
   public boolean added(long end) {
     recent.end(end);
-    return end - recent.first() >= recentMax && next();
+    boolean isFull =
+        end - recent.first() >= recentMax || recent.memory() >= recentBytesMax.getAsLong();
+    return isFull && next();
   }
 
   /** Starts a new in-memory part; returns false if the current one is empty. */

@@ -14,6 +14,7 @@ import io.hydrion.event.store.ReadMemory;
 import io.hydrion.event.store.StorePeers;
 import io.hydrion.event.store.StoreReplication;
 import io.hydrion.execution.Pause;
+import io.hydrion.memory.MemoryBudget;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.replication.Replication;
 import io.hydrion.session.ClientMemory;
@@ -33,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.LongSupplier;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +49,7 @@ public final class EventService implements AutoCloseable {
   private final Clock clock;
   private final EventSubscriptions subscriptions;
   private final ReadMemory readMemory;
+  private final LongSupplier recentBytesMax;
   private final LogThrottle warnings;
   private final Disk disk;
   private final EventReplication replication;
@@ -69,7 +72,8 @@ public final class EventService implements AutoCloseable {
       Pause pause,
       Disk serverDisk,
       ReadMemory readMemory,
-      ClientMemory clients) {
+      ClientMemory clients,
+      MemoryBudget budget) {
     // The store renames whole directories, so it needs the real file system.
     disk =
         serverDisk instanceof EncryptedDisk encrypted
@@ -78,6 +82,7 @@ public final class EventService implements AutoCloseable {
     this.settings = settings;
     this.clock = clock;
     this.readMemory = readMemory;
+    recentBytesMax = () -> budget.transientMax() / 2; // one part fills while another is written
     warnings = new LogThrottle(clock);
     subscriptions = new EventSubscriptions(readMemory, clients);
     replication = new EventReplication(this, journal, of, pause);
@@ -162,7 +167,7 @@ public final class EventService implements AutoCloseable {
         throw new IOException("the server is shutting down");
       }
       restoreOld();
-      open = EventStores.open(directory(""), durability(), clock, disk);
+      open = EventStores.open(directory(""), durability(), clock, disk, recentBytesMax);
       replication.opened(open);
       StorePeers others = peers;
       if (others != null) {
@@ -211,7 +216,8 @@ public final class EventService implements AutoCloseable {
   EventStore newCopy() throws IOException {
     setCopying(true);
     dropCopy();
-    return EventStores.open(directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk);
+    return EventStores.open(
+        directory(COPY), SyncPolicy.everySecond(), Clock.system(), disk, recentBytesMax);
   }
 
   void setCopying(boolean value) {

@@ -30,6 +30,7 @@ import java.security.SecureRandom;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -66,6 +67,7 @@ public final class EventStore implements Closeable {
    *
    * @param segmentBytes the target size of a segment file
    * @param recentMax how many events the index keeps in memory
+   * @param recentBytesMax how much memory they may take
    */
   record Environment(
       Disk disk,
@@ -73,13 +75,20 @@ public final class EventStore implements Closeable {
       RandomGenerator random,
       EventStoreThreads threads,
       long segmentBytes,
-      int recentMax) {
+      int recentMax,
+      LongSupplier recentBytesMax) {
     private static final long SEGMENT_BYTES = 64L << 20;
     private static final int RECENT_MAX = 1 << 17;
 
-    static Environment system(Clock clock, Disk disk) {
+    static Environment system(Clock clock, Disk disk, LongSupplier recentBytesMax) {
       return new Environment(
-          disk, clock, new SecureRandom(), EventStoreThreads.start(), SEGMENT_BYTES, RECENT_MAX);
+          disk,
+          clock,
+          new SecureRandom(),
+          EventStoreThreads.start(),
+          SEGMENT_BYTES,
+          RECENT_MAX,
+          recentBytesMax);
     }
   }
 
@@ -115,12 +124,13 @@ public final class EventStore implements Closeable {
   /** As above, with the caller's clock. */
   public static EventStore open(Path directory, SyncPolicy durability, Clock clock)
       throws IOException {
-    return open(directory, durability, clock, new FileDisk());
+    return open(directory, durability, clock, new FileDisk(), () -> Long.MAX_VALUE);
   }
 
-  static EventStore open(Path directory, SyncPolicy durability, Clock clock, Disk disk)
+  static EventStore open(
+      Path directory, SyncPolicy durability, Clock clock, Disk disk, LongSupplier recentBytesMax)
       throws IOException {
-    Environment environment = Environment.system(clock, disk);
+    Environment environment = Environment.system(clock, disk, recentBytesMax);
     try {
       EventStore store = new EventStore(directory, durability, environment);
       store.thread = Thread.ofPlatform().daemon().name("event-appender").start(store.appender::run);
@@ -142,7 +152,14 @@ public final class EventStore implements Closeable {
       EventSegments segments = new EventSegments(disk, directory, files);
       long end = segments.open();
       index =
-          new EventIndex(disk, directory, files, environment.random, end, environment.recentMax);
+          new EventIndex(
+              disk,
+              directory,
+              files,
+              environment.random,
+              end,
+              environment.recentMax,
+              environment.recentBytesMax);
       writer =
           new SegmentWriter(segments, end, environment.segmentBytes, durability.isSyncedEach());
       fillIndex(segments, end);
@@ -237,8 +254,9 @@ public final class EventStore implements Closeable {
   }
 
   private static byte[] text(String text) {
-    byte[] bytes = Bytes.utf8(Bytes.requireUnicode(text));
-    if (bytes.length > EventRecord.TEXT_MAX) {
+    byte[] bytes =
+        text.length() > EventRecord.TEXT_MAX ? null : Bytes.utf8(Bytes.requireUnicode(text));
+    if (bytes == null || bytes.length > EventRecord.TEXT_MAX) {
       throw new IllegalArgumentException("longer than " + EventRecord.TEXT_MAX + " bytes");
     }
     return bytes;

@@ -16,7 +16,9 @@ import io.hydrion.memory.SlabAllocator;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.store.Defragmenter;
 import io.hydrion.store.Defragmenter.Progress;
+import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Scheduler;
+import java.util.Locale;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -68,6 +70,7 @@ public final class Reclaimer implements DirectReclaim {
   private final Defragmenter defragmenter;
   private final Scheduler timers;
   private final LargeRequests largeRequests;
+  private final LogThrottle crowdingWarnings;
   private final AtomicBoolean isPurgeWanted = new AtomicBoolean();
   private final AtomicLong defragMillis = new AtomicLong();
 
@@ -99,6 +102,7 @@ public final class Reclaimer implements DirectReclaim {
     slabs = context.keyspace().slabs();
     defragmenter = context.keyspace().defragmenter();
     countsAtReset = defragmenter.counts();
+    crowdingWarnings = new LogThrottle(context.clock());
     largeRequests = new LargeRequests(budget, context.clientMemory(), context.clock());
   }
 
@@ -138,6 +142,7 @@ public final class Reclaimer implements DirectReclaim {
     BufferPool.trim();
     largeRequests.tick();
     warnIfHeapIsTheLimit();
+    warnIfKeysAreCrowdedOut();
     boolean purges = isPurgeWanted.getAndSet(false);
     isPurging |= purges;
     if (++ticks % TICKS_PER_RETRY == 0 || purges) {
@@ -160,6 +165,18 @@ public final class Reclaimer implements DirectReclaim {
           "The heap is full, with {} bytes in use. Writes cause evictions or are refused, large"
               + " ones first. Lower maxmemory or add memory.",
           budget.used());
+    }
+  }
+
+  private void warnIfKeysAreCrowdedOut() {
+    Part largest = budget.crowdingPart();
+    if (largest != null && crowdingWarnings.admits()) {
+      LOG.warn(
+          "Less than half of the memory limit of {} bytes is left for keys: budget.{} takes {}."
+              + " See MEMORY STATS. This is logged at most once a minute.",
+          budget.limit(),
+          largest.name().toLowerCase(Locale.ROOT),
+          budget.bytes(largest));
     }
   }
 
@@ -252,13 +269,18 @@ public final class Reclaimer implements DirectReclaim {
    * @param httpBytes how much the request itself holds of {@link Part#HTTP}, at most
    */
   public boolean makeRoomForRequest(Worker worker, long bytes, long httpBytes) {
+    return makeRoomForRequest(worker, bytes, httpBytes, 0);
+  }
+
+  /** As above, for a request that also holds so much of {@link Part#WAITING}. */
+  public boolean makeRoomForRequest(Worker worker, long bytes, long httpBytes, long waitingBytes) {
     if (Heap.hasRoomFor(bytes)) {
       return true;
     }
     long others =
         Math.max(0, budget.read(Part.HTTP) - httpBytes)
             + budget.read(Part.APPENDS)
-            + budget.read(Part.WAITING);
+            + Math.max(0, budget.read(Part.WAITING) - waitingBytes);
     if (context.clientMemory().closeSlowReaders() || others > budget.transientMax()) {
       return false;
     }

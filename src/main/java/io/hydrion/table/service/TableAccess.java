@@ -17,7 +17,6 @@ import io.hydrion.table.data.TableException;
 import io.hydrion.util.ByteKey;
 import io.hydrion.util.Bytes;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 
 /** How TABLE.* commands get at the tables of their keys, and at threads for queries. */
 public final class TableAccess {
@@ -86,25 +85,13 @@ public final class TableAccess {
     void run(Request request, RespWriter out, T result);
   }
 
-  /** Lets the client wait for a task on a thread for queries. */
+  /**
+   * Lets the client wait for a task on a thread for queries. If a command that stores rows finds no
+   * room, keys make room and the task runs again.
+   */
   static <T> void await(
       TableService tables, Request request, Query query, Callable<T> task, Finish<T> finish) {
     MemoryCheck.forWaiting(request);
-    CompletableFuture<T> done = new CompletableFuture<>();
-    request.await(
-        () -> {
-          try {
-            done.complete(tables.run(query, task));
-          } catch (TableException e) {
-            done.completeExceptionally(e);
-          }
-        },
-        refusing(
-            (again, out) -> {
-              if (done.isCompletedExceptionally()) {
-                throw (TableException) done.exceptionNow();
-              }
-              finish.run(again, out, done.join());
-            }));
+    new WaitingTask<>(tables, query, task, finish).begin(request);
   }
 }

@@ -206,9 +206,14 @@ final class TableChanges {
   static void insert(Request request, RespWriter out) {
     TableValue table = find(request);
     MemoryCheck.forArguments(request);
-    Rows rows = TableArguments.rows(request, table.schema());
-    insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
-    out.integer(rows.size());
+    try {
+      Rows rows = TableArguments.rows(request, table.schema());
+      insert(request, table, table.decode(TableLog.insertion(rows)), rows.size());
+      out.integer(rows.size());
+    } catch (TableException e) {
+      TableValue.checkHeap(e);
+      throw e;
+    }
   }
 
   /**

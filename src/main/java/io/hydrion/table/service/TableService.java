@@ -23,6 +23,16 @@ public final class TableService implements AutoCloseable {
   private static final int IDLE_SECONDS = 10;
   private static final long CLOSE_MILLIS_MAX = 1000;
 
+  /** Makes room on the heap for a waiting command, by eviction if need be. */
+  public interface Reclaim {
+    /**
+     * @param httpBytes how much the command itself holds of {@link Part#HTTP}, at most
+     * @param waitingBytes the same of {@link Part#WAITING}
+     */
+    boolean makeRoom(long bytes, long httpBytes, long waitingBytes);
+  }
+
+  final Reclaim reclaim;
   private final Clock clock;
   private final MemoryBudget budget;
 
@@ -33,7 +43,8 @@ public final class TableService implements AutoCloseable {
   @GuardedBy("this")
   private @Nullable GpuEngine gpu;
 
-  public TableService(Clock clock, MemoryBudget budget) {
+  public TableService(Clock clock, MemoryBudget budget, Reclaim reclaim) {
+    this.reclaim = reclaim;
     memory = new MemoryTracker(() -> budget.allowance(Part.QUERIES));
     this.clock = clock;
     this.budget = budget;
@@ -52,6 +63,11 @@ public final class TableService implements AutoCloseable {
   /** The most that all queries may hold now, in bytes. */
   long allowance() {
     return budget.allowance(Part.QUERIES);
+  }
+
+  /** The most that eviction can raise the {@link #allowance} to. */
+  long allowanceMax() {
+    return budget.allowanceMax();
   }
 
   /** Memory for data that outlives a query, taken from the budget shared by all queries. */

@@ -64,7 +64,7 @@ public record TableValue(Table version, Object lineage) implements ObjectValue {
   /**
    * Reports a full heap as the store does, so that keys are evicted and replicas do not diverge.
    */
-  private static void checkHeap(TableException failure) {
+  static void checkHeap(TableException failure) {
     if (failure.reason() == TableException.Reason.MEMORY) {
       throw StoreFullException.beforeChanges(SHORTAGE);
     }

@@ -63,7 +63,8 @@ final class TestStore {
         random,
         EventStoreThreads.none(),
         segment,
-        recent);
+        recent,
+        () -> Long.MAX_VALUE);
   }
 
   /** Ends the process at once, and begins another. */
