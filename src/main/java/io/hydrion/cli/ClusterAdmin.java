@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.hydrion.backup.Deployment;
 import io.hydrion.backup.Member;
 import io.hydrion.backup.Reimport;
+import io.hydrion.util.Slots;
 import io.hydrion.util.io.Disk;
 import io.hydrion.util.io.FileDisk;
 import io.hydrion.util.io.OsErrors;
@@ -16,8 +17,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -41,9 +44,6 @@ public final class ClusterAdmin extends Tool {
 
   private static final int SETTLE_POLLS = 200;
   private static final long POLL_NANOS = 100_000_000;
-
-  /** Marks the problem that is about the node that reports it. */
-  private static final String SET_ASIDE = "cluster-set-aside";
 
   private static final int ID_SHOWN = 8;
 
@@ -133,11 +133,13 @@ public final class ClusterAdmin extends Tool {
   }
 
   /** Whether the leader's report, which comes once a second, fits the state of the slots. */
-  private static boolean isSettled(Map<String, String> info) {
-    String problem = info.getOrDefault("cluster_problem_0", "");
+  private boolean isSettled(Map<String, String> info) {
+    boolean namesDownSlots = info.values().stream().anyMatch(text -> text.contains("are down"));
     return "0".equals(info.get("cluster_slots_fail"))
-        ? "ok".equals(info.get("cluster_state")) && problem.isEmpty()
-        : problem.contains("are down");
+        ? "ok".equals(info.get("cluster_state"))
+            && !namesDownSlots
+            && !info.getOrDefault("cluster_leader", "").isEmpty()
+        : namesDownSlots && !forgets;
   }
 
   private int reimport(Path from) {
@@ -156,14 +158,22 @@ public final class ClusterAdmin extends Tool {
 
   // ---- status
 
-  /** The details that a node reports; null if it does not respond. */
-  private record Details(String keys, long offset, String moves, Map<String, String> info) {}
+  /**
+   * What a node reports about itself.
+   *
+   * @param offset negative: it is a replica without a link
+   */
+  private record Details(String keys, long offset, String moves, Map<String, String> info) {
+    static final Details LOADING = new Details("", -1, "", Map.of("cluster_state", "fail"));
+  }
 
   private int status() throws IOException {
     Map<String, String> info;
     List<Member> nodes;
+    List<String> problems;
     try (RespConnection any = new RespConnection(host, port, tls, password, TIMEOUT_MILLIS)) {
       info = fields(any.call("CLUSTER", "INFO"));
+      problems = problems(any, info);
       nodes =
           any.call("CLUSTER", "NODES")
               .lines()
@@ -180,24 +190,47 @@ public final class ClusterAdmin extends Tool {
     rows.add(List.of("node", "address", "role", "state", "slots", "keys", "lag", "moves"));
     for (Member primary : nodes) {
       if (primary.isPrimary()) {
-        rows.add(row(primary, details, byId));
+        rows.add(row(primary, details, info));
         for (Member replica : nodes) {
           if (replica.primary().equals(primary.id())) {
-            rows.add(row(replica, details, byId));
+            rows.add(row(replica, details, info));
           }
         }
       }
     }
     print(rows);
-    boolean isUp = "ok".equals(info.get("cluster_state"));
-    out.println(isUp ? "All slots are served." : "The cluster is down.");
+    int down = Slots.COUNT;
+    for (Member member : nodes) {
+      boolean refuses = details.get(member.id()) instanceof Details own && !isUp(own.info);
+      down -= member.hasFailed() || refuses ? 0 : member.slots().cardinality();
+    }
+    out.println(
+        !isUp(info)
+            ? "The cluster is down."
+            : down > 0 ? down + " slots are down." : "All slots are served.");
     printHealth(info, byId);
+    problems.forEach(out::println);
     for (Member member : nodes) {
       if (details.get(member.id()) instanceof Details own) {
         printSetAside(member, own.info);
       }
     }
-    return isUp ? 0 : 1;
+    return isUp(info) && down == 0 ? 0 : 1;
+  }
+
+  private static boolean isUp(Map<String, String> info) {
+    return "ok".equals(info.get("cluster_state"));
+  }
+
+  private static List<String> problems(RespConnection node, Map<String, String> info) {
+    try {
+      return node.call("CLUSTER", "PROBLEMS").lines().toList();
+    } catch (IOException e) { // an older build has them only without their colons
+      return IntStream.range(0, info.size())
+          .mapToObj(i -> info.get("cluster_problem_" + i))
+          .filter(Objects::nonNull)
+          .toList();
+    }
   }
 
   private void printHealth(Map<String, String> info, Map<String, Member> byId) {
@@ -217,12 +250,6 @@ public final class ClusterAdmin extends Tool {
                   info.get("cluster_quorum_tolerance"),
                   info.get("cluster_shard_tolerance")));
     }
-    for (int i = 0; info.containsKey("cluster_problem_" + i); i++) {
-      String problem = info.getOrDefault("cluster_problem_" + i, "");
-      if (!problem.contains(SET_ASIDE)) {
-        out.println(problem);
-      }
-    }
   }
 
   /** Each node knows only of its own files. */
@@ -233,9 +260,6 @@ public final class ClusterAdmin extends Tool {
           "%s has set data aside that the cluster may lack (files: %s). See its log, and hydrion cluster reimport."
               .formatted(node.address(), files));
     }
-    info.values().stream()
-        .filter(problem -> problem.contains(SET_ASIDE))
-        .forEach(problem -> out.println(node.address() + ": " + problem));
   }
 
   private @Nullable Details details(Member member, Map<String, Member> byId) {
@@ -247,11 +271,11 @@ public final class ClusterAdmin extends Tool {
           role.getOrDefault("slave_repl_offset", role.getOrDefault("master_repl_offset", "0"));
       return new Details(
           keys,
-          Long.parseLong(offset),
+          "down".equals(role.get("master_link_status")) ? -1 : Long.parseLong(offset),
           moves(fields(node.call("CLUSTER", "MOVES")), byId),
           fields(node.call("CLUSTER", "INFO")));
     } catch (IOException e) {
-      return null;
+      return String.valueOf(e.getMessage()).startsWith("LOADING") ? Details.LOADING : null;
     }
   }
 
@@ -275,17 +299,33 @@ public final class ClusterAdmin extends Tool {
     return String.join(", ", moves);
   }
 
+  private static String state(Member member, @Nullable Details own, Map<String, String> info) {
+    if (own == null) {
+      return member.hasFailed() ? "failed" : "no answer";
+    } else if (own.equals(Details.LOADING)) {
+      return "loading";
+    } else if (member.hasFailed()) {
+      return "waiting";
+    } else if (own.offset < 0
+        || info.getOrDefault("cluster_replicas_out_of_sync", "").contains(member.id())) {
+      return "not in sync";
+    }
+    return info.getOrDefault("cluster_leaving_nodes", "").contains(member.id()) ? "leaving" : "ok";
+  }
+
   private static List<String> row(
-      Member member, Map<String, @Nullable Details> details, Map<String, Member> byId) {
+      Member member, Map<String, @Nullable Details> details, Map<String, String> info) {
     Details own = details.get(member.id());
-    Details primary = byId.containsKey(member.primary()) ? details.get(member.primary()) : null;
+    Details primary = details.get(member.primary());
     String lag =
-        own == null || primary == null ? "" : Math.max(0, primary.offset - own.offset) + " B";
+        own == null || primary == null || own.offset < 0 || primary.offset < 0
+            ? ""
+            : Math.max(0, primary.offset - own.offset) + " B";
     return List.of(
         member.id().substring(0, Math.min(ID_SHOWN, member.id().length())),
         member.address(),
         member.isPrimary() ? "primary" : "  replica",
-        member.hasFailed() ? "failed" : own == null ? "no answer" : "ok",
+        state(member, own, info),
         member.isPrimary() ? Integer.toString(member.slots().cardinality()) : "",
         own == null ? "" : own.keys,
         lag,

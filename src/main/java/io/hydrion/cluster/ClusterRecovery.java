@@ -88,7 +88,9 @@ public final class ClusterRecovery {
     while (true) { // each change demotes, empties or removes a lost node
       Topology topology = cluster.view().topology();
       for (Node node : topology.nodes()) {
-        if (node.hasFailed() == survivors.containsKey(node.id())) {
+        // A primary that waits for a replica runs, and counts as failed.
+        boolean mayWait = node.hasFailed() && !topology.replicas(node.id()).isEmpty();
+        if (node.hasFailed() == survivors.containsKey(node.id()) && !mayWait) {
           return "ERR This node and the leader disagree on whether node " + node.id() + " runs";
         }
       }

@@ -36,6 +36,8 @@ final class Proxy {
    */
   private static final byte[] CROSS_SLOT = Bytes.of("-" + SlotInterceptor.CROSS_SLOT + "\r\n");
 
+  private static final byte[] DOWN = Bytes.of("-" + Cluster.DOWN + "\r\n");
+
   /** With more arguments, even MGET is not brief. */
   private static final int BRIEF_ARGUMENTS_MAX = 8;
 
@@ -161,10 +163,20 @@ final class Proxy {
       forwarder.postpone();
     } else if (isWatched) {
       execWatched(request, forwarder);
+    } else if (request.isWrite()
+        && (isCutOff() || ScatterGather.needsFailedNode(cluster.view().topology(), request))) {
+      delivery(request, true).accept(DOWN); // or it would be done in part
     } else {
       ScatterGather.run(forwarder, cluster.view(), request, delivery(request, true));
     }
     return true;
+  }
+
+  /** Whether this node lacks a lease, and does not expect one. Its slot map may be old then. */
+  private boolean isCutOff() {
+    return !cluster.hasMajority()
+        && !cluster.quorum().isInGracePeriod()
+        && !cluster.quorum().isStartingOrStopping();
   }
 
   private void forward(Request request, Forwarder forwarder, boolean asks) {

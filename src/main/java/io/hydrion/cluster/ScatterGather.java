@@ -15,6 +15,7 @@ import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -102,6 +103,18 @@ final class ScatterGather {
   static boolean canRun(Request request, boolean maySplit) {
     String name = request.command().name();
     return isForAll(request) || BY_KEY.containsKey(name) || (maySplit && name.equals(MSET));
+  }
+
+  /** Whether a part of a command is for slots that are known to be down. */
+  static boolean needsFailedNode(Topology topology, Request request) {
+    if (isForAll(request)) {
+      return primaries(topology).stream().anyMatch(Node::hasFailed);
+    }
+    BitSet slots = new BitSet();
+    request.route((each, i) -> slots.set(each.slot(i)));
+    return slots.stream()
+        .mapToObj(topology::owner)
+        .anyMatch(node -> node == null || node.hasFailed());
   }
 
   /** Runs a command while its client waits. */

@@ -24,7 +24,6 @@ import io.hydrion.cluster.migration.SlotMigrations;
 import io.hydrion.cluster.topology.Announcement;
 import io.hydrion.config.ConfigException;
 import io.hydrion.config.Settings;
-import io.hydrion.execution.ServerFlags;
 import io.hydrion.limits.Logins;
 import io.hydrion.replication.PrimaryLink;
 import io.hydrion.replication.ReplicationHistory;
@@ -78,24 +77,20 @@ final class ClusterMember implements AutoCloseable {
       RaftQuorum quorum =
           new RaftQuorum(
               isAnywhere ? 0 : Announcement.busPort(settings),
-              port -> {
-                ClusterAgent agent =
-                    new ClusterAgent(
-                        isAnywhere
-                            ? Announcement.of(settings).withBusPort(0)
-                            : Announcement.of(settings),
-                        port,
-                        settings,
-                        new Authenticator(engine.admission, engine.context.logins()),
-                        settings.get(TLS_CLUSTER) ? engine.tls : null,
-                        engine.context.clock(),
-                        engine.context.random(),
-                        disk,
-                        directory,
-                        () -> progress(engine));
-                agent.setWriteError(() -> writeError(engine.context.flags()));
-                return agent;
-              });
+              port ->
+                  new ClusterAgent(
+                      isAnywhere
+                          ? Announcement.of(settings).withBusPort(0)
+                          : Announcement.of(settings),
+                      port,
+                      settings,
+                      new Authenticator(engine.admission, engine.context.logins()),
+                      settings.get(TLS_CLUSTER) ? engine.tls : null,
+                      engine.context.clock(),
+                      engine.context.random(),
+                      disk,
+                      directory,
+                      () -> progress(engine)));
       engine.joinCluster(quorum.id(), quorum, transport);
       return new ClusterMember(quorum, temporary);
     } catch (NoClassDefFoundError e) {
@@ -151,12 +146,6 @@ final class ClusterMember implements AutoCloseable {
         cluster == null ? Set.of() : cluster.inSync().report(),
         moves != null && moves.isStopping(),
         acceptsLoss(engine));
-  }
-
-  /** The first sentence of the error that writes get because of the disk; null: none. */
-  private static @Nullable String writeError(ServerFlags flags) {
-    String error = flags.writeError(ServerFlags.CANNOT_LOG | ServerFlags.CANNOT_SAVE);
-    return error == null ? null : error.split("\\. ", 2)[0];
   }
 
   /** Whether an unclean failover is allowed, and a replica's data is recent enough for one. */

@@ -364,7 +364,7 @@ public final class Server implements AutoCloseable {
   public boolean requestStop(Set<ShutdownOption> options) {
     SlotMigrations moves = engine.migrations();
     if (moves != null && settings().get(CLUSTER_LEAVE_ON_STOP) && !isStopRequested()) {
-      String error = moves.leave(LEAVE_MILLIS_MAX, true);
+      String error = moves.leaveWithin(LEAVE_MILLIS_MAX);
       if (error != null) {
         LOG.warn("This node stops as a member of the cluster: {}", error);
       }

@@ -19,6 +19,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.SocketTimeoutException;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.logging.log4j.LogManager;
@@ -58,6 +59,14 @@ public final class PrimaryLink implements Runnable {
     CONNECTED
   }
 
+  /**
+   * Why the link is down.
+   *
+   * @param reason with which the last attempt has ended
+   * @param sinceMillis when the first one has, on the monotonic clock
+   */
+  public record Failure(String reason, long sinceMillis) {}
+
   private final Replication replication;
   private final Settings settings;
   private final Clock clock;
@@ -66,6 +75,7 @@ public final class PrimaryLink implements Runnable {
   private final int firstDatabase;
   private final Thread thread = new Thread(this, "hydrion-replica");
   private volatile State state = State.CONNECT;
+  private volatile @Nullable Failure failure;
   private volatile boolean isClosed;
   private volatile Network.@Nullable Link link;
   private volatile long lastContactMillis = -1;
@@ -127,6 +137,11 @@ public final class PrimaryLink implements Runnable {
   /** Whether the changes of the primary are arriving. */
   public boolean isUp() {
     return state == State.CONNECTED;
+  }
+
+  /** Null while the link is up, and during its first attempt. */
+  public @Nullable Failure failure() {
+    return failure;
   }
 
   /** When the primary last sent something, in ms since the epoch; -1: not on this connection. */
@@ -192,12 +207,15 @@ public final class PrimaryLink implements Runnable {
         connect();
       } catch (SocketTimeoutException e) {
         LOG.warn(isUp() ? e.getMessage() : "Timeout connecting to the MASTER...");
+        recordFailure(e);
       } catch (IOException e) {
+        recordFailure(e);
         if (!isClosed) {
           LOG.warn("The connection to the primary {}:{} has ended: {}", host, port, e.toString());
         }
       } catch (RuntimeException | Error e) {
         LOG.error("Replication of {}:{} has failed", host, port, e);
+        recordFailure(e);
       }
       if (state == State.CONNECTED) {
         downMillis = clock.millis();
@@ -206,6 +224,11 @@ public final class PrimaryLink implements Runnable {
       lastContactMillis = -1;
       pause();
     }
+  }
+
+  private void recordFailure(Throwable e) {
+    long since = failure instanceof Failure first ? first.sinceMillis : clock.monotonicMillis();
+    failure = new Failure(Objects.requireNonNullElse(e.getMessage(), e.toString()), since);
   }
 
   private void pause() {
@@ -344,6 +367,7 @@ public final class PrimaryLink implements Runnable {
       Disk.Input stream, ReplicationApplier applier, ReplicationHandshake to, Network.Link opened)
       throws IOException {
     lastContactMillis = clock.millis();
+    failure = null;
     enter(State.CONNECTED);
     opened.setReadTimeout(ACK_MILLIS);
     safeOffset = replication.history().offset();

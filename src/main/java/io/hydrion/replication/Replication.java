@@ -415,10 +415,9 @@ public final class Replication implements AutoCloseable {
     }
     Settings limits = context.settings();
     if (limits.get(MAXMEMORY) == 0 || !limits.get(MAXMEMORY_POLICY).allKeys()) {
-      LOG.warn(
+      throw new IOException(
           "There is no room for the primary's data beside this replica's. Add memory, or start the"
               + " replica with an empty directory.");
-      return;
     }
     LOG.warn("There is no room for the primary's keys beside this replica's, which are evicted.");
     context.keyspace().dropLoaded();

@@ -266,6 +266,9 @@ class ClusterMovesTest {
     await()
         .atMost(PATIENCE)
         .until(() -> call(replica, "INFO", "replication").contains("master_link_status:up"));
+    authority
+        .propose(new TopologyChange.InSync(id(servers.getFirst()), Set.of(id(replica)), 0))
+        .join();
     ByteArrayOutputStream out = new ByteArrayOutputStream();
 
     int status =

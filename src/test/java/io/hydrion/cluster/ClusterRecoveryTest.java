@@ -199,7 +199,7 @@ class ClusterRecoveryTest extends RealNodes {
     assertThat(run(third, "hydrion cluster status")).doesNotContain("failed");
     String old = id(primary);
     primary.close();
-    awaitStatus(third, "CLUSTER FAILOVER FORCE on 127.0.0.1 " + replica.port());
+    awaitStatus(third, "CLUSTER FAILOVER FORCE on 127.0.0.1:" + replica.port());
 
     await()
         .atMost(PATIENCE)

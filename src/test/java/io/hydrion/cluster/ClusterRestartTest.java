@@ -189,6 +189,22 @@ class ClusterRestartTest {
   }
 
   @Test
+  void primaryThatWaitsForItsReplica_isShownAsDown_untilThatIsGivenUp() throws Exception {
+    form("");
+    primary.kill();
+    replica.kill();
+    primary.start();
+    awaitInfo("may have more data", "cluster_state:fail", "cluster_slots_ok:0");
+    assertThat(Runbook.run(bystanders.getFirst(), "hydrion cluster status"))
+        .containsPattern(primary.port + " +primary +waiting")
+        .contains("The cluster is down.", "The slots of 127.0.0.1:" + primary.port, "exit 1");
+
+    assertThat(Runbook.run(bystanders.getFirst(), "hydrion cluster recover --forget"))
+        .endsWith("exit 0");
+    primary.awaitReply("SET a 1", "OK");
+  }
+
+  @Test
   void successorThatComesBackWithAnOldSnapshot_givesWayToItsPredecessor() throws Exception {
     form("");
     assertThat(primary.call("SET a 1")).isEqualTo("OK");

@@ -191,7 +191,7 @@ class ClusterSetAsideTest extends TwoNodes {
 
     awaitReply(first, "CLUSTER INFO", "cannot set it aside", "cluster-set-aside-seconds 0");
     assertThat(run(second, "hydrion cluster status"))
-        .contains(first.port() + ": This node has data");
+        .contains(first.port() + " has data that no other may have");
     assertThat(call(first, "CLUSTER COUNTKEYSINSLOT 3300")).isEqualTo("1");
     assertThat(call(first, "CLUSTER RESET")).contains("cannot be set aside");
 

@@ -189,7 +189,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   private volatile ClusterHealth health = ClusterHealth.NO_LEADER;
   private volatile long healthNanos;
-  private volatile Supplier<@Nullable String> writeError = () -> null;
+  private volatile Supplier<List<String>> serverProblems = List::of;
 
   private volatile CompletableFuture<Void> released = new CompletableFuture<>();
   private final CompletableFuture<Void> rejected = new CompletableFuture<>();
@@ -489,6 +489,7 @@ public final class ClusterAgent implements AutoCloseable {
 
   void serve(MetadataQuorum.Service service) {
     bus.serve(Kind.NODE, service::answer);
+    serverProblems = service::problems;
   }
 
   CompletableFuture<byte[]> ask(String node, byte[] question, long timeoutMillis) {
@@ -507,22 +508,18 @@ public final class ClusterAgent implements AutoCloseable {
     return heartbeats.offset(node);
   }
 
-  /** Sets what tells the error with which the server refuses writes because of its disk. */
-  public void setWriteError(Supplier<@Nullable String> value) {
-    writeError = value;
+  private List<String> ownProblems() {
+    Stream<String> voter =
+        Stream.ofNullable(voting.problem())
+            .map(error -> ClusterHealth.diskProblem("cannot vote", error));
+    return Stream.concat(voter, serverProblems.get().stream()).toList();
   }
 
   ClusterHealth health() {
     boolean isFresh = clock.nanos() - healthNanos < TimeUnit.MILLISECONDS.toNanos(leaseMillis());
     String refusal = versions.refusal() == null ? bus.refusal() : versions.refusal();
-    ClusterHealth known = isFresh ? health : ClusterHealth.NO_LEADER;
-    String diskProblem = voting.problem();
-    if (diskProblem != null) {
-      known = known.withDiskProblem(info, diskProblem);
-    }
-    if (writeError.get() instanceof String error) {
-      known = known.withWriteError(info, error);
-    }
+    ClusterHealth known =
+        (isFresh ? health : ClusterHealth.NO_LEADER).withProblemsOf(info, ownProblems());
     return refusal == null ? known : known.with(refusal);
   }
 
@@ -787,7 +784,7 @@ public final class ClusterAgent implements AutoCloseable {
   private void report(long now) {
     heartbeats.send(
         this::report,
-        writeError.get(),
+        ownProblems(),
         now,
         leaseMillis() / 3,
         verdict -> {

@@ -330,12 +330,10 @@ public final class Controller {
       }
     }
     for (Node node : topology.nodes()) {
-      // A new leader gives all nodes time to report, but that does not bring a failed one back.
-      boolean isSilent =
-          isSilent(node.id(), nowNanos, 1) || (node.hasFailed() && seen(node.id()).report == null);
-      if (isSilent != node.hasFailed()) {
-        changes.add(new TopologyChange.Failed(node.id(), isSilent));
-      } else if (node.isPrimary() && !isSilent) {
+      boolean isDown = isGone(node, nowNanos) || isHeldBack(node, topology, nowNanos);
+      if (isDown != node.hasFailed()) {
+        changes.add(new TopologyChange.Failed(node.id(), isDown));
+      } else if (node.isPrimary() && !isDown) {
         updateReplicas(node, topology, changes);
       } else if (isSilent(node.id(), nowNanos, REPLACED_LEASES)
           && topology.isReplaced(node.id())
@@ -347,6 +345,18 @@ public final class Controller {
       place(topology, nowNanos, changes);
     }
     return changes;
+  }
+
+  /** A new leader gives all nodes time to report, but that does not bring a failed one back. */
+  private boolean isGone(Node node, long nowNanos) {
+    return isSilent(node.id(), nowNanos, 1) || (node.hasFailed() && seen(node.id()).report == null);
+  }
+
+  /** Whether a restarted primary counts as failed although it reports, since it may not serve. */
+  private boolean isHeldBack(Node node, Topology topology, long nowNanos) {
+    return (awaitedReplica(node, topology, nowNanos) != null
+            || hasLostWrites(node, topology, nowNanos))
+        && (node.hasFailed() || problem(node, topology, nowNanos) != null);
   }
 
   private boolean serves(String id, long nowNanos) {
@@ -472,7 +482,7 @@ public final class Controller {
     for (Node node : topology.nodes()) {
       String problem = topology.hasSlots(node.id()) ? problem(node, topology, nowNanos) : null;
       if (problem != null) {
-        problems.add("The slots of " + address(node.info()) + " are down. " + problem);
+        problems.add("The slots of " + node.info().address() + " are down. " + problem);
       }
       NodeState seen = seen(node.id());
       NodeInfo copy = seen.duplicate;
@@ -482,7 +492,7 @@ public final class Controller {
           && nowNanos - seen.duplicateNanos < rules.leaseNanos) {
         problems.add(
             "The server at %s has the id of the node at %s, and does not serve. Stop it."
-                .formatted(address(copy), address(node.info())));
+                .formatted(copy.address(), node.info().address()));
       }
     }
     return problems;
@@ -493,29 +503,28 @@ public final class Controller {
       return null;
     }
     Node best = longest(primary, topology, nowNanos, replica -> true);
-    if (primary.hasFailed()) {
+    if (primary.hasFailed() && isGone(primary, nowNanos)) {
       return best == null
           ? "It has failed, and no replica answers. Start it again, or give its data up with"
               + " hydrion cluster recover --forget."
           : "It has failed, and no replica may take over without loss. Start it again, or accept"
               + " the loss with CLUSTER FAILOVER FORCE on "
-              + address(best.info())
+              + best.info().address()
               + ".";
     }
     Node fuller = longest(primary, topology, nowNanos, replica -> hasMore(replica, primary));
     Node awaited = awaitedReplica(primary, topology, nowNanos);
     if (awaited != null && awaited.hasFailed()) {
       return "It has restarted, and its failed replica %s may have more data. Start that, or give its data up with CLUSTER FORGET %s."
-          .formatted(address(awaited.info()), awaited.id());
+          .formatted(awaited.info().address(), awaited.id());
+    } else if (awaited != null && primary.hasFailed()) {
+      return "It has restarted, and is compared with its replica %s once both have loaded their files."
+          .formatted(awaited.info().address());
     }
     return fuller == null || awaited != null
         ? null
         : "It has restarted with less data than its replica %s, which may not take over by itself. Send that CLUSTER FAILOVER FORCE."
-            .formatted(address(fuller.info()));
-  }
-
-  private static String address(NodeInfo node) {
-    return node.host() + ':' + node.port();
+            .formatted(fuller.info().address());
   }
 
   /**

@@ -7,6 +7,7 @@ import static io.hydrion.config.Directives.CLUSTER_WEIGHT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.hydrion.cluster.Cluster;
+import io.hydrion.cluster.NodeProblems;
 import io.hydrion.cluster.controller.Placement;
 import io.hydrion.cluster.migration.MigrationMessage.Kind;
 import io.hydrion.cluster.topology.MetadataQuorum;
@@ -16,6 +17,8 @@ import io.hydrion.cluster.topology.TopologyChange;
 import io.hydrion.config.Settings;
 import io.hydrion.store.Partition;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.io.OsErrors;
+import io.hydrion.util.text.Printable;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -27,8 +30,11 @@ import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.Logger;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +72,27 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   /** How long a primary that stops waits for a replica. Containers are killed after ten seconds. */
   private static final long STOP_MILLIS = 6000;
 
+  /** Refusals that pass: other moves end, and the topology reaches the other node. */
+  private static final String BUSY = "too many slots are on their way";
+
+  private static final String NOT_THE_OWNER = "the slots belong to another node";
+
+  /** For how long a move waits for that, and CLUSTER LEAVE for a move to begin. */
+  private static final long BEGIN_MILLIS_MAX = 60_000;
+
+  private static final long BUSY_NANOS = 100_000_000;
+
+  /** After how many failed moves in a row CLUSTER LEAVE gives up. */
+  private static final int LEAVE_FAILURES_MAX = 5;
+
+  /** For how long the status shows a failed move whose slots stay here. */
+  private static final long FAILURE_MILLIS = 600_000;
+
+  private record Failure(
+      Placement.Transfer move, boolean wasRequested, String reason, long atMillis) {}
+
   private final MigrationContext server;
+  private final NodeProblems problems;
   private final Cluster cluster;
   private final Settings settings;
   private final Map<Long, SlotImport> imports = new HashMap<>();
@@ -75,6 +101,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
 
   /** Explicitly requested transfers. */
   private final Queue<Placement.Transfer> requested = new ArrayDeque<>();
+
+  private final AtomicInteger failuresInARow = new AtomicInteger();
+  private volatile @Nullable Failure lastFailure;
+
+  /** When a move to another node last ended. */
+  private volatile long endedMillis;
 
   private volatile @Nullable SlotExport export;
   private @Nullable Thread thread;
@@ -103,12 +135,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     this.server = server;
     cluster = server.cluster();
     settings = server.context().settings();
+    problems = new NodeProblems(cluster, server.context(), server.replication());
   }
 
   /** Begins to take slots, and to give them away. */
   public void start() {
     server.quorum().serve(cluster.id(), this);
     server.timers().every(CHECK_MILLIS, this::check);
+    server.timers().every(CHECK_MILLIS, problems::check);
   }
 
   private long now() {
@@ -217,6 +251,35 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   @Override
   public long offset() {
     return server.replication().history().offset();
+  }
+
+  @Override
+  public List<String> problems() {
+    return cluster.isClosed()
+        ? List.of()
+        : Stream.concat(problems.list().stream(), Stream.ofNullable(failedMove())).toList();
+  }
+
+  /** The last failure, while its slots are here and their target is in the cluster; or null. */
+  private @Nullable String failedMove() {
+    Failure last = lastFailure;
+    if (last == null
+        || now() - last.atMillis > FAILURE_MILLIS
+        || !cluster.owns(cluster.id(), last.move.slots())
+        || !(cluster.view().topology().node(last.move.to()) instanceof Node to)) {
+      return null;
+    }
+    BitSet slots = last.move.slots();
+    return "could not move %s to %s (%s). Remove the cause, and %s."
+        .formatted(
+            slots.cardinality() == 1
+                ? "slot " + slots.nextSetBit(0)
+                : slots.cardinality() + " slots",
+            to.info().address(),
+            last.reason,
+            last.wasRequested
+                ? "repeat CLUSTER MIGRATESLOTS"
+                : "it goes on by itself; repeat a CLUSTER LEAVE that has given up");
   }
 
   // ---- incoming slots
@@ -350,14 +413,14 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (isClosed || self == null || !self.isPrimary() || !cluster.hasMajority()) {
       throw new IOException("this node takes no slots now");
     } else if (!cluster.owns(message.from(), slots)) {
-      throw new IOException("the slots belong to another node");
+      throw new IOException(NOT_THE_OWNER);
     }
     SlotExport leaving = export;
     if ((leaving != null && leaving.slots().intersects(slots))
         || sweeping.intersects(slots)
         || imports.size() >= ARRIVALS_MAX
         || imports.values().stream().anyMatch(other -> other.slots().intersects(slots))) {
-      throw new IOException("too many slots are on their way");
+      throw new IOException(BUSY);
     }
     SlotImport slotImport = new SlotImport(server, message.from(), slots);
     imports.put(message.move(), slotImport);
@@ -484,7 +547,7 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
           return;
         }
       }
-      if (!run(next.slots(), next.to(), wanted != null)) {
+      if (!run(next, wanted != null)) {
         synchronized (this) {
           notBeforeMillis = now() + RETRY_MILLIS;
         }
@@ -493,25 +556,53 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /** Moves slots; false when they are still here. */
-  private boolean run(BitSet slots, String to, boolean isPinned) {
-    long number = server.context().random().nextLong();
-    SlotExport next = new SlotExport(server, number, slots, to, isPinned);
-    export = next;
+  private boolean run(Placement.Transfer move, boolean isPinned) {
+    long until = now() + BEGIN_MILLIS_MAX;
     try {
-      next.run(done.get() == 0);
+      while (!tryExport(move, isPinned, until)) {
+        server.context().clock().park(BUSY_NANOS);
+      }
       done.incrementAndGet();
+      failuresInARow.set(0);
+      lastFailure =
+          lastFailure instanceof Failure last && !last.move.slots().intersects(move.slots())
+              ? last
+              : null;
       return true;
     } catch (IOException | RuntimeException | AssertionError e) {
+      lastFailure = new Failure(move, isPinned, OsErrors.reason(e), now());
       failed.incrementAndGet();
-      LOG.warn("{} slots stay here: {}", slots.cardinality(), e.toString());
+      failuresInARow.incrementAndGet();
+      LOG.warn("{} slots stay here: {}", move.slots().cardinality(), e.toString());
       return false;
     } finally {
+      endedMillis = now();
       export = null;
     }
   }
 
+  /** Returns false if the other node is not ready yet, and there is time to wait for it. */
+  private boolean tryExport(Placement.Transfer move, boolean isPinned, long untilMillis)
+      throws IOException {
+    long number = server.context().random().nextLong();
+    SlotExport next = new SlotExport(server, number, move.slots(), move.to(), isPinned);
+    export = next;
+    try {
+      next.run(done.get() == 0);
+      return true;
+    } catch (IOException e) {
+      if (List.of(BUSY, NOT_THE_OWNER).contains(OsErrors.reason(e))
+          && now() < untilMillis
+          && !cluster.isClosed()
+          && cluster.owns(cluster.id(), move.slots())) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
   private void decommission() {
-    String error = leave(LEAVE_MILLIS_MAX, true);
+    String error = leaveWithin(LEAVE_MILLIS_MAX);
     if (error != null) {
       LOG.error("This node has been removed from the cluster's file, and cannot leave: {}", error);
     }
@@ -519,13 +610,32 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
   }
 
   /**
-   * Gives all slots to other nodes, and leaves the cluster.
+   * Gives all slots to other nodes, and leaves the cluster for good, unless the moves get stuck.
    *
-   * @param millisMax how long that may take
-   * @param returns whether the node joins again at its next start
    * @return the error reply; null on success
    */
-  public @Nullable String leave(long millisMax, boolean returns) {
+  public @Nullable String leave() {
+    failuresInARow.set(0);
+    endedMillis = now();
+    return leave(false, this::obstacle);
+  }
+
+  private @Nullable String obstacle() {
+    if (failuresInARow.get() >= LEAVE_FAILURES_MAX && failedMove() instanceof String failure) {
+      return "this node " + failure;
+    }
+    return export == null && now() - endedMillis > BEGIN_MILLIS_MAX
+        ? "no move can begin; see hydrion cluster status"
+        : null;
+  }
+
+  /** As {@link #leave()}, but it tries for the given time, and joins again at its next start. */
+  public @Nullable String leaveWithin(long millis) {
+    long until = now() + millis;
+    return leave(true, () -> now() < until ? null : "no other node has taken them in time");
+  }
+
+  private @Nullable String leave(boolean returns, Supplier<@Nullable String> reasonToGiveUp) {
     if (cluster.view().hasLeft()) {
       return cluster.awaitRelease();
     }
@@ -552,12 +662,12 @@ public final class SlotMigrations implements MetadataQuorum.Service, AutoCloseab
     if (!hasHeirs) {
       return "ERR No other node can take the slots";
     }
-    long until = now() + millisMax;
     int weight = settings.get(CLUSTER_WEIGHT);
     String error = cluster.setWeight(0);
     while (error == null && (cluster.view().topology().hasSlots(cluster.id()) || export != null)) {
-      if (now() >= until || Thread.currentThread().isInterrupted()) {
-        error = "ERR Some slots are still here: no other node has taken them in time";
+      String reason = Thread.currentThread().isInterrupted() ? "interrupted" : reasonToGiveUp.get();
+      if (reason != null) {
+        error = "ERR Some slots are still here: " + Printable.line(reason);
       }
       LockSupport.parkNanos(WAIT_NANOS);
     }

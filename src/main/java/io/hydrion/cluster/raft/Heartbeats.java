@@ -8,6 +8,7 @@ import io.hydrion.cluster.gossip.Membership;
 import io.hydrion.cluster.topology.ClusterHealth;
 import io.hydrion.cluster.topology.Topology;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Executor;
@@ -37,14 +38,14 @@ public final class Heartbeats {
    * A report.
    *
    * @param diskProblem see {@link Voters#problem}
-   * @param writeError with which the node refuses writes because of its disk; null: none
+   * @param problems all that the node has, for the status; null from older builds
    */
   private record Request(
       String cluster,
       Heartbeat report,
       boolean wantsOffsets,
       @Nullable String diskProblem,
-      @Nullable String writeError) {}
+      @Nullable List<String> problems) {}
 
   /**
    * The response to a report.
@@ -148,7 +149,7 @@ public final class Heartbeats {
   /** Sends a report, unless one is on its way. */
   public void send(
       Supplier<Heartbeat> report,
-      @Nullable String writeError,
+      List<String> problems,
       long now,
       long timeoutMillis,
       Consumer<Verdict> then) {
@@ -171,8 +172,7 @@ public final class Heartbeats {
     if (leading != null) {
       refuted = null;
       take.accept(
-          judge(
-              leading, new Request(own, report.get(), wantsOffsets, voting.problem(), writeError)));
+          judge(leading, new Request(own, report.get(), wantsOffsets, voting.problem(), problems)));
       return;
     }
     String known = leaderAddress();
@@ -183,7 +183,7 @@ public final class Heartbeats {
     if (to != null) {
       byte[] question =
           ClusterJson.write(
-              new Request(own, report.get(), wantsOffsets, voting.problem(), writeError));
+              new Request(own, report.get(), wantsOffsets, voting.problem(), problems));
       isReporting = true;
       if (++misses > MISSES_MAX) {
         refuted = voted();
@@ -237,8 +237,10 @@ public final class Heartbeats {
     if (!topology.get().admits(question.report.info().versions())) {
       return new Verdict(topology.get(), 0, false, null, null); // it counts as silent
     }
-    leading.onDiskProblem(question.report.id(), question.diskProblem);
-    leading.onWriteError(question.report.id(), question.writeError);
+    leading.onProblems(
+        question.report.id(),
+        question.diskProblem == null,
+        Objects.requireNonNullElse(question.problems, List.of()));
     long leaseNanos = leading.onHeartbeat(question.report);
     boolean isReleased = leading.hasReleased(question.report.id());
     Topology newest = topology.get();

@@ -35,6 +35,9 @@ public final class Leader {
   private static final long STALL_NANOS = 500_000_000;
   private static final long VOTERS_SECONDS_MAX = 30;
 
+  /** Beyond this many, nodes show their problems only themselves. */
+  private static final int PROBLEMS_MAX = 50;
+
   /** Longer than any lease. */
   private static final long AGE_NANOS_MAX = TimeUnit.DAYS.toNanos(1);
 
@@ -56,11 +59,11 @@ public final class Leader {
   private final ScheduledExecutorService loop;
   private final Controller controller;
 
-  /** By the ids of voters. */
-  private final Map<String, String> diskProblems = new HashMap<>();
+  /** The voters whose disks fail. */
+  private final Set<String> unable = new HashSet<>();
 
-  /** By the ids of nodes. */
-  private final Map<String, String> writeErrors = new HashMap<>();
+  /** What nodes report about themselves, by their ids. */
+  private final Map<String, List<String>> problems = new HashMap<>();
 
   private long progressNanos;
   private boolean isChanging;
@@ -109,21 +112,15 @@ public final class Leader {
         heartbeat, topology.get(), now - (leads(voter) ? age : AGE_NANOS_MAX), now);
   }
 
-  /** Records what a node says about its voter's disk; null: it works. */
-  void onDiskProblem(String node, @Nullable String problem) {
-    if (problem == null) {
-      diskProblems.remove(node);
+  /** Records what a node says about itself. */
+  void onProblems(String node, boolean canVote, List<String> own) {
+    if (canVote) {
+      unable.remove(node);
     } else if (voter.voters().contains(node)) {
-      diskProblems.put(node, problem);
+      unable.add(node);
     }
-  }
-
-  /** Records with which error a node refuses writes; null: it does not. */
-  void onWriteError(String node, @Nullable String error) {
-    if (error == null) {
-      writeErrors.remove(node);
-    } else if (topology.get().node(node) != null) {
-      writeErrors.put(node, error);
+    if (topology.get().node(node) != null) {
+      problems.put(node, own.stream().limit(PROBLEMS_MAX).toList());
     }
   }
 
@@ -147,17 +144,13 @@ public final class Leader {
   ClusterHealth health() {
     Topology current = topology.get();
     Set<String> voters = voter.voters();
-    diskProblems.keySet().retainAll(voters);
-    writeErrors.keySet().removeIf(node -> current.node(node) == null);
-    ClusterHealth health =
-        controller.health(current, id, voters, diskProblems.keySet(), clock.nanos());
+    unable.retainAll(voters);
+    problems.keySet().removeIf(node -> current.node(node) == null);
+    ClusterHealth health = controller.health(current, id, voters, unable, clock.nanos());
     for (Node node : current.nodes()) {
-      String problem = diskProblems.get(node.id());
-      if (problem != null) {
-        health = health.withDiskProblem(node.info(), problem);
-      }
-      if (writeErrors.get(node.id()) instanceof String error && !node.hasFailed()) {
-        health = health.withWriteError(node.info(), error);
+      List<String> own = problems.getOrDefault(node.id(), List.of());
+      if (!own.isEmpty() && !node.hasFailed() && health.problems().size() < PROBLEMS_MAX) {
+        health = health.withProblemsOf(node.info(), own);
       }
     }
     return health;

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * @param leader empty: unknown
  * @param quorumTolerance how many more voters may fail; negative: there is no majority
  * @param shardTolerance by primary, how many more nodes of its shard may fail; negative: it is down
- * @param problems why slots are down or refuse writes, and what an operator can do, in sentences
+ * @param problems what is wrong, and what an operator can do, in sentences
  */
 public record ClusterHealth(
     String leader,
@@ -19,6 +19,8 @@ public record ClusterHealth(
     int quorumTolerance,
     Map<String, Integer> shardTolerance,
     List<String> problems) {
+  private static final int PROBLEM_LENGTH_MAX = 600;
+
   /** For a node that does not hear from a leader. */
   public static final ClusterHealth NO_LEADER =
       new ClusterHealth(
@@ -48,22 +50,25 @@ public record ClusterHealth(
     return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
 
-  /** Names a voter's disk error, unless it is named already. */
-  public ClusterHealth withDiskProblem(NodeInfo voter, String error) {
-    return withDiskError(voter, "cannot vote", error);
+  /**
+   * With the problems that a node reports about itself, unless they are named already.
+   *
+   * @param own see {@link MetadataQuorum.Service#problems}
+   */
+  public ClusterHealth withProblemsOf(NodeInfo node, List<String> own) {
+    Stream<String> sentences =
+        own.stream()
+            .map(text -> Printable.abbreviate(node.address() + ' ' + text, PROBLEM_LENGTH_MAX))
+            .map(Printable::line);
+    List<String> all = Stream.concat(problems.stream(), sentences).distinct().toList();
+    return new ClusterHealth(leader, voters, quorumTolerance, shardTolerance, all);
   }
 
-  /** The same for the error with which a node refuses writes. */
-  public ClusterHealth withWriteError(NodeInfo node, String error) {
-    return withDiskError(node, "refuses writes", error);
-  }
-
-  private ClusterHealth withDiskError(NodeInfo node, String effect, String error) {
-    String problem =
-        Printable.line(
-            "%s:%s %s because of its disk. Make room or repair it, and it goes on by itself. The error is %s"
-                .formatted(node.host(), node.port(), effect, error));
-    return problems.contains(problem) ? this : with(problem);
+  /** A node's own problem with its disk. */
+  public static String diskProblem(String effect, String error) {
+    return effect
+        + " because of its disk. Make room or repair it, and it goes on by itself. The error is "
+        + error;
   }
 
   /** How many more nodes may fail in the weakest shard. */

@@ -74,7 +74,13 @@ public final class LocalQuorum implements MetadataQuorum {
 
   @Override
   public ClusterHealth health() {
-    return ClusterHealth.LOCAL;
+    ClusterHealth health = ClusterHealth.LOCAL;
+    for (Node node : topology.nodes()) {
+      if (services.get(node.id()) instanceof Service service) {
+        health = health.withProblemsOf(node.info(), service.problems());
+      }
+    }
+    return health;
   }
 
   /** Empty: the nodes call each other directly. */

@@ -40,6 +40,12 @@ public interface MetadataQuorum extends AutoCloseable {
 
     /** The replication offset of this node. */
     long offset();
+
+    /**
+     * What is wrong with this node, and what ends it; all nodes show it. Each text continues a
+     * sentence that begins with the node's address.
+     */
+    List<String> problems();
   }
 
   /** Sets the handler for requests from other nodes. */

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * @param id 40 hexadecimal digits
  * @param primary the id of the node that it replicates; null for a primary
  * @param isInSync whether a replica has all acknowledged writes, so that it may become the primary
- * @param hasFailed whether the cluster has agreed that it does not answer
+ * @param hasFailed whether the cluster has agreed that it does not answer, or that it may not serve
+ *     its slots after a restart
  * @param configEpoch the epoch of its latest claim to its slots
  * @param departureOffset for a replica that is no longer in sync: the offset that its shard had
  *     then. A primary that restarts with less has lost writes that this node may have.

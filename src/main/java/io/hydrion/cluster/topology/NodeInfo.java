@@ -96,4 +96,9 @@ public record NodeInfo(
   public String busAddress() {
     return host + ':' + busPort;
   }
+
+  /** As {@code host:port}. */
+  public String address() {
+    return host + ':' + port;
+  }
 }

@@ -185,6 +185,14 @@ public final class ClusterCommands {
             "O(N), N = nodes",
             "Describes all nodes, a line each.")
         .run(onNode(report::nodes));
+    report(
+            container,
+            "PROBLEMS",
+            "8.0.0",
+            STALE,
+            "O(N), N = nodes",
+            "Tells what is wrong with the cluster, and what ends it.")
+        .run(onNode(ClusterReport::problems));
     container
         .sub("REPLICAS", 3, "5.0.0", ADMIN | STALE, "node-id")
         .tips("nondeterministic_output")
@@ -315,8 +323,7 @@ public final class ClusterCommands {
         .summary("Gives all slots of this node to others, and removes it from the cluster.")
         .run(
             onNode(
-                (cluster, request, out) ->
-                    Offload.replyOk(request, out, () -> moves().leave(Long.MAX_VALUE / 2, false))));
+                (cluster, request, out) -> Offload.replyOk(request, out, () -> moves().leave())));
     container
         .sub(
             "MEET",

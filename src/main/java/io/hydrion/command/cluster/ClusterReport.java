@@ -17,11 +17,12 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.replication.Replication;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Slots;
-import io.hydrion.util.text.Printable;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The cluster as the subcommands of CLUSTER show it. */
@@ -61,6 +62,8 @@ final class ClusterReport {
             Returns the id that this node has in common with its primary or replicas.
         NODES
             Describes all nodes, a line each.
+        PROBLEMS
+            Tells what is wrong with the cluster, and what ends it, a line each.
         REPLICAS <node-id>
             Describes the replicas of a node.
         SHARDS
@@ -146,15 +149,29 @@ final class ClusterReport {
     line(text, "cluster_quorum_tolerance", health.quorumTolerance());
     line(text, "cluster_shard_tolerance", health.leastShardTolerance());
     line(text, "cluster_set_aside_files", replication.setAside().count());
-    List<String> problems = new ArrayList<>(health.problems());
-    if (replication.setAside().problem() instanceof String own) {
-      problems.add(Printable.line(own));
-    }
+    line(
+        text,
+        "cluster_replicas_out_of_sync",
+        ids(topology, node -> !node.isPrimary() && !node.isInSync()));
+    line(
+        text,
+        "cluster_leaving_nodes",
+        ids(topology, node -> node.info().weight() == 0 && topology.hasSlots(node.id())));
+    List<String> problems = health.problems();
     for (int i = 0; i < problems.size(); i++) {
       // Clients split these lines at their colon, of which they expect one.
       line(text, "cluster_problem_" + i, problems.get(i).replace(":", " "));
     }
     out.verbatim("txt", Bytes.of(text.toString()));
+  }
+
+  private static String ids(Topology topology, Predicate<Node> which) {
+    return topology.nodes().stream().filter(which).map(Node::id).collect(Collectors.joining(","));
+  }
+
+  /** The problems of {@link #info}, a line each, with their colons. */
+  static void problems(Cluster cluster, Request request, RespWriter out) {
+    out.verbatim("txt", Bytes.utf8(String.join("\n", cluster.quorum().health().problems())));
   }
 
   /** The moves of slots to and from this node, in the form of {@link #info}. */

@@ -36,7 +36,6 @@ import io.hydrion.persistence.lifecycle.AofRewriter;
 import io.hydrion.persistence.lifecycle.AppendLogService;
 import io.hydrion.persistence.lifecycle.DatasetLoader;
 import io.hydrion.persistence.lifecycle.RdbSaver;
-import io.hydrion.persistence.lifecycle.SetAsideFiles;
 import io.hydrion.persistence.lifecycle.SnapshotService;
 import io.hydrion.persistence.log.AppendLog;
 import io.hydrion.replication.Replicas;
@@ -143,10 +142,8 @@ public final class InfoSections {
       out.put(Metric.CLUSTER_IS_LEADER, health.leader().equals(cluster.id()) ? 1 : 0);
       out.put(Metric.CLUSTER_QUORUM_TOLERANCE, health.quorumTolerance());
       out.put(Metric.CLUSTER_SHARD_TOLERANCE, health.leastShardTolerance());
-      SetAsideFiles setAside = sources.persistence().setAside();
-      out.put(Metric.CLUSTER_SET_ASIDE_FILES, setAside.count());
-      out.put(
-          Metric.CLUSTER_PROBLEMS, health.problems().size() + (setAside.problem() == null ? 0 : 1));
+      out.put(Metric.CLUSTER_SET_ASIDE_FILES, sources.persistence().setAside().count());
+      out.put(Metric.CLUSTER_PROBLEMS, health.problems().size());
     }
   }
 

@@ -90,12 +90,14 @@ public final class SetAsideFiles {
     return count;
   }
 
-  /** Why this node keeps data that it should drop, and what ends that; null: it keeps none. */
+  /**
+   * Why this node keeps data that it should drop, and what ends that, without a subject; or null.
+   */
   public @Nullable String problem() {
     Failure last = recentFailure(3 * RETRY_MILLIS);
     return last == null
         ? null
-        : "This node has data that no other may have, and cannot set it aside (%s). Make room in its directory, or give the data up with CONFIG SET cluster-set-aside-seconds 0."
+        : "has data that no other may have, and cannot set it aside (%s). Make room in its directory, or give the data up with CONFIG SET cluster-set-aside-seconds 0."
             .formatted(last.reason);
   }
 
@@ -124,7 +126,7 @@ public final class SetAsideFiles {
     if (!isOn()) {
       return;
     } else if (isBackingOff()) {
-      throw new IOException(problem());
+      throw new IOException("This node " + problem());
     } else if (!context.keyspace().shard(0).isHeld()) {
       lock.lock();
     } else if (!lock.tryLock()) { // its holder may need the caller's shards
@@ -151,7 +153,7 @@ public final class SetAsideFiles {
       snapshots.deleteQuietly(unfinished);
       if (!isAborted.getAsBoolean()) {
         failure = new Failure(OsErrors.text(e), context.clock().monotonicMillis());
-        LOG.error(problem());
+        LOG.error("This node {}", problem());
       }
       throw e;
     } finally {

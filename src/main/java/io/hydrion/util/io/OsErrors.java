@@ -17,7 +17,7 @@ public final class OsErrors {
     return file == null ? text(e) : file + ": " + text(e);
   }
 
-  /** The kernel's message for a failure in Netty, which prefixes it with the name of the call. */
+  /** The innermost message of a failure, to which Netty and other nodes add prefixes. */
   public static String reason(Throwable e) {
     String message = String.valueOf(e.getMessage());
     return message.substring(message.lastIndexOf(": ") + 1).trim();

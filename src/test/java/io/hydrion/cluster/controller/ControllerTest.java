@@ -224,6 +224,7 @@ class ControllerTest {
     restart(successor.id(), offset, hasKeys);
     run(20);
     assertThat(restarted.contains(successor.id())).isEqualTo(waits);
+    assertThat(topology.node(successor.id()).hasFailed()).isEqualTo(waits);
     assertThat(controller.problems(topology, now))
         .hasSize(waits ? 1 : 0)
         .allMatch(text -> text.contains("CLUSTER FORGET " + successor.primary()));
@@ -449,6 +450,7 @@ class ControllerTest {
     restart(replica.primary(), 0, false);
     run(20);
     assertThat(restarted).contains(replica.primary());
+    assertThat(topology.node(replica.primary()).hasFailed()).as("it does not serve").isTrue();
     assertThat(controller.problems(topology, now))
         .singleElement()
         .asString()

@@ -62,7 +62,7 @@ class HeartbeatsTest {
         new Heartbeat("new", info, 0, false, 0, Set.of(), false, true, false, true, false);
 
     for (int i = 0; i < 10; i++) {
-      heartbeats.send(() -> report, null, 0, 60_000, verdict -> {});
+      heartbeats.send(() -> report, List.of(), 0, 60_000, verdict -> {});
       loop.take().run();
     }
 

@@ -1,0 +1,140 @@
+package io.hydrion.cluster;
+
+import static io.hydrion.config.Directives.CLUSTER_NODE_TIMEOUT;
+
+import io.hydrion.cluster.topology.ClusterHealth;
+import io.hydrion.cluster.topology.Node;
+import io.hydrion.cluster.topology.Topology;
+import io.hydrion.cluster.topology.TopologyView;
+import io.hydrion.cluster.topology.UnownedSlots;
+import io.hydrion.execution.ServerContext;
+import io.hydrion.execution.ServerFlags;
+import io.hydrion.replication.PrimaryLink;
+import io.hydrion.replication.Replication;
+import io.hydrion.session.Session;
+import io.hydrion.store.Partition;
+import io.hydrion.util.Slots;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What is wrong with this node, and what ends it. Each text continues a sentence that begins with
+ * the node's address. Thread-safe.
+ */
+public final class NodeProblems {
+  /** After how many node timeouts a state that usually passes is a problem. */
+  private static final int LASTING_TIMEOUTS = 5;
+
+  private final Cluster cluster;
+  private final ServerContext context;
+  private final Replication replication;
+
+  /** Since when slots of this node have been open. Confined to {@link #check}. */
+  private final Map<Integer, Long> openMillis = new HashMap<>();
+
+  private volatile @Nullable String openSlot;
+  private volatile @Nullable String orphanKeys;
+
+  public NodeProblems(Cluster cluster, ServerContext context, Replication replication) {
+    this.cluster = cluster;
+    this.context = context;
+    this.replication = replication;
+  }
+
+  /** Does not block. */
+  public List<String> list() {
+    return Stream.of(
+            writeError(),
+            replication.setAside().problem(),
+            brokenLink(),
+            importMode(),
+            openSlot,
+            orphanKeys)
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
+  /** Looks at the slots, which takes too long for each report. One thread calls it regularly. */
+  public void check() {
+    TopologyView view = cluster.view();
+    openSlot = findOpenSlot(view);
+    String found = findOrphanKeys(view);
+    if (view == cluster.view()) { // or the keys may have come with their slot
+      orphanKeys = found;
+    }
+  }
+
+  private boolean hasLasted(long sinceMillis) {
+    return context.clock().monotonicMillis() - sinceMillis
+        >= LASTING_TIMEOUTS * context.settings().get(CLUSTER_NODE_TIMEOUT);
+  }
+
+  private @Nullable String writeError() {
+    String error = context.flags().writeError(ServerFlags.CANNOT_LOG | ServerFlags.CANNOT_SAVE);
+    return error == null
+        ? null
+        : ClusterHealth.diskProblem("refuses writes", error.split("\\. ", 2)[0]);
+  }
+
+  private @Nullable String brokenLink() {
+    return replication.link() instanceof PrimaryLink link
+            && link.failure() instanceof PrimaryLink.Failure failure
+            && hasLasted(failure.sinceMillis())
+        ? "cannot follow its primary %s:%s, and keeps trying. The last error is: %s"
+            .formatted(link.host(), link.port(), failure.reason())
+        : null;
+  }
+
+  private @Nullable String importMode() {
+    return context.flags().isImporting()
+            && context.sessions().all().stream().noneMatch(Session::isImportSource)
+        ? "neither expires nor evicts keys, although no import is connected. Send it CONFIG SET"
+            + " import-mode no."
+        : null;
+  }
+
+  private @Nullable String findOpenSlot(TopologyView view) {
+    Topology topology = view.topology();
+    openMillis.keySet().retainAll(topology.moves().keySet());
+    String found = null;
+    for (int slot : topology.moves().keySet()) {
+      long since = openMillis.computeIfAbsent(slot, any -> context.clock().monotonicMillis());
+      if (found == null
+          && view.isSelf(topology.owner(slot))
+          && topology.target(slot) instanceof Node target
+          && hasLasted(since)) {
+        found =
+            "has left slot %s open, on its way to %s. Unless a reshard is still running, close it with redis-cli --cluster fix."
+                .formatted(slot, target.info().address());
+      }
+    }
+    return found;
+  }
+
+  /** Keys in slots of other nodes that no move accounts for, and that so are never deleted. */
+  private @Nullable String findOrphanKeys(TopologyView view) {
+    if (!(view.self() instanceof Node self && self.isPrimary() && cluster.hasMajority())) {
+      return null;
+    }
+    Topology topology = view.topology();
+    UnownedSlots moving = topology.copies(self.id());
+    for (int slot = 0; slot < Slots.COUNT; slot++) {
+      if (!view.serves(slot)
+          && context.keyspace().shardOfSlot(slot).partition(0) instanceof Partition partition
+          && partition.slotSize(slot) > 0
+          && topology.owner(slot) instanceof Node owner
+          && !view.isSelf(owner)
+          && !view.isSelf(topology.target(slot))
+          && !moving.incoming().get(slot)
+          && !moving.stale().get(slot)) {
+        return "has keys that no client sees, as %s owns their slot. Send it CLUSTER SETSLOT %s IMPORTING %s, and run redis-cli --cluster fix."
+            .formatted(owner.info().address(), slot, owner.id());
+      }
+    }
+    return null;
+  }
+}

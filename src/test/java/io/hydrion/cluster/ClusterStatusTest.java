@@ -1,0 +1,184 @@
+package io.hydrion.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.hydrion.Hydrion;
+import io.hydrion.cluster.topology.TopologyChange;
+import io.hydrion.config.Config;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import redis.clients.jedis.Jedis;
+
+/** The status says what is wrong, on any node, and what ends it. */
+class ClusterStatusTest extends TwoNodes {
+  @Override
+  Config.Builder configure(Config.Builder config) {
+    return config.set("cluster-node-timeout", "100").set("cluster-split-commands", "yes");
+  }
+
+  private static String status(Hydrion node) {
+    return Runbook.run(node, "hydrion cluster status");
+  }
+
+  private static void awaitStatus(Hydrion node, String... patterns) {
+    await()
+        .atMost(PATIENCE)
+        .untilAsserted(
+            () -> {
+              String status = status(node);
+              List.of(patterns).forEach(pattern -> assertThat(status).containsPattern(pattern));
+            });
+  }
+
+  private void awaitNoProblem() {
+    await().atMost(PATIENCE).until(() -> !call(second, "CLUSTER INFO").contains("cluster_problem"));
+  }
+
+  private static String address(Hydrion node) {
+    return "127.0.0.1:" + node.port();
+  }
+
+  private void failSecondAndServeTheRest() {
+    call(first, "CONFIG SET cluster-require-full-coverage no");
+    authority.propose(new TopologyChange.Failed(id(second), true)).join();
+  }
+
+  @Test
+  void slotsThatAreDown_areNotCalledServed_althoughOthersAre() {
+    failSecondAndServeTheRest();
+    assertThat(status(first)).contains("8192 slots are down.").endsWith("exit 1");
+  }
+
+  @Test
+  void writesThatSpanNodes_changeNothing_whileAShardIsDown() {
+    String library = "#!lua name=l\nredis.register_function('f', function() return 1 end)";
+    call(first, "SET b 1");
+    try (Jedis client = connect(first)) {
+      client.functionLoad(library);
+    }
+    failSecondAndServeTheRest();
+    second.close();
+
+    for (String write :
+        List.of(
+            "FLUSHALL",
+            "FLUSHDB",
+            "DEL a b",
+            "UNLINK b a",
+            "MSET a 2 b 2",
+            "FUNCTION DELETE l",
+            "FUNCTION FLUSH")) {
+      assertThat(call(first, write)).as(write).startsWith("CLUSTERDOWN");
+      assertThat(call(first, "GET b")).as(write).isEqualTo("1");
+      assertThat(call(first, "FCALL f 1 b")).as(write).isEqualTo("1");
+    }
+    assertThat(call(first, "DEL b c")).as("both on the first node").isEqualTo("1");
+  }
+
+  @Test
+  void replicaWithoutALink_isNotInSync_andSaysWhy() throws IOException {
+    Hydrion replica = join();
+    call(replica, "CLUSTER REPLICATE " + id(first));
+    awaitReply(replica, "INFO replication", "master_link_status:up");
+    assertThat(status(second)).containsPattern("replica +not in sync");
+    authority.propose(new TopologyChange.InSync(id(first), Set.of(id(replica)), 0)).join();
+    assertThat(status(second)).containsPattern("replica +ok +0 +\\d+ B");
+
+    authority.propose(new TopologyChange.InSync(id(first), Set.of(), 0)).join();
+    String primary = address(first);
+    first.close();
+    awaitStatus(
+        second,
+        "replica +not in sync +0\\R",
+        address(replica) + " cannot follow its primary " + primary + ".*refused");
+
+    call(replica, "CLUSTER REPLICATE " + id(second));
+    awaitNoProblem();
+  }
+
+  @Test
+  void moveThatFails_isNamed_untilItIsRepeated() {
+    call(first, "SET b 1");
+    call(second, "SET a 1");
+    call(second, "CONFIG SET maxmemory 1");
+    startMove("b", first, second);
+    awaitStatus(
+        second,
+        address(first) + " could not move slot 3300 to " + address(second) + ".*above maxmemory",
+        "repeat CLUSTER MIGRATESLOTS");
+    assertThat(call(first, "CLUSTER INFO")).contains("above maxmemory");
+
+    call(second, "CONFIG SET maxmemory 0");
+    startMove("b", first, second);
+    awaitNoProblem();
+  }
+
+  @Test
+  void moveBack_waitsUntilTheFormerOwnerHasCleanedUp() {
+    call(first, "SET b 1");
+    String target = id(second);
+    AtomicBoolean isFirst = new AtomicBoolean(true);
+    authority.onChange(
+        topology -> { // on the thread of the first move, which so cannot end
+          if (topology.slots(target).get(slot("b")) && isFirst.getAndSet(false)) {
+            startMove("b", second, first);
+            await()
+                .atMost(PATIENCE)
+                .until(
+                    () ->
+                        call(second, "CLUSTER MOVES")
+                            .matches("(?s).*(slots_leaving:1|moves_failed:1).*"));
+          }
+        });
+    startMove("b", first, second);
+
+    awaitReply(second, "CLUSTER MOVES", "moves_done:1", "moves_failed:0");
+    assertThat(call(first, "CLUSTER COUNTKEYSINSLOT 3300")).isEqualTo("1");
+  }
+
+  @Test
+  @Tag("long")
+  void leave_isShown_andEndsWithAnError_whenItsMovesKeepFailing() {
+    call(first, "SET k596 1"); // in slot 0, which moves first
+    call(second, "SET a 1");
+    call(second, "CONFIG SET maxmemory 1");
+    CompletableFuture<String> reply =
+        CompletableFuture.supplyAsync(
+            () -> call(first, "CLUSTER LEAVE"), Thread::startVirtualThread);
+
+    awaitStatus(second, address(first) + " +primary +leaving", "could not move.*above maxmemory");
+    assertThat(reply.join()).startsWith("ERR").contains("above maxmemory");
+    assertThat(status(second)).containsPattern(address(first) + " +primary +ok +8192");
+  }
+
+  @Test
+  void importMode_isNamed_onceNoImportRuns() {
+    try (Jedis importer = direct(first)) {
+      call(importer, "CONFIG SET import-mode yes");
+      call(importer, "CLIENT IMPORT-SOURCE ON");
+      assertThat(status(second)).doesNotContain("import-mode");
+    }
+    awaitStatus(second, address(first) + " .*CONFIG SET import-mode no");
+    call(first, "CONFIG SET import-mode no");
+    awaitNoProblem();
+  }
+
+  @Test
+  void openSlot_andTheKeysThatItLeavesBehind_areNamed() {
+    call(first, "SET b 1");
+    call(second, "CLUSTER SETSLOT 3300 IMPORTING " + id(first));
+    awaitStatus(second, address(first) + " has left slot 3300 open.*--cluster fix");
+
+    call(second, "CLUSTER SETSLOT 3300 NODE " + id(second));
+    awaitStatus(second, address(first) + " has keys that no client sees.*SETSLOT 3300 IMPORTING");
+
+    call(first, "CLUSTER SETSLOT 3300 NODE " + id(first));
+    awaitNoProblem();
+  }
+}
