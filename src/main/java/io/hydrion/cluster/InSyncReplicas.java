@@ -75,8 +75,12 @@ public final class InSyncReplicas {
     flags = context.flags();
   }
 
-  /** Which replicas may take over, as {@code host:port}; call several times per lease. */
-  public synchronized Set<String> report() {
+  /**
+   * Which replicas may take over, as {@code host:port}; call several times per lease.
+   *
+   * @param hasLease without one, this node may have missed that a replica was taken to be in sync
+   */
+  public synchronized Set<String> report(boolean hasLease) {
     long now = clock.nanos();
     long offset = history.changedOffset();
     Set<String> told = new HashSet<>();
@@ -103,7 +107,8 @@ public final class InSyncReplicas {
         .entrySet()
         .removeIf(
             e ->
-                now - e.getValue().heardNanos > graceNanos
+                hasLease
+                    && now - e.getValue().heardNanos > graceNanos
                     && !view.replicasInSync().contains(e.getKey()));
     return told;
   }

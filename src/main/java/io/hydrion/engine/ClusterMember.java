@@ -143,7 +143,7 @@ final class ClusterMember implements AutoCloseable {
     return new Progress(
         isLoading ? Heartbeat.LOADING : history.isKept() ? history.offset() : 0,
         engine.context.keyspace().size(0) > 0,
-        cluster == null ? Set.of() : cluster.inSync().report(),
+        cluster == null ? Set.of() : cluster.inSync().report(cluster.hasMajority()),
         moves != null && moves.isStopping(),
         acceptsLoss(engine));
   }
