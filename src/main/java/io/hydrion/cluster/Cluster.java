@@ -241,6 +241,11 @@ public final class Cluster implements AutoCloseable {
     return (hasJoined && quorum.hasMajority()) || view.hasLeft();
   }
 
+  /** The epoch of the topology for which this node has a lease; the maximum when it has none. */
+  public long leaseEpoch() {
+    return hasMajority() ? quorum.topology().epoch() : Long.MAX_VALUE;
+  }
+
   /** Whether the cluster may count on this replica's keys, for all that it knows. */
   private boolean mayTakeOver() {
     return !hasMajority() || (view.self() instanceof Node self && self.isInSync());

@@ -75,8 +75,13 @@ public final class InSyncReplicas {
     flags = context.flags();
   }
 
-  /** Which replicas may take over, as {@code host:port}; call several times per lease. */
-  public synchronized Set<String> report() {
+  /**
+   * Which replicas may take over, as {@code host:port}; call several times per lease.
+   *
+   * @param leaseEpoch see {@link Cluster#leaseEpoch}. Until this node has applied that topology, it
+   *     may have missed that a replica was taken to be in sync.
+   */
+  public synchronized Set<String> report(long leaseEpoch) {
     long now = clock.nanos();
     long offset = history.changedOffset();
     Set<String> told = new HashSet<>();
@@ -103,7 +108,8 @@ public final class InSyncReplicas {
         .entrySet()
         .removeIf(
             e ->
-                now - e.getValue().heardNanos > graceNanos
+                view.topology().epoch() >= leaseEpoch
+                    && now - e.getValue().heardNanos > graceNanos
                     && !view.replicasInSync().contains(e.getKey()));
     return told;
   }

@@ -433,10 +433,9 @@ public final class Replication implements AutoCloseable {
     }
     boolean isCache = settings.get(MAXMEMORY) != 0 && settings.get(MAXMEMORY_POLICY).allKeys();
     if (!isCache && !setAside.isStarted()) {
-      LOG.warn(
+      throw new IOException(
           "There is no room for the primary's data beside this replica's. Add memory, or start the"
               + " replica with an empty directory.");
-      return null;
     } else if (mayTakeOver.getAsBoolean()) {
       LOG.warn("This replica keeps its keys for as long as the cluster may count on them.");
       return null;

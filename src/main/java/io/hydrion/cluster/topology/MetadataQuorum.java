@@ -40,6 +40,15 @@ public interface MetadataQuorum extends AutoCloseable {
 
     /** The replication offset of this node. */
     long offset();
+
+    /**
+     * What is wrong with this node, and what ends it; all nodes show it. Each text continues a
+     * sentence that begins with the node's address.
+     */
+    List<String> problems();
+
+    /** Whether this node refuses writes because of its disk, or would as a primary. */
+    boolean refusesWrites();
   }
 
   /** Sets the handler for requests from other nodes. */

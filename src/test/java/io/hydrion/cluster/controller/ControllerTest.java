@@ -143,6 +143,41 @@ class ControllerTest {
     return topology.replicas(topology.owner(0).id()).getFirst();
   }
 
+  /** With a lease it would stop waiting for the replica, which could then take over with less. */
+  @Test
+  void primaryThatLosesAReplica_getsNoLease_whileThatMayStillBecomeInSync() throws Exception {
+    start(0, 2);
+    following.clear();
+    run(5);
+    Node primary = topology.owner(0);
+    Set<String> replica = Set.of(topology.replicas(primary.id()).getFirst().id());
+    assertThat(lease(primary, replica)).isPositive();
+    List<TopologyChange> pending = controller.decide(topology, now);
+    assertThat(pending).singleElement().isInstanceOf(TopologyChange.InSync.class);
+    assertThat(lease(primary, replica)).isPositive();
+    assertThat(lease(primary, Set.of())).isZero();
+    topology = topology.with(pending.getFirst());
+    assertThat(lease(primary, Set.of())).isPositive();
+  }
+
+  private long lease(Node primary, Set<String> inSync) {
+    long epoch = topology.epoch();
+    Heartbeat heartbeat =
+        new Heartbeat(
+            primary.id(),
+            primary.info(),
+            epoch,
+            true,
+            100,
+            inSync,
+            false,
+            false,
+            true,
+            false,
+            false);
+    return controller.onHeartbeat(heartbeat, topology, now, now);
+  }
+
   private void wipe(Node node) {
     alive.remove(node.id());
     alive.add("new");
@@ -224,6 +259,7 @@ class ControllerTest {
     restart(successor.id(), offset, hasKeys);
     run(20);
     assertThat(restarted.contains(successor.id())).isEqualTo(waits);
+    assertThat(topology.node(successor.id()).hasFailed()).isEqualTo(waits);
     assertThat(controller.problems(topology, now))
         .hasSize(waits ? 1 : 0)
         .allMatch(text -> text.contains("CLUSTER FORGET " + successor.primary()));
@@ -449,6 +485,7 @@ class ControllerTest {
     restart(replica.primary(), 0, false);
     run(20);
     assertThat(restarted).contains(replica.primary());
+    assertThat(topology.node(replica.primary()).hasFailed()).as("it does not serve").isTrue();
     assertThat(controller.problems(topology, now))
         .singleElement()
         .asString()
