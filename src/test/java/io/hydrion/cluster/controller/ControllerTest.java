@@ -146,11 +146,10 @@ class ControllerTest {
   /** With a lease it would stop waiting for the replica, which could then take over with less. */
   @Test
   void primaryThatLosesAReplica_getsNoLease_whileThatMayStillBecomeInSync() throws Exception {
-    start(0, 2);
+    Set<String> replica = Set.of(startPair().id());
     following.clear();
-    run(5);
+    run(2);
     Node primary = topology.owner(0);
-    Set<String> replica = Set.of(topology.replicas(primary.id()).getFirst().id());
     assertThat(lease(primary, replica)).isPositive();
     List<TopologyChange> pending = controller.decide(topology, now);
     assertThat(pending).singleElement().isInstanceOf(TopologyChange.InSync.class);
