@@ -581,9 +581,7 @@ class FullCacheTest {
   @Test
   void partsThatCrowdOutTheKeys_areLogged() throws IOException {
     start(true, "--maxmemory 10mb --maxmemory-policy allkeys-lru");
-    for (int i = 0; i < 7; i++) {
-      client.scriptLoad("return '" + i + "x".repeat(MB) + "'");
-    }
+    client.scriptLoad("return '" + "x".repeat(6 * MB) + "'");
     await()
         .untilAsserted(
             () -> assertThat(directory.resolve("out")).content().contains("budget.scripts"));

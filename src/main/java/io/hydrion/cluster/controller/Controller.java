@@ -49,6 +49,9 @@ public final class Controller {
   /** For how many leases a new cluster waits for its voters and replicas before it serves. */
   private static final int FORMING_LEASES = 20;
 
+  /** For how many leases a node that has started is slow. */
+  private static final int WARM_UP_LEASES = 30;
+
   /** For how many leases a voter may be silent before another one takes its place. */
   private static final int VOTER_LEASES = 10;
 
@@ -86,6 +89,9 @@ public final class Controller {
 
     /** Whether it has restarted as a primary, perhaps without its keys. */
     boolean isRestarted;
+
+    /** When it last said that it was starting; null: not under this leader. */
+    @Nullable Long startingNanos;
 
     /** Whether it refuses writes because of its disk, or would as a primary. */
     boolean refusesWrites;
@@ -169,7 +175,10 @@ public final class Controller {
       seen.suspectEpoch = topology.epoch();
     }
     seen.report = heartbeat;
-    seen.isRestarted |= heartbeat.isRestarted();
+    if (heartbeat.isRestarted()) {
+      seen.isRestarted = true;
+      seen.startingNanos = nowNanos;
+    }
     if (heartbeat.isLeaving()) {
       seen.leaseEndNanos = nowNanos;
       return STOP;
@@ -741,11 +750,18 @@ public final class Controller {
     return alive > (voters.size() - 1) / 2;
   }
 
-  /** The voter that has reported last, of those that are not stopping. */
+  /**
+   * The voter that has reported last, of those that are not stopping. One that has just started
+   * goes last: its code is not compiled yet, and leases may end before it leads.
+   */
   public String nextLeader(Set<String> voters, long nowNanos) {
     return Collections.min(
         voters,
         Comparator.<String, Boolean>comparing(id -> isSilent(id, nowNanos, 1))
+            .thenComparing(
+                id ->
+                    seen(id).startingNanos instanceof Long at
+                        && nowNanos - at < WARM_UP_LEASES * rules.leaseNanos)
             .thenComparingLong(id -> nowNanos - seen(id).heardNanos));
   }
 }

@@ -159,6 +159,19 @@ class ControllerTest {
     assertThat(lease(primary, Set.of())).isPositive();
   }
 
+  @Test
+  void voterThatHasJustStarted_isNotTheNextLeader() throws Exception {
+    start(0, 3);
+    run(5);
+    Set<String> voters = Set.of("node1", "node2");
+    String favourite = controller.nextLeader(voters, now);
+    restart(favourite, 100, true);
+    run(2);
+    assertThat(controller.nextLeader(voters, now)).isNotEqualTo(favourite);
+    run(30);
+    assertThat(controller.nextLeader(voters, now)).isEqualTo(favourite);
+  }
+
   private long lease(Node primary, Set<String> inSync) {
     long epoch = topology.epoch();
     Heartbeat heartbeat =
