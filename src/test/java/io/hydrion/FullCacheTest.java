@@ -580,8 +580,9 @@ class FullCacheTest {
 
   @Test
   void partsThatCrowdOutTheKeys_areLogged() throws IOException {
-    start(true, "--maxmemory 10mb --maxmemory-policy allkeys-lru");
-    client.scriptLoad("return '" + "x".repeat(6 * MB) + "'");
+    start(true, "--maxmemory 5mb --maxmemory-policy allkeys-lru");
+    client.scriptLoad("return 1 --" + "x".repeat(MB));
+    client.scriptLoad("return 2 --" + "x".repeat(MB));
     await()
         .untilAsserted(
             () -> assertThat(directory.resolve("out")).content().contains("budget.scripts"));

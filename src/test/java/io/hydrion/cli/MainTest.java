@@ -1,5 +1,6 @@
 package io.hydrion.cli;
 
+import static io.hydrion.testing.RealRedis.freePort;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -74,12 +75,6 @@ class MainTest {
   private int exitStatus() throws Exception {
     assertThat(process.waitFor(WAIT_SECONDS_MAX, TimeUnit.SECONDS)).as(output()).isTrue();
     return process.exitValue();
-  }
-
-  private static int freePort() throws IOException {
-    try (ServerSocket probe = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      return probe.getLocalPort();
-    }
   }
 
   private void launchServer(int port, String... more) throws IOException {

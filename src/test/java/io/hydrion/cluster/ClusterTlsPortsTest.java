@@ -91,7 +91,7 @@ class ClusterTlsPortsTest extends TwoNodes {
 
   @Test
   void bus_isStillAnnouncedWhereItIs_whenTheTlsPortMoves() throws Exception {
-    int port = RealRedis.freePort() - 10_000; // the bus is 10000 above it
+    int port = RealRedis.freePort(); // the bus is 10000 above it
     Config.Builder config = configure(Config.builder().bind("127.0.0.1").set("port", "0"));
     config.set("tls-port", "" + port).set("cluster-enabled", "yes");
     try (Hydrion node = Hydrion.start(config.build());
