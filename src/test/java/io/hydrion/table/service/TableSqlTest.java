@@ -152,7 +152,7 @@ class TableSqlTest extends CommandTest {
         .contains("Italy");
     // The low bytes of these two characters are CR and LF.
     assertThatThrownBy(() -> client.call("TABLE.QUERY", "1", "städte", "FILTER", "\"čĊ+OK\" = 1"))
-        .hasMessageEndingWith("+OK'");
+        .hasMessageContaining("+OK' [");
   }
 
   @Test
