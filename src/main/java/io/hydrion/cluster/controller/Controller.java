@@ -79,6 +79,10 @@ public final class Controller {
   private static final class NodeState {
     @Nullable Heartbeat report;
     long heardNanos;
+
+    /** When the report before that came; the latest one was made after it. */
+    long heardBeforeNanos;
+
     long leaseEndNanos;
 
     /** When it last had slots; null: not under this leader. */
@@ -89,6 +93,9 @@ public final class Controller {
 
     /** Whether it has restarted as a primary, perhaps without its keys. */
     boolean isRestarted;
+
+    /** When {@link #isRestarted} was set. */
+    long restartedNanos;
 
     /** When it last said that it was starting; null: not under this leader. */
     @Nullable Long startingNanos;
@@ -146,6 +153,7 @@ public final class Controller {
         node -> {
           NodeState seen = new NodeState();
           seen.heardNanos = startNanos;
+          seen.heardBeforeNanos = startNanos;
           seen.leaseEndNanos = startNanos + longest(rules.leaseNanos);
           return seen;
         });
@@ -170,12 +178,14 @@ public final class Controller {
       seen.duplicateNanos = nowNanos;
       return STOP;
     }
+    seen.heardBeforeNanos = seen.heardNanos;
     seen.heardNanos = nowNanos;
     if (isSuspect(heartbeat.id())) {
       seen.suspectEpoch = topology.epoch();
     }
     seen.report = heartbeat;
     if (heartbeat.isRestarted()) {
+      seen.restartedNanos = seen.isRestarted ? seen.restartedNanos : nowNanos;
       seen.isRestarted = true;
       seen.startingNanos = nowNanos;
     }
@@ -289,9 +299,15 @@ public final class Controller {
                 own.offset() == Heartbeat.LOADING
                     || (isSilent(replica.id(), nowNanos, 1)
                         ? needsAll
-                        : offset(replica.id()) == Heartbeat.LOADING))
+                        : offset(replica.id()) == Heartbeat.LOADING
+                            || (needsAll && !hasReportedSinceRestart(replica, node))))
         .findFirst()
         .orElse(null);
+  }
+
+  /** An earlier report may lack the last writes that the primary has acknowledged. */
+  private boolean hasReportedSinceRestart(Node replica, Node primary) {
+    return seen(replica.id()).heardBeforeNanos - seen(primary.id()).restartedNanos >= 0;
   }
 
   private boolean isSuspect(String id) {

@@ -172,6 +172,21 @@ class ControllerTest {
     assertThat(controller.nextLeader(voters, now)).isEqualTo(favourite);
   }
 
+  /** Its last report may be older than the writes that the primary has lost. */
+  @Test
+  void primaryThatRestartsAtOnce_isNotComparedWithAnOldReportOfItsReplica() throws Exception {
+    Node replica = startPair();
+    String primary = topology.owner(0).id();
+    alive.clear();
+    restart(primary, 100, true);
+    step();
+    assertThat(restarted).contains(primary);
+    alive.add(replica.id());
+    data.put(replica.id(), new Data(101, true));
+    run(3);
+    assertThat(topology.owner(0).id()).isEqualTo(replica.id());
+  }
+
   private long lease(Node primary, Set<String> inSync) {
     long epoch = topology.epoch();
     Heartbeat heartbeat =
