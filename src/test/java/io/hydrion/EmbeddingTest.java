@@ -204,6 +204,14 @@ class EmbeddingTest {
   }
 
   @Test
+  void errorReply_beginsTheMessage() {
+    try (Hydrion server = Hydrion.start(config())) {
+      assertThatThrownBy(() -> server.client().call("NOSUCH"))
+          .hasMessageStartingWith("ERR unknown command 'NOSUCH'");
+    }
+  }
+
+  @Test
   void store_throwsWhatAClientGets() {
     try (Hydrion server = Hydrion.start(config())) {
       byte[] key = Bytes.of("k");

@@ -23,6 +23,9 @@ final class LuaToResp {
   /** A table may occur many times in a value, so a few tables can produce an endless reply. */
   private static final long REPEATED_ELEMENTS_MAX = 1 << 22;
 
+  /** How much of the heap a reply may take, whatever its client may hold: a quarter. */
+  private static final long REPLY_MAX = Runtime.getRuntime().maxMemory() / 4;
+
   private final RespWriter out;
   private final boolean isResp3;
   private long elementsLeft;
@@ -82,7 +85,7 @@ final class LuaToResp {
 
   /** Writes the reply, or throws {@link ReplyTooLargeException} beyond about this many bytes. */
   void write(@Nullable Object value, long bytesMax) {
-    long end = out.drained() + out.length() + bytesMax;
+    long end = out.drained() + out.length() + Math.min(bytesMax, REPLY_MAX);
     writeOne(value);
     while (!open.isEmpty()) {
       if (elementsLeft < 0 || out.drained() + out.length() > end) {

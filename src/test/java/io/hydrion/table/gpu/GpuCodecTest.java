@@ -100,8 +100,8 @@ class GpuCodecTest {
   @Test
   void otherCodecsAndDevices_areRefused() {
     assertThatThrownBy(() -> encode("LZ4", new byte[8], "GPU"))
-        .hasMessageStartingWith("ERR DEVICE GPU: LZ4 runs only on the CPU");
+        .hasMessage("ERR DEVICE GPU: LZ4 runs only on the CPU [CODEC.ENCODE]");
     assertThatThrownBy(() -> encode("PACK", new byte[8], "TPU"))
-        .hasMessageStartingWith("ERR syntax error");
+        .hasMessage("ERR syntax error [CODEC.ENCODE]");
   }
 }

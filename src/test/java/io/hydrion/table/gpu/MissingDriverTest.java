@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.hydrion.CommandException;
 import io.hydrion.Hydrion;
 import io.hydrion.HydrionClient;
 import io.hydrion.config.Config;
@@ -37,7 +38,9 @@ class MissingDriverTest {
             .contains("CPU: " + WHY);
         for (String line : List.of("TABLE.QUERY" + COUNT, "CODEC.ENCODE PACK 12345678")) {
           assertThatThrownBy(() -> run(client, line + " DEVICE GPU"))
-              .hasMessageStartingWith("ERR DEVICE GPU: " + WHY);
+              .isInstanceOfSatisfying(
+                  CommandException.class,
+                  e -> assertThat(e.reply()).isEqualTo("ERR DEVICE GPU: " + WHY));
         }
       }
     }

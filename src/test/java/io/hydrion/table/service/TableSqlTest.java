@@ -3,6 +3,7 @@ package io.hydrion.table.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.hydrion.CommandException;
 import io.hydrion.HydrionClient;
 import io.hydrion.testing.CommandTest;
 import java.util.List;
@@ -152,7 +153,8 @@ class TableSqlTest extends CommandTest {
         .contains("Italy");
     // The low bytes of these two characters are CR and LF.
     assertThatThrownBy(() -> client.call("TABLE.QUERY", "1", "städte", "FILTER", "\"čĊ+OK\" = 1"))
-        .hasMessageContaining("+OK' [");
+        .isInstanceOfSatisfying(
+            CommandException.class, e -> assertThat(e.reply()).endsWith("+OK'"));
   }
 
   @Test
