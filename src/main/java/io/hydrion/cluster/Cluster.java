@@ -206,7 +206,7 @@ public final class Cluster implements AutoCloseable {
 
   /** Whether other nodes know this one by a {@code host:port}, or soon will. */
   public boolean isAt(String address) {
-    Predicate<NodeInfo> isThere = info -> address.equals(info.host() + ':' + info.port());
+    Predicate<NodeInfo> isThere = info -> address.equals(info.address());
     return isThere.test(announced)
         || (view.self() instanceof Node self && isThere.test(self.info()));
   }

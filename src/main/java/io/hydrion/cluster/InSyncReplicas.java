@@ -143,7 +143,7 @@ public final class InSyncReplicas {
     Node self = view.self();
     if (self != null) {
       for (Node node : view.topology().replicas(self.id())) {
-        names.add(node.info().host() + ':' + node.info().port());
+        names.add(node.info().address());
       }
     }
     return names;

@@ -192,11 +192,12 @@ final class NotificationRelay {
     for (Node node : current.topology().nodes()) {
       if (!node.hasFailed()) {
         next.computeIfAbsent(
-            address(node), key -> feeds.containsKey(key) ? feeds.get(key) : new Feed(node.info()));
+            node.info().address(),
+            key -> feeds.containsKey(key) ? feeds.get(key) : new Feed(node.info()));
       }
     }
     if (current.self() instanceof Node self) {
-      next.remove(address(self));
+      next.remove(self.info().address());
     }
     feeds.forEach(
         (address, feed) -> {
@@ -206,10 +207,6 @@ final class NotificationRelay {
         });
     feeds = next;
     feeds.values().forEach(Feed::ask);
-  }
-
-  private static String address(Node node) {
-    return node.info().host() + ':' + node.info().port();
   }
 
   private void deliver(byte[] push) {

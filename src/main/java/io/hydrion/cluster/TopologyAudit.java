@@ -40,6 +40,6 @@ final class TopologyAudit {
 
   private static String describe(Node node) {
     String role = node.primary() == null ? "primary" : "replica of " + node.primary();
-    return node.id() + " " + node.info().host() + ":" + node.info().port() + " " + role;
+    return node.id() + " " + node.info().address() + " " + role;
   }
 }

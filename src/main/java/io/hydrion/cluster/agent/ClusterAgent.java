@@ -764,7 +764,7 @@ public final class ClusterAgent implements AutoCloseable {
     Progress current = progress.get();
     Set<String> inSync = new HashSet<>();
     for (Node replica : topology.replicas(id)) {
-      if (current.inSync().contains(replica.info().host() + ':' + replica.info().port())) {
+      if (current.inSync().contains(replica.info().address())) {
         inSync.add(replica.id());
       }
     }

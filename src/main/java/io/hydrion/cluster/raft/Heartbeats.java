@@ -162,6 +162,9 @@ public final class Heartbeats {
     }
     long period = OFFSETS_NANOS * (1 + offsets.size() / OFFSET_LISTS_MAX);
     boolean wantsOffsets = offsets.isEmpty() || now - offsetsNanos > period;
+    Supplier<Request> request =
+        () ->
+            new Request(own, report.get(), wantsOffsets, voting.problem(), refusesWrites, problems);
     Consumer<Verdict> take =
         verdict -> {
           misses = 0;
@@ -174,11 +177,7 @@ public final class Heartbeats {
     Leader leading = leadership.get();
     if (leading != null) {
       refuted = null;
-      take.accept(
-          judge(
-              leading,
-              new Request(
-                  own, report.get(), wantsOffsets, voting.problem(), refusesWrites, problems)));
+      take.accept(judge(leading, request.get()));
       return;
     }
     String known = leaderAddress();
@@ -187,10 +186,7 @@ public final class Heartbeats {
     }
     String to = known == null ? anybody.get() : known;
     if (to != null) {
-      byte[] question =
-          ClusterJson.write(
-              new Request(
-                  own, report.get(), wantsOffsets, voting.problem(), refusesWrites, problems));
+      byte[] question = ClusterJson.write(request.get());
       isReporting = true;
       if (++misses > MISSES_MAX) {
         refuted = voted();

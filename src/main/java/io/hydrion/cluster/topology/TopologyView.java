@@ -30,7 +30,7 @@ public final class TopologyView {
     replicasInSync =
         topology.replicas(id).stream()
             .filter(Node::isInSync)
-            .map(replica -> replica.info().host() + ':' + replica.info().port())
+            .map(replica -> replica.info().address())
             .collect(Collectors.toUnmodifiableSet());
     int covered = 0;
     int others = 0;
