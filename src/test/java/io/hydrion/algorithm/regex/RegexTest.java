@@ -92,9 +92,10 @@ class RegexTest {
     System.out.println("RegexTest seed " + seed);
     Random random = new Random(seed);
     for (int i = 0; i < TestEffort.times(20_000); i++) {
-      String expression = expression(random, 0);
+      Expression drawn = expression(random, 0);
+      String expression = drawn.text;
       boolean ignoresCase = random.nextBoolean();
-      Pattern java = Pattern.compile(expression, ignoresCase ? Pattern.CASE_INSENSITIVE : 0);
+      Pattern java = Pattern.compile(drawn.forJava, ignoresCase ? Pattern.CASE_INSENSITIVE : 0);
       for (int j = 0; j < 5; j++) {
         String text = text(random);
         assertThat(matches(expression, text, ignoresCase))
@@ -104,17 +105,41 @@ class RegexTest {
     }
   }
 
-  private static String expression(Random random, int depth) {
-    StringBuilder out = new StringBuilder();
+  /**
+   * @param forJava the same with some counts written out. Java ends a repetition at an empty match,
+   *     even below its minimum, and so misses a match if the group has an anchor.
+   */
+  private record Expression(String text, String forJava) {
+    static Expression of(String text) {
+      return new Expression(text, text);
+    }
+
+    Expression between(String before, String after) {
+      return new Expression(before + text + after, before + forJava + after);
+    }
+
+    Expression followedBy(String operator) {
+      return text.contains("(^") && operator.startsWith("{2")
+          ? new Expression(text + operator, forJava + forJava + (operator.equals("{2}") ? "" : "+"))
+          : between("", operator);
+    }
+  }
+
+  private static Expression expression(Random random, int depth) {
+    Expression out = Expression.of("");
     for (int i = 1 + random.nextInt(4); i > 0; i--) {
       String[] atoms = {"a", "b", "B", "[ab]", "[^a]", ".", "\\d", "\\w", "\\S", "c", "1", "a"};
       boolean isGroup = depth < 3 && random.nextInt(5) == 0;
-      out.append(isGroup ? "(" + expression(random, depth + 1) + ")" : atoms[random.nextInt(12)]);
+      Expression atom =
+          isGroup
+              ? expression(random, depth + 1).between("(", ")")
+              : Expression.of(atoms[random.nextInt(12)]);
       String[] operators = {"", "", "", "*", "+", "?", "{2}", "{1,3}", "{2,}", "|"};
       String operator = operators[random.nextInt(operators.length)];
-      out.append(operator.equals("|") && i == 1 ? "" : operator);
+      Expression piece = atom.followedBy(operator.equals("|") && i == 1 ? "" : operator);
+      out = new Expression(out.text + piece.text, out.forJava + piece.forJava);
     }
-    return random.nextInt(8) == 0 ? "^" + out + "c" : out.toString();
+    return random.nextInt(8) == 0 ? out.between("^", "c") : out;
   }
 
   private static String text(Random random) {
