@@ -50,7 +50,7 @@ class ArchitectureTest {
           time util util.io util.text memory algorithm algorithm.geo algorithm.hll algorithm.regex
           config.value config protocol commandspec acl audit limits tls
           lua lua.jit lua.interpreter lua.parser lua.stdlib lua.extension
-          store.arena store.object store store.index store.hash store.list store.set store.zset store.stream
+          store.arena store.object store.policy store store.index store.hash store.list store.set store.zset store.stream
           store.array store.type
           persistence.log persistence.aof persistence.wal
           persistence.rdb.encoding persistence.rdb persistence.snapshot

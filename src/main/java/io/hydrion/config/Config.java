@@ -1,5 +1,6 @@
 package io.hydrion.config;
 
+import io.hydrion.config.value.StoreDefinition;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,6 +22,7 @@ public final class Config {
   final boolean ephemeralHttpPort;
   final List<RenameCommand> renamedCommands;
   final List<UserStatement> users;
+  final List<StoreDefinition> stores;
   private final List<String> warnings;
 
   Config(
@@ -31,6 +33,7 @@ public final class Config {
       boolean ephemeralHttpPort,
       List<RenameCommand> renamedCommands,
       List<UserStatement> users,
+      List<StoreDefinition> stores,
       List<String> warnings) {
     this.values = values.clone();
     this.explicit = explicit.clone();
@@ -39,6 +42,7 @@ public final class Config {
     this.ephemeralHttpPort = ephemeralHttpPort;
     this.renamedCommands = List.copyOf(renamedCommands);
     this.users = List.copyOf(users);
+    this.stores = List.copyOf(stores);
     this.warnings = List.copyOf(warnings);
   }
 

@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.DIR;
 import static io.hydrion.config.Directives.LOGFILE;
 import static io.hydrion.config.Directives.REPLICAOF;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.ConfigText;
 import io.hydrion.util.text.Glob;
@@ -39,6 +40,7 @@ final class ConfigLoader {
   private final List<String> ignored = new ArrayList<>();
   private final Map<String, RenameCommand> renames = new LinkedHashMap<>();
   private final Map<String, UserStatement> users = new LinkedHashMap<>();
+  private final Map<String, StoreDefinition> stores = new LinkedHashMap<>();
   private boolean savePointsGiven;
   private int includeDepth;
 
@@ -170,6 +172,15 @@ final class ConfigLoader {
         requireArguments(line, !arguments.isEmpty());
         user(arguments.stream().map(ConfigText::toByteString).toList(), line);
       }
+      case "store" -> {
+        requireArguments(line, !arguments.isEmpty());
+        try {
+          StoreDefinition store = StoreDefinition.of(String.join(" ", arguments));
+          stores.put(store.name(), store);
+        } catch (IllegalArgumentException e) {
+          throw fault(line, String.valueOf(e.getMessage()));
+        }
+      }
       case "sentinel" -> throw fault(line, "sentinel directive while not in sentinel mode");
       default -> {
         requireArguments(line, !arguments.isEmpty());
@@ -268,6 +279,7 @@ final class ConfigLoader {
         ephemeralHttpPort,
         List.copyOf(renames.values()),
         List.copyOf(users.values()),
+        List.copyOf(stores.values()),
         warnings);
   }
 

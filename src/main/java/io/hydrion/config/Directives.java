@@ -48,6 +48,7 @@ public final class Directives {
   public static final Directive<String> INCLUDE = statement("include");
   public static final Directive<String> RENAME_COMMAND = statement("rename-command");
   public static final Directive<String> USER = statement("user");
+  public static final Directive<String> STORE = statement("store");
   public static final Directive<String> LOADMODULE = statement("loadmodule").accepted();
   public static final Directive<String> SENTINEL = statement("sentinel").accepted();
 

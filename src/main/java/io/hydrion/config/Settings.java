@@ -8,6 +8,7 @@ import static io.hydrion.config.Directives.HTTP_PORT;
 import static io.hydrion.config.Directives.IO_THREADS;
 import static io.hydrion.config.Directives.PORT;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.util.io.OsErrors;
 import io.hydrion.util.text.Glob;
 import java.io.IOException;
@@ -67,6 +68,11 @@ public final class Settings {
   /** The {@code user} statements of the configuration. */
   public List<UserStatement> userStatements() {
     return config.users;
+  }
+
+  /** The {@code store} statements of the configuration. */
+  public List<StoreDefinition> declaredStores() {
+    return config.stores;
   }
 
   /** The {@code rename-command} statements in order; each command occurs at most once. */

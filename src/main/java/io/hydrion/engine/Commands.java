@@ -37,6 +37,7 @@ import io.hydrion.command.server.DebugCommands;
 import io.hydrion.command.server.PersistenceCommands;
 import io.hydrion.command.server.ServerCommands;
 import io.hydrion.command.server.ShutdownCommands;
+import io.hydrion.command.server.StoreCommands;
 import io.hydrion.command.set.SetAlgebra;
 import io.hydrion.command.set.SetCommands;
 import io.hydrion.command.stream.StreamCommands;
@@ -146,6 +147,7 @@ public final class Commands {
             new CodecCommands(engine.tables).table(),
             new TransactionCommands(engine.transactions).table(),
             new ServerCommands(engine.persistence.rdbSaver()).table(),
+            StoreCommands.TABLE,
             new ShutdownCommands(engine.shutdown, engine.scripts).table(),
             new ScriptCommands(engine.scripts).table(),
             new FunctionCommands(engine.scripts).table(),

@@ -6,6 +6,7 @@ import static io.hydrion.config.Directives.LFU_LOG_FACTOR;
 import static io.hydrion.config.Directives.MAXMEMORY_CLIENTS;
 import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.PROTO_MAX_BULK_LEN;
+import static io.hydrion.config.Directives.REPLICAOF;
 import static io.hydrion.config.Directives.REPL_BACKLOG_SIZE;
 import static io.hydrion.config.Directives.SECURE_DELETE;
 import static io.hydrion.config.Directives.SHARDS;
@@ -30,7 +31,6 @@ import io.hydrion.config.Settings;
 import io.hydrion.event.service.ClusterEvents;
 import io.hydrion.event.service.EventService;
 import io.hydrion.event.store.ReadMemory;
-import io.hydrion.execution.AccessTracker;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Pause;
@@ -77,6 +77,7 @@ import io.hydrion.session.Sessions;
 import io.hydrion.session.Watches;
 import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.policy.RedisPolicy;
 import io.hydrion.table.service.TableService;
 import io.hydrion.time.Clock;
 import io.hydrion.tls.Tls;
@@ -306,7 +307,6 @@ public final class Engine implements AutoCloseable {
         flags,
         users,
         sessions,
-        new AccessTracker(),
         keyListeners,
         new Watches(keyspace, keyListeners),
         new BlockedClients(keyspace),
@@ -352,11 +352,13 @@ public final class Engine implements AutoCloseable {
     settings.addListener(
         () ->
             context
-                .accessTracker()
-                .configure(
-                    settings.get(MAXMEMORY_POLICY).lfu(),
-                    settings.get(LFU_LOG_FACTOR),
-                    settings.get(LFU_DECAY_TIME)),
+                .keyspace()
+                .stores()
+                .setServerPolicy(
+                    new RedisPolicy(
+                        settings.get(MAXMEMORY_POLICY),
+                        settings.get(LFU_LOG_FACTOR),
+                        settings.get(LFU_DECAY_TIME))),
         MAXMEMORY_POLICY,
         LFU_LOG_FACTOR,
         LFU_DECAY_TIME);
@@ -384,6 +386,7 @@ public final class Engine implements AutoCloseable {
     MemoryBudget budget = context.budget();
     Settings settings = context.settings();
     budget.register(Part.KEYS, context.keyspace()::memory);
+    budget.register(Part.STORES, context.keyspace().stores()::overhead);
     budget.register(Part.DATABASES, context.keyspace()::databaseOverhead);
     budget.register(Part.EVENTS, events::indexMemory);
     budget.register(Part.APPENDS, events::appendsMemory);
@@ -509,6 +512,9 @@ public final class Engine implements AutoCloseable {
   /** Starts serving clients, once the dataset has been loaded. */
   public void beginService() {
     replication.restore();
+    if (context.settings().get(REPLICAOF).isEmpty() && cluster == null) {
+      DeclaredStores.apply(context);
+    }
     // Hashes whose fields have all expired meanwhile would otherwise still seem to exist.
     persistence
         .loading()

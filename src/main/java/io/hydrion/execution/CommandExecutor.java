@@ -17,6 +17,7 @@ import io.hydrion.session.BlockedClient;
 import io.hydrion.session.DatabaseKey;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
+import io.hydrion.store.Stores;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Scheduler;
@@ -93,6 +94,7 @@ public final class CommandExecutor {
   private final Telemetry telemetry;
   private final KeyspaceNotifier notifications;
   private final SlabAllocator slabs;
+  private final Stores stores;
   private final CommandHandler[] handlers;
   private final BiFunction<CommandSpec, CommandHandler, CommandHandler> decorator;
   private final Blocking blocking;
@@ -115,6 +117,7 @@ public final class CommandExecutor {
     this.decorator = decorator;
     this.pause = pause;
     slabs = context.keyspace().slabs();
+    stores = context.keyspace().stores();
     localExpiries = new LocalExpiries(context.keyspace());
     this.context = context;
     serverFlags = context.flags();
@@ -475,6 +478,9 @@ public final class CommandExecutor {
     worker.locks().awaitAll(request.shardSet(), request.hasFlag(CommandFlags.UNDECLARED_KEYS));
     try {
       handlers[request.command().id()].handle(request, worker.out());
+      if (stores.isUsed()) {
+        worker.storeRules().finish(request);
+      }
     } catch (CommandError e) {
       worker.out().error(e.getMessage());
     } catch (StoreFullException e) {
@@ -523,6 +529,9 @@ public final class CommandExecutor {
     long changes = worker.stats().dirty;
     Handling handling = handle(request, handler, out, effects, mayRepeat);
     if (handling == Handling.NO_MEMORY) {
+      if (stores.isUsed()) {
+        worker.storeRules().finish(request);
+      }
       if (!worker.isNested()) {
         effects.append(); // keys that it found expired
       }
@@ -531,13 +540,14 @@ public final class CommandExecutor {
     if (effects.hasSource() && !worker.isNested()) {
       effects.passSource();
     }
-    if (effects.isKept()) {
-      if (worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
-        effects.changed(request);
-      }
-      if (!worker.isNested()) {
-        effects.append();
-      }
+    if (effects.isKept() && worker.stats().dirty != changes && command.has(CommandFlags.CHANGES)) {
+      effects.changed(request);
+    }
+    if (stores.isUsed()) {
+      worker.storeRules().finish(request);
+    }
+    if (effects.isKept() && !worker.isNested()) {
+      effects.append();
     }
     if (serverFlags.isWritableReplica()
         && worker.stats().dirty != changes
@@ -625,6 +635,9 @@ public final class CommandExecutor {
       CommandInterceptor current = interceptor;
       String refusal = current == null ? null : current.refuse(request);
       if (refusal == null) {
+        if (stores.isUsed()) {
+          request.worker().storeRules().begin(request);
+        }
         if (slabs.isStarved() && request.command().has(CommandFlags.DENYOOM)) {
           request.requireHeadroom();
         }

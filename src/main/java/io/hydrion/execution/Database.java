@@ -18,14 +18,17 @@ import io.hydrion.store.KeyListener.Change;
 import io.hydrion.store.KeyListener.Replacement;
 import io.hydrion.store.KeyListeners;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.store.array.ArrayValue;
 import io.hydrion.store.hash.HashValue;
 import io.hydrion.store.list.ListValue;
 import io.hydrion.store.object.ObjectValue;
+import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.set.SetValue;
 import io.hydrion.store.stream.StreamValue;
 import io.hydrion.store.type.ValueDraft;
@@ -48,7 +51,7 @@ public final class Database implements AggregateValue.Owner {
   private final Worker worker;
   private final Settings settings;
   private final ServerFlags flags;
-  private final AccessTracker accessTracker;
+  private final Stores stores;
   private final KeyListeners listeners;
   private final BlockedClients waiters;
   private final Keyspace keyspace;
@@ -75,7 +78,7 @@ public final class Database implements AggregateValue.Owner {
     ServerContext context = worker.context();
     settings = context.settings();
     flags = context.flags();
-    accessTracker = context.accessTracker();
+    stores = context.keyspace().stores();
     listeners = context.keyListeners();
     waiters = context.waiters();
     keyspace = context.keyspace();
@@ -90,11 +93,21 @@ public final class Database implements AggregateValue.Owner {
     return index;
   }
 
+  /** What the access bits of its keys mean. */
+  public EvictionPolicy policy() {
+    return stores.policy(index);
+  }
+
+  /** The access bits of a new key. */
+  private int added(Entry entry) {
+    return policy().added(entry.hash(), worker.nowMillis());
+  }
+
   /** Looks up a key to read it: counts a hit or a miss and marks the key as used. */
   public boolean read(Entry entry) {
     boolean found = peek(entry);
     if (found) {
-      worker.stats().keyspaceHits++;
+      hit();
       used(entry);
     } else {
       miss(entry);
@@ -106,7 +119,7 @@ public final class Database implements AggregateValue.Owner {
   public boolean readQuietly(Entry entry) {
     boolean found = peek(entry);
     if (found) {
-      worker.stats().keyspaceHits++;
+      hit();
     } else {
       miss(entry);
     }
@@ -124,7 +137,20 @@ public final class Database implements AggregateValue.Owner {
     return found;
   }
 
+  private void hit() {
+    worker.stats().keyspaceHits++;
+    count(NamedStore.Count.HITS);
+  }
+
+  private void count(NamedStore.Count what) {
+    NamedStore store = stores.of(index);
+    if (store != null) {
+      store.count(what);
+    }
+  }
+
   private void miss(Entry entry) {
+    count(NamedStore.Count.MISSES);
     worker.stats().keyspaceMisses++;
     notifyEvent(entry, KeyspaceEvents.KEY_MISS, "keymiss");
   }
@@ -141,7 +167,10 @@ public final class Database implements AggregateValue.Owner {
   /** Marks a key as used, unless the client has CLIENT NO-TOUCH on. */
   private void used(Entry entry) {
     if (!request.session().isNoTouch() || request.command().name().equals("touch")) {
-      accessTracker.used(entry, worker.nowMillis());
+      int bits = policy().used(entry.hash(), entry.access(), worker.nowMillis());
+      if (bits != entry.access()) {
+        entry.setAccess(bits);
+      }
     }
   }
 
@@ -246,6 +275,7 @@ public final class Database implements AggregateValue.Owner {
   public void signalEvicted(Entry entry) {
     wakeStreamReaders(entry);
     countLazyFree(entry, settings.get(LAZYFREE_LAZY_EVICTION));
+    count(NamedStore.Count.EVICTED_KEYS);
     worker.effects().deleted(index, entry, LAZYFREE_LAZY_EVICTION);
     signal(entry, Change.EVICTION, KeyspaceEvents.EVICTED, "evicted");
   }
@@ -313,8 +343,14 @@ public final class Database implements AggregateValue.Owner {
     if (!isNew && type != ValueType.STREAM) {
       wakeStreamReaders(entry);
     }
-    int access = isNew ? accessTracker.initial(worker.nowMillis()) : entry.access();
-    partition(entry).store(entry, type, encoding, length, expireAt, access, keep);
+    int access = isNew ? added(entry) : entry.access();
+    long at = expireAt;
+    NamedStore store = stores.of(index);
+    if (store != null && isNew && expireAt == Partition.NEVER) { // saves a copy of the record
+      at = worker.storeRules().defaultExpiry(request, store);
+      written(entry);
+    }
+    partition(entry).store(entry, type, encoding, length, at, access, keep);
     if (isNew) {
       notifyEvent(entry, KeyspaceEvents.NEW, "new");
     }
@@ -335,7 +371,7 @@ public final class Database implements AggregateValue.Owner {
   /** Returns the access bits for a key that gets a new value. */
   private int beforeStore(Entry entry) {
     wakeStreamReaders(entry);
-    return entry.exists() ? entry.access() : accessTracker.initial(worker.nowMillis());
+    return entry.exists() ? entry.access() : added(entry);
   }
 
   private void signalStored(Entry entry, @Nullable ValueType old) {
@@ -556,7 +592,7 @@ public final class Database implements AggregateValue.Owner {
     if (expireAt != Partition.NEVER) {
       draft.partition().setExpiry(from, expireAt);
     }
-    from.setAccess(isNew ? accessTracker.initial(worker.nowMillis()) : to.access());
+    from.setAccess(isNew ? added(to) : to.access());
     partition(to).storeMoved(to, draft.partition(), from);
     if (isNew) {
       notifyEvent(to, KeyspaceEvents.NEW, "new");
@@ -624,9 +660,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void storeCopy(Entry to, int fromDatabase, Entry from) {
     signalReplaced(to);
-    partition(to)
-        .storeCopy(
-            to, partition(fromDatabase, from), from, accessTracker.initial(worker.nowMillis()));
+    partition(to).storeCopy(to, partition(fromDatabase, from), from, added(to));
     stored(to);
   }
 
@@ -669,6 +703,9 @@ public final class Database implements AggregateValue.Owner {
   public void persist(Entry entry) {
     partition(entry).setExpiry(entry, Partition.NEVER);
     changed(entry, KeyspaceEvents.GENERIC, "persist");
+    if (stores.isUsed()) {
+      worker.storeRules().exempt(index, entry);
+    }
   }
 
   /** Signals a change of a value with the event of the command's row. */
@@ -702,6 +739,7 @@ public final class Database implements AggregateValue.Owner {
   }
 
   private void signalChange(Entry entry, String event, List<byte[]> fields) {
+    written(entry);
     if (flags.isObserved()) {
       listeners.keyChanged(index, entry, Change.WRITE);
       notifyEvent(entry, event, fields);
@@ -710,7 +748,15 @@ public final class Database implements AggregateValue.Owner {
 
   /** Signals a change to watching and listening clients, without counting another change. */
   public void signalChange(Entry entry, int eventClass, String event) {
+    written(entry);
     signal(entry, Change.WRITE, eventClass, event);
+  }
+
+  private void written(Entry entry) {
+    NamedStore store = stores.of(index);
+    if (store != null && request.command() != CommandDefinition.NONE) {
+      worker.storeRules().written(store, entry);
+    }
   }
 
   private void signal(Entry entry, Change change, int eventClass, String event) {
@@ -795,7 +841,7 @@ public final class Database implements AggregateValue.Owner {
    */
   public void swap(int one, int other) {
     keyspace.markIncomplete();
-    boolean isFullSync = Math.max(one, other) >= keyspace.databases();
+    boolean isFullSync = Math.max(one, other) >= stores.capacity();
     Replacement why = isFullSync ? Replacement.LOAD : Replacement.SWAP;
     for (int i = 0; i < keyspace.shardCount() && one != other; i++) {
       Shard shard = keyspace.shard(i);

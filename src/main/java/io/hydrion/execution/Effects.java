@@ -2,13 +2,13 @@ package io.hydrion.execution;
 
 import io.hydrion.commandspec.Arguments;
 import io.hydrion.commandspec.CommandSpec;
-import io.hydrion.commandspec.CommandTable;
 import io.hydrion.config.Directive;
 import io.hydrion.config.Settings;
 import io.hydrion.memory.BufferPool;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.store.Stores;
 import io.hydrion.util.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -36,15 +36,17 @@ public final class Effects {
 
   private final Journal journal;
   private final Settings settings;
+  private final Stores stores;
   private final boolean isRenaming;
   private boolean never;
   private boolean isKept;
   private boolean collects;
 
-  /**
-   * Who gets the effects in {@link #bytes}: {@link Journal#LOG}, {@link Journal#READERS}, or both.
-   */
+  /** Who gets the following effects: {@link Journal#LOG}, {@link Journal#READERS}, or both. */
   private int targets = Journal.ALL;
+
+  /** Who gets the effects in {@link #bytes}: not the log, if their store is not persisted. */
+  private int partTargets = Journal.ALL;
 
   /** The earlier effects of this record, if their targets have changed in between. */
   private final List<Part> parts = new ArrayList<>();
@@ -83,10 +85,11 @@ public final class Effects {
   /**
    * @param never whether effects are dropped even when the journal has a reader
    */
-  Effects(Journal journal, Settings settings, CommandTable table, boolean never) {
-    this.journal = journal;
-    this.settings = settings;
-    isRenaming = table.isRenaming();
+  Effects(ServerContext context, boolean never) {
+    journal = context.journal();
+    settings = context.settings();
+    stores = context.keyspace().stores();
+    isRenaming = context.commands().isRenaming();
     this.never = never;
   }
 
@@ -102,17 +105,21 @@ public final class Effects {
 
   /** Chooses who gets the following effects, as scripts may: bits of {@link Journal#ALL}. */
   public void setTargets(int value) {
-    if (value != targets) {
-      endPart();
-      targets = value;
-    }
+    targets = value;
     isKept = !never && targets != 0 && journal.isRead();
+  }
+
+  private void beginPart(int to) {
+    if (to != partTargets) {
+      endPart();
+      partTargets = to;
+    }
   }
 
   private void endPart() {
     if (commands > 0) {
       byte[] copy = Arrays.copyOfRange(bytes, Journal.HEAD, length);
-      parts.add(new Part(copy, commands, firstDatabase, database, targets));
+      parts.add(new Part(copy, commands, firstDatabase, database, partTargets));
       commands = 0;
       length = Journal.HEAD;
     }
@@ -141,7 +148,7 @@ public final class Effects {
   void changed(Request request) {
     isAwaited = true;
     if (!isNamed) {
-      begin(request.db().index(), request.argc())
+      begin(request.effectDatabase(), request.argc())
           .name(request)
           .arguments(request, 1, request.argc());
     }
@@ -205,7 +212,7 @@ public final class Effects {
       int before = targets;
       setTargets(before & Journal.READERS);
       Effects unused =
-          begin(request.db().index(), request.argc())
+          begin(request.effectDatabase(), request.argc())
               .name(request)
               .arguments(request, 1, request.argc());
       setTargets(before);
@@ -224,15 +231,20 @@ public final class Effects {
   /** Begins a command of {@code argc} arguments, including its name; they must follow. */
   public Effects begin(int inDatabase, int argc) {
     if (isKept) {
-      assert missing == 0 : missing + " arguments missing";
-      select(inDatabase);
-      commands++;
-      missing = argc;
-      commandStart = length;
-      reserve(NUMBER_MAX);
-      putCount('*', argc);
+      beginPart(stores.options(inDatabase).persists() ? targets : targets & Journal.READERS);
+      open(inDatabase, argc);
     }
     return this;
+  }
+
+  private void open(int inDatabase, int argc) {
+    assert missing == 0 : missing + " arguments missing";
+    select(inDatabase);
+    commands++;
+    missing = argc;
+    commandStart = length;
+    reserve(NUMBER_MAX);
+    putCount('*', argc);
   }
 
   private void select(int inDatabase) {
@@ -240,7 +252,8 @@ public final class Effects {
       firstDatabase = inDatabase;
     } else if (database != inDatabase) {
       database = inDatabase;
-      begin(inDatabase, 2).word("SELECT").number(inDatabase);
+      open(inDatabase, 2);
+      word("SELECT").number(inDatabase);
     }
     database = inDatabase;
   }
@@ -392,7 +405,7 @@ public final class Effects {
       appendParts(Journal.LOG);
       forget();
     } else if (commands > 0) {
-      append(commands > 1, Journal.ALL);
+      append(commands > 1, partTargets);
       forget();
     } else {
       isAwaited = false;
@@ -401,8 +414,10 @@ public final class Effects {
 
   /** Appends the effects as separate records. */
   void appendEach() {
-    if (commands > 0) {
-      append(false, Journal.ALL);
+    if (!parts.isEmpty()) {
+      append();
+    } else if (commands > 0) {
+      append(false, partTargets);
       forget();
     }
   }
@@ -438,7 +453,10 @@ public final class Effects {
   /** Moves the effects that another worker has collected into this record. */
   public void takeOver(Effects other) {
     other.endPart();
-    other.parts.forEach(this::add);
+    for (Part part : other.parts) {
+      beginPart(part.targets);
+      add(part);
+    }
     other.forget();
   }
 

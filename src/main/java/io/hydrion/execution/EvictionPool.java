@@ -3,7 +3,9 @@ package io.hydrion.execution;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
 import io.hydrion.store.Partition;
+import io.hydrion.store.SampledKey;
 import io.hydrion.store.Shard;
+import io.hydrion.store.policy.EvictionPolicy;
 import it.unimi.dsi.fastutil.ints.IntArrayList;
 import it.unimi.dsi.fastutil.longs.LongArrayList;
 import java.util.Arrays;
@@ -32,6 +34,7 @@ public final class EvictionPool {
   }
 
   public final Entry entry = new Entry();
+  public final SampledKey sampled = new SampledKey(entry);
   public final RandomGenerator random;
   private final Keyspace keyspace;
 
@@ -44,6 +47,7 @@ public final class EvictionPool {
   private final IntArrayList partitions = new IntArrayList();
 
   private final LongArrayList keysUpTo = new LongArrayList();
+  private @Nullable EvictionPolicy policy;
   private int drawsLeft;
   private int drawn;
   private int evictions;
@@ -55,6 +59,20 @@ public final class EvictionPool {
     this.keyspace = keyspace;
     random = new SplittableRandom(seed);
     Arrays.setAll(candidates, i -> new Candidate());
+  }
+
+  /** Chooses the keys to draw from: those of the databases that share a policy. */
+  public void select(EvictionPolicy by) {
+    if (by != policy) {
+      policy = by;
+      size = 0;
+      recount();
+    }
+  }
+
+  /** Whether a database is among the selected ones. */
+  public boolean isSelected(int database) {
+    return keyspace.stores().policy(database) == policy;
   }
 
   /** Draws a partition, in proportion to its number of keys; false when there are no keys. */
@@ -99,8 +117,8 @@ public final class EvictionPool {
     partitions.clear();
     keysUpTo.clear();
     long sum = 0;
-    for (int shard = 0; shard < keyspace.shardCount(); shard++) {
-      for (int database = 0; database < keyspace.databases(); database++) {
+    for (int database = 0; database < keyspace.databases(); database++) {
+      for (int shard = 0; shard < keyspace.shardCount() && isSelected(database); shard++) {
         Partition partition = keyspace.shard(shard).partition(database);
         int keys = partition == null ? 0 : volatileOnly ? partition.expiring() : partition.size();
         if (keys > 0) {

@@ -18,6 +18,7 @@ import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.Stores;
 import io.hydrion.store.arena.StoreFullException;
 import io.hydrion.time.Clock;
 import io.hydrion.util.ByteKey;
@@ -243,11 +244,6 @@ public final class Request implements Arguments {
     return worker.context().keyspace();
   }
 
-  /** Access statistics of keys. */
-  public AccessTracker usage() {
-    return worker.context().accessTracker();
-  }
-
   public Worker worker() {
     return worker;
   }
@@ -296,7 +292,22 @@ public final class Request implements Arguments {
    * given number of arguments, including the name, must follow. May be called again for more.
    */
   public Effects effect(int arguments) {
-    return worker.effects().named().begin(database.index(), arguments);
+    return worker.effects().named().begin(effectDatabase(), arguments);
+  }
+
+  /** Whether the command means the same whichever database is selected. */
+  boolean isGlobal() {
+    return command.keySpecs().isEmpty()
+        && !command.has(CommandFlags.READONLY)
+        && !command.name().equals("flushdb");
+  }
+
+  /** The database that the command is logged in. Its store may be gone, or not be persisted. */
+  int effectDatabase() {
+    Stores stores = keyspace().stores();
+    int selected = database.index();
+    boolean isPlain = !stores.isUsed() || (stores.of(selected) == null && stores.exists(selected));
+    return isPlain || !isGlobal() ? selected : 0;
   }
 
   /**

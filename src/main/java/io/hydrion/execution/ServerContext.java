@@ -30,7 +30,6 @@ public record ServerContext(
     ServerFlags flags,
     Users users,
     Sessions sessions,
-    AccessTracker accessTracker,
     KeyListeners keyListeners,
     Watches watches,
     BlockedClients waiters,

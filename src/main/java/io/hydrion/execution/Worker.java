@@ -63,6 +63,7 @@ public final class Worker implements MessageSender {
   private int inputFree;
 
   private @Nullable EvictionPool evictionPool;
+  private @Nullable StoreRules storeRules;
   private long forgotMillis;
 
   /** The size of the allocation for which the last command is to be repeated. */
@@ -86,7 +87,7 @@ public final class Worker implements MessageSender {
     stats = context.telemetry().counters().newStats();
     timer = new CommandTimer(context.clock(), context.flags(), stats);
     locks = new HeldLocks(context.keyspace(), context.settings());
-    effects = new Effects(context.journal(), context.settings(), context.commands(), replaying);
+    effects = new Effects(context, replaying);
     prefetch = new Prefetch(context.commands(), context.keyspace());
     request = new Request(this);
     nowMillis = context.clock().millis();
@@ -259,8 +260,15 @@ public final class Worker implements MessageSender {
       servingRequest.forgetValues();
     }
     if (evictionPool != null) {
-      evictionPool.entry.clear();
+      evictionPool.sampled.clear();
     }
+  }
+
+  public StoreRules storeRules() {
+    if (storeRules == null) {
+      storeRules = new StoreRules(this);
+    }
+    return storeRules;
   }
 
   public EvictionPool evictionPool() {

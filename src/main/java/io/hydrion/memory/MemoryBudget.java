@@ -23,6 +23,8 @@ public final class MemoryBudget implements AutoCloseable {
   public enum Part {
     /** Keys, their index, and values, including tables. */
     KEYS(Charge.RESIDENT),
+    /** What the eviction policies of named stores keep. */
+    STORES(Charge.RESIDENT),
     /** The code of scripts and functions. */
     SCRIPTS(Charge.RESIDENT),
     /** The replication backlog, up to repl-backlog-size. */

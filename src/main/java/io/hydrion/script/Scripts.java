@@ -212,7 +212,9 @@ public final class Scripts {
     String error = context.flags().writeError();
     if (error == null && isReadOnly) {
       error = "ERR Can not execute a script with write flag using *_ro command.";
-    } else if (error == null && !flags.contains(ScriptFlag.ALLOW_OOM) && !eviction.admitsWrites()) {
+    } else if (error == null
+        && !flags.contains(ScriptFlag.ALLOW_OOM)
+        && !eviction.admitsWrites(request.db().index())) {
       error = Errors.OUT_OF_MEMORY;
     }
     if (error != null) {
@@ -226,7 +228,8 @@ public final class Scripts {
       Request request,
       @Nullable Set<ScriptFlag> flags,
       boolean isReadOnly) {
-    return new ScriptRun(name, isFunction, request, flags, isReadOnly, eviction.admitsWrites());
+    return new ScriptRun(
+        name, isFunction, request, flags, isReadOnly, eviction.admitsWrites(request.db().index()));
   }
 
   // ---- SCRIPT

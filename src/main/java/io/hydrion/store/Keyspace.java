@@ -29,7 +29,7 @@ public final class Keyspace {
   /** The hidden slots that have lost keys by eviction or a flush. Guarded by this. */
   private final BitSet incomplete = new BitSet();
 
-  private final int databases;
+  private final Stores stores;
   private final int slotShift;
   private final long seed;
   private final long[] touched;
@@ -50,12 +50,12 @@ public final class Keyspace {
     if (Integer.bitCount(shardCount) != 1 || shardCount > SHARDS_MAX) {
       throw new IllegalArgumentException("shards: " + shardCount);
     }
-    this.databases = databases;
+    stores = new Stores(this, databases);
     this.seed = seed;
     slotShift = Integer.numberOfTrailingZeros(Slots.COUNT / shardCount);
     shards = new Shard[shardCount];
     for (int i = 0; i < shardCount; i++) {
-      shards[i] = new Shard(i, shardCount, databases, seed, types, slabs);
+      shards[i] = new Shard(i, shardCount, stores.capacity(), seed, types, slabs);
     }
     locks = new ShardLocks(shards);
     touched = new long[1];
@@ -67,8 +67,13 @@ public final class Keyspace {
     return shards.length;
   }
 
+  /** All databases have numbers below this. It grows with the stores, and never shrinks. */
   public int databases() {
-    return databases;
+    return stores.databases();
+  }
+
+  public Stores stores() {
+    return stores;
   }
 
   public Shard shard(int index) {
@@ -135,7 +140,7 @@ public final class Keyspace {
     }
   }
 
-  /** Deletes all keys of all databases; the locks of all shards are held. */
+  /** Deletes all keys and stores; the locks of all shards are held. */
   public void clear() {
     markIncomplete();
     for (int i = 0; i < shardCount(); i++) {
@@ -143,6 +148,7 @@ public final class Keyspace {
         shard(i).drop(db);
       }
     }
+    stores.clear();
   }
 
   /**
@@ -150,11 +156,12 @@ public final class Keyspace {
    * one after the other.
    */
   public void dropLoaded() {
+    stores.dropLoaded();
     for (Shard shard : shards) {
       shard.lock();
       try {
-        for (int db = databases; db < 2 * databases; db++) {
-          shard.drop(db);
+        for (int db = 0; db < databases(); db++) {
+          shard.drop(stores.capacity() + db);
         }
       } finally {
         shard.unlock();
@@ -289,13 +296,14 @@ public final class Keyspace {
 
   private long sum(ToLongFunction<Partition> of) {
     long sum = 0;
-    for (int db = 0; db < databases; db++) {
+    for (int db = 0; db < databases(); db++) {
       sum += sum(db, of);
     }
     return sum;
   }
 
-  private long sum(int database, ToLongFunction<Partition> of) {
+  /** Adds up a figure of a database's partitions, without their locks. */
+  public long sum(int database, ToLongFunction<Partition> of) {
     long sum = 0;
     for (Shard shard : shards) {
       Partition partition = shard.partition(database);

@@ -65,6 +65,7 @@ public final class Partition {
   private ExpiryIndex fieldExpiries;
 
   private int size;
+  private long memory;
   private final SizeHistogram sizes = new SizeHistogram();
   private int newer;
   private boolean isDropped;
@@ -83,8 +84,8 @@ public final class Partition {
     this.shard = shard;
     this.seed = seed;
     slotMask = slots - 1;
-    arena = new Arena(shard.slabs(), shard::addMemory);
-    objects = new ObjectTable(shard.slabs(), shard::addMemory);
+    arena = newArena();
+    objects = new ObjectTable(shard.slabs(), this::addMemory);
     keys = new KeyIndex(arena, slots);
     expiries = new ExpiryIndex(slots);
     fieldExpiries = new ExpiryIndex(slots);
@@ -125,7 +126,12 @@ public final class Partition {
 
   /** Bytes used by records and tables, without {@link #BYTES_PER_SLOT}. */
   public long memory() {
-    return arena.usedBytes() + ownArenas.sum(Arena::usedBytes) + objects.bytes();
+    return memory;
+  }
+
+  private void addMemory(long delta) {
+    memory += delta;
+    shard.addMemory(delta);
   }
 
   /** Bytes that the arena has taken from the slabs, whether in use or not. */
@@ -149,7 +155,7 @@ public final class Partition {
 
   /** Creates an arena for a single value. */
   public Arena newArena() {
-    return new Arena(shard.slabs(), shard::addMemory);
+    return new Arena(shard.slabs(), this::addMemory);
   }
 
   /** Stores a value's own arena, and returns its number, at least 1. */
@@ -231,8 +237,15 @@ public final class Partition {
         + keys.shareBytes(local)
         + (entry.hasExpiry() ? expiries.shareBytes(local) : 0)
         + (entry.hasFieldExpiry() ? fieldExpiries.shareBytes(local) : 0)
-        + (entry.isObject() ? objects.bytes(entry.handle()) : 0)
-        + (entry.isLinked() ? AggregateValue.of(this, entry).overflow.bytes() : 0);
+        + bytesOutside(entry);
+  }
+
+  /** The memory of an entry's value outside its record. */
+  long bytesOutside(Entry entry) {
+    if (entry.isObject()) {
+      return objects.bytes(entry.handle());
+    }
+    return entry.isLinked() ? AggregateValue.of(this, entry).overflow.bytes() : 0;
   }
 
   /*
@@ -981,7 +994,7 @@ public final class Partition {
     from.reshape(from.type().id() | Encoding.PACKED.id() << 4, from.valueLength);
     Arena handedOver = own == 0 ? null : fromPartition.ownArenas.remove(own);
     if (handedOver != null) {
-      handedOver.moveTo(shard::addMemory);
+      handedOver.moveTo(this::addMemory);
     }
     putRoot(to, root, handedOver);
     to.setAccess(from.access());

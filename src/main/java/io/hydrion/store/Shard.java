@@ -71,7 +71,7 @@ public final class Shard extends ShardLock {
 
   /**
    * A database's keys in this shard; null if it has never had any. The numbers from {@link
-   * Keyspace#databases} on are those of the databases that are being loaded to replace the others.
+   * Stores#capacity} on are those of the databases that are being loaded to replace the others.
    */
   public @Nullable Partition partition(int database) {
     return partitions[database];

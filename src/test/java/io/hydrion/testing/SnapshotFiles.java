@@ -20,12 +20,12 @@ public record SnapshotFiles(Engine engine, Path directory) {
   public static final Snapshot.Usage USAGE =
       new Snapshot.Usage() {
         @Override
-        public long idleSeconds(Entry entry) {
+        public long idleSeconds(int database, Entry entry) {
           return -1;
         }
 
         @Override
-        public int frequency(Entry entry) {
+        public int frequency(int database, Entry entry) {
           return -1;
         }
       };

@@ -157,7 +157,7 @@ public final class MemoryReport {
                 + ", more than a quarter of the limit.");
       }
     }
-    if (!sources.eviction().admitsWrites()) {
+    if (!sources.eviction().admitsWrites(0)) {
       findings.add("Memory is at its limit and nothing may be evicted, so writes are refused.");
     }
     if (findings.isEmpty()) {

@@ -24,6 +24,7 @@ import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Partition;
 import io.hydrion.store.ValueType;
+import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.store.type.ValueDraft;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -201,10 +202,11 @@ public final class DumpCommands {
     }
     ValueType old = Database.typeOf(entry);
     request.db().storeDraft(entry, draft, expireAt == 0 ? Partition.NEVER : expireAt);
-    if (options.frequency >= 0) {
-      request.usage().setFrequency(entry, (int) options.frequency, request.now());
-    } else if (options.idleSeconds >= 0) {
-      request.usage().setIdleSeconds(entry, options.idleSeconds, request.now());
+    EvictionPolicy policy = request.db().policy();
+    long now = request.now();
+    if ((options.frequency >= 0 && policy.frequency(0, now) >= 0)
+        || (options.idleSeconds >= 0 && policy.idleSeconds(0, now) >= 0)) {
+      entry.setAccess(policy.restored(options.idleSeconds, (int) options.frequency, now));
     }
     request.db().changed(entry, KeyspaceEvents.GENERIC, "restore");
     request.db().signalOverwritten(entry, old);

@@ -13,6 +13,8 @@ import io.hydrion.protocol.CommandError;
 import io.hydrion.protocol.Errors;
 import io.hydrion.protocol.RespWriter;
 import io.hydrion.store.Entry;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Stores;
 import io.hydrion.store.ValueType;
 import io.hydrion.util.Bytes;
 import java.util.List;
@@ -88,6 +90,8 @@ public final class GenericCommands {
               .event("del")
               .run(GenericCommands::delete));
 
+  private static final int NAME_MAX = 128;
+
   private GenericCommands() {}
 
   private static void copy(Request request, RespWriter out) {
@@ -107,6 +111,7 @@ public final class GenericCommands {
     if (from == to && isSameKey(request, 1, 2)) {
       throw new CommandError(Errors.SAME_OBJECT);
     }
+    requireTarget(request, from, to);
     Entry source = request.key(1);
     if (!db.read(source)) {
       out.integer(0);
@@ -128,13 +133,38 @@ public final class GenericCommands {
     out.integer(isFree ? 1 : 0);
   }
 
-  /** The database that an argument names. */
+  /**
+   * Checks that keys may pass from one database to another. The log could not be replayed if only
+   * one of them were in it.
+   */
+  public static void requireCompatible(Request request, int from, int to) {
+    Stores stores = request.keyspace().stores();
+    if (stores.options(from).persists() != stores.options(to).persists()) {
+      throw new CommandError("ERR only one of the stores is persisted: use DUMP and RESTORE");
+    }
+  }
+
+  /** As above, for one key, which a full store takes only if it can evict. */
+  private static void requireTarget(Request request, int from, int to) {
+    requireCompatible(request, from, to);
+    NamedStore target = request.keyspace().stores().of(to);
+    if (from != to && target != null && !request.isReplaying() && target.refusesWrites()) {
+      throw new CommandError(Errors.OUT_OF_MEMORY);
+    }
+  }
+
+  /** The database that an argument names, by its number or as a store. */
   public static int databaseAt(Request request, int i) {
+    if (!request.isLong(i)
+        && request.keyspace().stores().find(request.text(i, NAME_MAX))
+            instanceof NamedStore store) {
+      return store.database();
+    }
     long index = request.integer(i);
     if (index != (int) index) {
       throw new CommandError(Errors.NOT_INT);
     }
-    if (index < 0 || index >= request.keyspace().databases()) {
+    if (!request.keyspace().stores().exists(index)) {
       throw new CommandError(Errors.DB_INDEX);
     }
     return (int) index;
@@ -190,6 +220,7 @@ public final class GenericCommands {
     if (from == to) {
       throw new CommandError(Errors.SAME_OBJECT);
     }
+    requireTarget(request, from, to);
     Entry source = request.key(1);
     if (!db.write(source)) {
       out.integer(0);

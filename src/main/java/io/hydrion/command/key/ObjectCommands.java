@@ -126,10 +126,17 @@ public final class ObjectCommands {
     Entry entry = request.key(2);
     if (!request.db().inspect(entry)) {
       out.nil();
-    } else if (!request.usage().isLfu()) {
-      out.error(LFU_NOT_SELECTED);
     } else {
-      out.integer(request.usage().frequency(entry, request.now()));
+      reply(out, request.db().policy().frequency(entry.access(), request.now()), LFU_NOT_SELECTED);
+    }
+  }
+
+  /** Replies a figure, unless the policy does not track it. */
+  private static void reply(RespWriter out, long figure, String otherwise) {
+    if (figure < 0) {
+      out.error(otherwise);
+    } else {
+      out.integer(figure);
     }
   }
 
@@ -142,10 +149,8 @@ public final class ObjectCommands {
     Entry entry = request.key(2);
     if (!request.db().inspect(entry)) {
       out.nil();
-    } else if (request.usage().isLfu()) {
-      out.error(LFU_SELECTED);
     } else {
-      out.integer(request.usage().idleSeconds(entry, request.now()));
+      reply(out, request.db().policy().idleSeconds(entry.access(), request.now()), LFU_SELECTED);
     }
   }
 

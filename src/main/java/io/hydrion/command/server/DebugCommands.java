@@ -277,7 +277,7 @@ public final class DebugCommands {
   private static void tableStatistics(Request request, RespWriter out) {
     Keyspace keyspace = request.keyspace();
     long db = request.integer(2);
-    if (db < 0 || db >= keyspace.databases()) {
+    if (!keyspace.stores().exists(db)) {
       throw new CommandError("ERR Out of range database");
     }
     StringBuilder text = new StringBuilder();
@@ -345,9 +345,7 @@ public final class DebugCommands {
               text.append(" lru:").append(entry.access());
               text.append(" lru_seconds_idle:");
               text.append(
-                  context.accessTracker().isLfu()
-                      ? 0
-                      : context.accessTracker().idleSeconds(entry, request.now()));
+                  Math.max(0, request.db().policy().idleSeconds(entry.access(), request.now())));
             });
     if (found) {
       out.simple(text.toString());

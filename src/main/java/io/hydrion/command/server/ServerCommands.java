@@ -5,6 +5,7 @@ import static io.hydrion.config.Directives.CLUSTER_ENABLED;
 import static io.hydrion.execution.CommandDefinition.row;
 
 import io.hydrion.command.Help;
+import io.hydrion.command.key.GenericCommands;
 import io.hydrion.execution.CommandDefinition;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.Request;
@@ -148,6 +149,7 @@ public final class ServerCommands {
     } else if (!isDatabase(request, 1) || !isDatabase(request, 2)) {
       out.error(Errors.DB_INDEX);
     } else {
+      GenericCommands.requireCompatible(request, (int) request.longAt(1), (int) request.longAt(2));
       request.db().swap((int) request.longAt(1), (int) request.longAt(2));
       out.ok();
     }
@@ -158,7 +160,7 @@ public final class ServerCommands {
   }
 
   private static boolean isDatabase(Request request, int i) {
-    return request.longAt(i) >= 0 && request.longAt(i) < request.keyspace().databases();
+    return request.keyspace().stores().exists(request.longAt(i));
   }
 
   private static void time(Request request, RespWriter out) {

@@ -184,7 +184,8 @@ final class CommandPreconditions {
     long bytes =
         request.byteCount()
             + (request.command().has(CommandFlags.LOCKS_QUEUED) ? session.queuedBytes() : 0);
-    return (eviction.makeRoom(worker, bytes) || !request.hasFlag(CommandFlags.DENYOOM))
+    return (eviction.makeRoom(worker, session.database(), bytes)
+            || !request.hasFlag(CommandFlags.DENYOOM))
         && (bytes <= Reclaimer.LARGE_BYTES || reclaimer.makeRoomToStore(worker, bytes));
   }
 

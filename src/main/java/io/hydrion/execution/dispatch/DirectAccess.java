@@ -172,6 +172,9 @@ public final class DirectAccess {
     PostCommandTasks changes = null;
     PendingReplies pending = null;
     try {
+      if (keyspace.stores().isUsed()) {
+        worker.storeRules().finish(worker.request());
+      }
       worker.effects().append();
       position = worker.effects().takePosition();
       ServerFlags flags = context.flags();
@@ -216,13 +219,13 @@ public final class DirectAccess {
 
   private void makeRoom(int bytes) {
     boolean isLarge = bytes > Reclaimer.LARGE_BYTES;
-    if (eviction.isWithinLimit() && !isLarge && !reclaimer.needsAssistance()) {
+    if (eviction.isWithinLimit(0, bytes) && !isLarge && !reclaimer.needsAssistance()) {
       return;
     }
     Worker worker = executor.workers().take();
     try {
       reclaimer.assist(worker, bytes);
-      if (!eviction.makeRoom(worker, bytes)
+      if (!eviction.makeRoom(worker, 0, bytes)
           || (isLarge && !reclaimer.makeRoomToStore(worker, bytes))) {
         throw new StoreFullException("used memory is above maxmemory");
       }

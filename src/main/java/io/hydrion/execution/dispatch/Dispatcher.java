@@ -197,7 +197,8 @@ public final class Dispatcher {
     return (session.restrictions() | serverFlags.restrictions() | command.restrictions()) == 0
         && command.accepts(request.argc())
         && request.byteCount() <= Reclaimer.LARGE_BYTES
-        && ((command.flags() & CommandPreconditions.MAY_GROW) == 0 || eviction.isWithinLimit());
+        && ((command.flags() & CommandPreconditions.MAY_GROW) == 0
+            || eviction.isWithinLimit(session.database(), request.byteCount()));
   }
 
   private static Request point(

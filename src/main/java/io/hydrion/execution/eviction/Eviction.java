@@ -2,12 +2,9 @@ package io.hydrion.execution.eviction;
 
 import static io.hydrion.config.Directives.MAXMEMORY;
 import static io.hydrion.config.Directives.MAXMEMORY_EVICTION_TENACITY;
-import static io.hydrion.config.Directives.MAXMEMORY_POLICY;
 import static io.hydrion.config.Directives.MAXMEMORY_SAMPLES;
 
 import io.hydrion.config.Settings;
-import io.hydrion.config.value.MaxmemoryPolicy;
-import io.hydrion.execution.AccessTracker;
 import io.hydrion.execution.CommandExecutor;
 import io.hydrion.execution.Database;
 import io.hydrion.execution.EvictionPool;
@@ -16,18 +13,24 @@ import io.hydrion.execution.ServerContext;
 import io.hydrion.execution.ServerFlags;
 import io.hydrion.execution.Worker;
 import io.hydrion.memory.MemoryBudget;
+import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
+import io.hydrion.store.Stores;
+import io.hydrion.store.policy.EvictionPolicy;
+import io.hydrion.store.policy.EvictionPolicy.Scope;
 import io.hydrion.util.Scheduler;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps memory use within the budget, with Redis's eviction policies. Thread-safe; callers are not
+ * Keeps memory use within the budget, and each store within its limit. Thread-safe; callers are not
  * in the middle of a command, but may be between those of a transaction or script.
  */
 public final class Eviction {
@@ -62,7 +65,7 @@ public final class Eviction {
   private final CommandExecutor executor;
   private final Settings settings;
   private final ServerFlags flags;
-  private final AccessTracker accessTracker;
+  private final Stores stores;
   private final Keyspace keyspace;
   private final MemoryBudget budget;
   private final Scheduler timers;
@@ -70,6 +73,8 @@ public final class Eviction {
   /** For evictions that no client's command triggers; belongs to the timers' thread. */
   private final Worker shrinker;
 
+  private final BooleanSupplier mayEvict;
+  private final BooleanSupplier overLimit;
   private final AtomicBoolean shrinking = new AtomicBoolean();
   private final LongAdder evictedKeys = new LongAdder();
 
@@ -79,10 +84,12 @@ public final class Eviction {
     this.timers = timers;
     settings = context.settings();
     flags = context.flags();
-    accessTracker = context.accessTracker();
+    stores = context.keyspace().stores();
     keyspace = context.keyspace();
     budget = context.budget();
     shrinker = new Worker(context);
+    mayEvict = flags::expiresKeys;
+    overLimit = () -> !isWithinLimit() && flags.expiresKeys();
   }
 
   /** How many keys have been evicted since the start. */
@@ -92,6 +99,7 @@ public final class Eviction {
 
   public void resetCount() {
     evictedKeys.reset();
+    stores.all().forEach(NamedStore::resetCounts);
   }
 
   /** Whether memory use is within the limit. */
@@ -99,28 +107,72 @@ public final class Eviction {
     return budget.isWithinLimit();
   }
 
-  /**
-   * Whether a script may write. Other threads keep a full cache slightly above its limit, which is
-   * no reason to refuse while there is something to evict.
-   */
-  public boolean admitsWrites() {
-    if (isWithinLimit()) {
-      return true;
-    } else if (flags.isImporting()) {
-      return false;
-    }
-    boolean allKeys = settings.get(MAXMEMORY_POLICY).allKeys();
-    for (int database = 0; isEnabled() && database < keyspace.databases(); database++) {
-      if ((allKeys ? keyspace.size(database) : keyspace.expiring(database)) > 0) {
-        return true;
-      }
-    }
-    return false;
+  /** Whether a write of about this size into a database needs no eviction. */
+  public boolean isWithinLimit(int database, long bytes) {
+    NamedStore store = stores.of(database);
+    return isWithinLimit() && (store == null || (store.isWithinLimit() && store.canHold(bytes)));
   }
 
-  private boolean isEnabled() {
-    return settings.get(MAXMEMORY_POLICY) != MaxmemoryPolicy.NOEVICTION
-        && settings.get(MAXMEMORY) != 0;
+  /**
+   * Whether a script may write to a database. Other threads keep a full cache slightly above its
+   * limit, which is no reason to refuse while there is something to evict.
+   */
+  public boolean admitsWrites(int database) {
+    NamedStore store = stores.of(database);
+    return isWithinLimit(database, 0)
+        || (!flags.isImporting()
+            && (isWithinLimit() || victims(database) != null)
+            && (store == null || !store.refusesWrites()));
+  }
+
+  /**
+   * The policy of the keys to evict when the server is full; null if there are none. Those go that
+   * take the most memory. A store with a limit gives keys only for its own writes, and last.
+   *
+   * @param database that of the write; -1: none
+   */
+  private @Nullable EvictionPolicy victims(int database) {
+    EvictionPolicy chosen = null;
+    long most = 0;
+    EvictionPolicy shared = stores.serverPolicy();
+    if (settings.get(MAXMEMORY) != 0) {
+      for (int i = 0; i < keyspace.databases(); i++) {
+        most += stores.policy(i) == shared ? evictableBytes(i) : 0;
+      }
+      chosen = most > 0 ? shared : null;
+    }
+    for (NamedStore store : stores.all()) {
+      if (!store.isLimited() && evictableBytes(store) > most) {
+        most = evictableBytes(store);
+        chosen = store.ownPolicy();
+      }
+    }
+    NamedStore own = database < 0 ? null : stores.of(database);
+    return chosen == null && own != null && evictableBytes(own) > 0 ? own.ownPolicy() : chosen;
+  }
+
+  private long evictableBytes(NamedStore store) {
+    return store.ownPolicy() == null ? 0 : evictableBytes(store.database());
+  }
+
+  /** The memory of a database, if its policy can evict any of its keys. */
+  private long evictableBytes(int database) {
+    long keys =
+        switch (stores.policy(database).scope()) {
+          case NONE -> 0;
+          case VOLATILE -> keyspace.expiring(database);
+          case ALL -> keyspace.size(database);
+        };
+    return keys == 0 ? 0 : keyspace.sum(database, Partition::memory);
+  }
+
+  /** As {@link #victims}, without counting when all keys have the server's policy. */
+  private @Nullable EvictionPolicy policyFor(int database) {
+    if (stores.isUsed()) {
+      return victims(database);
+    }
+    EvictionPolicy policy = stores.serverPolicy();
+    return policy.scope() == Scope.NONE || settings.get(MAXMEMORY) == 0 ? null : policy;
   }
 
   /**
@@ -136,40 +188,62 @@ public final class Eviction {
   private void shrink() {
     shrinking.set(false);
     boolean unused = makeRoom(shrinker);
+    for (NamedStore store : stores.all()) {
+      unused = store.isWithinLimit() || makeRoomIn(shrinker, store, 0);
+    }
     shrinker.forgetValues();
     Thread.yield(); // on a single core, clients would otherwise wait for the end of a time slice
   }
 
-  /** As {@link #makeRoom(Worker, long)}, for a caller that adds little or nothing. */
+  /** As {@link #makeRoom(Worker, int, long)}, for a caller that adds little or nothing. */
   public boolean makeRoom(Worker worker) {
-    return makeRoom(worker, 0);
+    return makeRoom(worker, -1, 0);
   }
 
   /**
    * Evicts keys until memory use is within the limit or the time is up; then the timers' thread
    * continues. Nothing is evicted while clients are paused, since the dataset must not change.
    *
+   * @param database where the caller will write, whose own limit holds too; -1: nowhere
    * @param addedBytes about how much the caller will add. The time is not up before twice as much
    *     has been freed, or large writes would outrun the eviction of small keys.
    * @return false when there is nothing more to evict, or import-mode forbids it
    */
-  public boolean makeRoom(Worker worker, long addedBytes) {
-    if (isWithinLimit()) {
+  public boolean makeRoom(Worker worker, int database, long addedBytes) {
+    NamedStore store = database < 0 ? null : stores.of(database);
+    if (store != null && !(store.canHold(addedBytes) && makeRoomIn(worker, store, addedBytes))) {
+      store.count(NamedStore.Count.REJECTED_WRITES);
+      return false;
+    }
+    return isWithinLimit()
+        || (!flags.isImporting()
+            && (evictForServer(worker, database, 2 * addedBytes, overLimit)
+                || !overLimit.getAsBoolean()));
+  }
+
+  private boolean makeRoomIn(Worker worker, NamedStore store, long addedBytes) {
+    if (store.isWithinLimit()) {
       return true;
     }
+    BooleanSupplier isNeeded = () -> !store.isWithinLimit() && flags.expiresKeys();
     return !flags.isImporting()
-        && (!isNeeded() || evict(worker, 2 * addedBytes, false) || !isNeeded());
+        && (evict(worker, store.ownPolicy(), 2 * addedBytes, isNeeded) || !isNeeded.getAsBoolean());
   }
 
   /** Evicts this many bytes even within the limit; false when the policy does not yield them. */
   boolean evictBytes(Worker worker, long bytes) {
-    return evict(worker, bytes, true) && flags.expiresKeys();
+    return evictForServer(worker, databaseOf(worker), bytes, null) && flags.expiresKeys();
+  }
+
+  private static int databaseOf(Worker worker) {
+    Session session = worker.current();
+    return session == null ? -1 : session.database();
   }
 
   /** Evicts this many bytes between two nested commands; the worker keeps its locks. */
   void evictNested(Worker outer, long bytes) {
-    MaxmemoryPolicy policy = settings.get(MAXMEMORY_POLICY);
-    if (!isEnabled()) {
+    EvictionPolicy policy = policyFor(databaseOf(outer));
+    if (policy == null) {
       return;
     }
     Worker worker = executor.workers().take();
@@ -177,7 +251,7 @@ public final class Eviction {
       worker.readClock();
       outer.effects().begin();
       for (long owed = bytes, freed = 0; owed > 0 && freed >= 0 && flags.expiresKeys(); ) {
-        freed = evictOne(worker, policy, true, outer);
+        freed = evictOne(worker, policy, mayEvict, outer);
         owed -= freed;
       }
     } finally {
@@ -187,22 +261,41 @@ public final class Eviction {
     }
   }
 
-  private boolean isNeeded() {
-    return !isWithinLimit() && flags.expiresKeys();
+  /** As {@link #evict}, with one policy after the other. */
+  private boolean evictForServer(
+      Worker worker, int database, long bytes, @Nullable BooleanSupplier isNeeded) {
+    for (int tries = stores.all().size() + 2; tries > 0; tries--) {
+      EvictionPolicy policy = policyFor(database);
+      if (policy == null || evict(worker, policy, bytes, isNeeded)) {
+        return policy != null;
+      }
+    }
+    return false;
   }
 
-  private boolean evict(Worker worker, long bytes, boolean isForced) {
-    MaxmemoryPolicy policy = settings.get(MAXMEMORY_POLICY);
-    if (policy == MaxmemoryPolicy.NOEVICTION || !isEnabled()) {
+  /**
+   * Evicts keys that have a policy; false when there are none left.
+   *
+   * @param isNeeded whether to go on; null: until this many bytes have been freed
+   */
+  private boolean evict(
+      Worker worker,
+      @Nullable EvictionPolicy policy,
+      long bytes,
+      @Nullable BooleanSupplier isNeeded) {
+    BooleanSupplier goesOn = isNeeded == null ? mayEvict : isNeeded;
+    if (policy == null || policy.scope() == Scope.NONE) {
       return false;
+    } else if (!goesOn.getAsBoolean()) {
+      return true;
     }
     worker.locks().release();
     worker.readClock();
     long began = context.clock().nanos();
     long owed = bytes;
     long freed = 0;
-    for (int i = 1; freed >= 0 && (isForced ? owed > 0 && flags.expiresKeys() : isNeeded()); i++) {
-      freed = evictOne(worker, policy, isForced, null);
+    for (int i = 1; freed >= 0 && (isNeeded != null || owed > 0) && goesOn.getAsBoolean(); i++) {
+      freed = evictOne(worker, policy, goesOn, null);
       owed -= freed;
       if (i % EVICTIONS_PER_LOOK == 0 && owed <= 0 && isTimeUp(began)) {
         shrinkSoon();
@@ -231,8 +324,9 @@ public final class Eviction {
 
   /** Evicts a key, unless that has become unnecessary; returns its size, or NOTHING_LEFT. */
   private long evictOne(
-      Worker worker, MaxmemoryPolicy policy, boolean isForced, @Nullable Worker outer) {
+      Worker worker, EvictionPolicy policy, BooleanSupplier isNeeded, @Nullable Worker outer) {
     EvictionPool pool = worker.evictionPool();
+    pool.select(policy);
     for (int attempt = 0; ; attempt++) {
       if (outer != null && attempt == NESTED_ATTEMPTS_MAX) {
         return NOTHING_LEFT;
@@ -241,25 +335,26 @@ public final class Eviction {
       boolean spares = attempt < SPARING_ATTEMPTS;
       boolean samples = pool.isSampleDue();
       for (int draws = 1; samples; draws++) {
-        if (!pool.drawPartition(!policy.allKeys())) {
+        if (!pool.drawPartition(policy.scope() != Scope.ALL)) {
           return NOTHING_LEFT;
         }
         sample(worker, policy, waits, spares);
-        samples = pool.isLow() && !isRandom(policy) && draws < DRAWS_MAX;
+        samples = pool.isLow() && samples(policy) > 0 && draws < DRAWS_MAX;
       }
       Candidate best = pool.poll();
       long freed =
           best == null || (spares && keyspace.isHidden(best.slot))
               ? TRY_AGAIN
-              : remove(worker, best, policy, waits, isForced, outer);
+              : remove(worker, best, policy, waits, isNeeded, outer);
       if (freed != TRY_AGAIN) {
         return freed;
       }
     }
   }
 
-  private static boolean isRandom(MaxmemoryPolicy policy) {
-    return policy == MaxmemoryPolicy.ALLKEYS_RANDOM || policy == MaxmemoryPolicy.VOLATILE_RANDOM;
+  /** How many keys a policy wants to see for each eviction; 0: it evicts at random. */
+  private int samples(EvictionPolicy policy) {
+    return policy.samples(settings.get(MAXMEMORY_SAMPLES));
   }
 
   private static boolean lock(Worker worker, Shard shard, boolean waits) {
@@ -270,7 +365,7 @@ public final class Eviction {
   }
 
   /** Offers keys of the drawn partition to the worker's pool. */
-  private void sample(Worker worker, MaxmemoryPolicy policy, boolean waits, boolean spares) {
+  private void sample(Worker worker, EvictionPolicy policy, boolean waits, boolean spares) {
     EvictionPool pool = worker.evictionPool();
     Shard shard = keyspace.shard(pool.drawnShard());
     if (!lock(worker, shard, waits)) {
@@ -278,17 +373,17 @@ public final class Eviction {
     }
     try {
       Partition partition = shard.partition(pool.drawnDatabase());
-      boolean volatileOnly = !policy.allKeys();
+      boolean volatileOnly = policy.scope() != Scope.ALL;
       if (partition == null || (volatileOnly ? partition.expiring() : partition.size()) == 0) {
         pool.recount();
-      } else if (!isRandom(policy)) {
+      } else if (samples(policy) > 0) {
         partition.sample(
-            settings.get(MAXMEMORY_SAMPLES) * EvictionPool.EVICTIONS_PER_SAMPLE,
+            samples(policy) * EvictionPool.EVICTIONS_PER_SAMPLE,
             volatileOnly,
             pool.entry,
             key -> {
               if (!spares || !keyspace.isHidden(key.slot())) {
-                pool.offer(key, score(key, policy, worker.nowMillis()));
+                pool.offer(key, pool.sampled.score(policy, partition, worker.nowMillis()));
               }
             });
       } else if (partition.random(pool.entry, pool.random, volatileOnly)) {
@@ -299,24 +394,13 @@ public final class Eviction {
     }
   }
 
-  /** The eviction score of a key: the highest goes first. */
-  private long score(Entry key, MaxmemoryPolicy policy, long now) {
-    if (policy == MaxmemoryPolicy.VOLATILE_TTL) {
-      return Long.MAX_VALUE - key.expireAt();
-    }
-    // Another thread may have used the key in the next second, which must not look like 194 days.
-    return policy.lfu()
-        ? 255 - accessTracker.frequency(key, now)
-        : accessTracker.idleSeconds(key, now + 60_000);
-  }
-
   /** Evicts a candidate, if it still is one; returns its size, or TRY_AGAIN. */
   private long remove(
       Worker worker,
       Candidate candidate,
-      MaxmemoryPolicy policy,
+      EvictionPolicy policy,
       boolean waits,
-      boolean isForced,
+      BooleanSupplier isNeeded,
       @Nullable Worker outer) {
     Shard shard = keyspace.shardOfSlot(candidate.slot);
     if (!lock(worker, shard, waits)) {
@@ -326,15 +410,17 @@ public final class Eviction {
     shard.unlock(); // begin holds it now
 
     try {
-      Entry key = worker.evictionPool().entry;
+      EvictionPool pool = worker.evictionPool();
+      Entry key = pool.entry;
       Partition partition = shard.partition(candidate.database);
       if (partition == null
+          || !pool.isSelected(candidate.database)
           || !partition.findAgain(key, candidate.slot, candidate.element)
-          || (!policy.allKeys() && !key.hasExpiry())
-          || score(key, policy, worker.nowMillis()) < candidate.score) {
+          || (policy.scope() != Scope.ALL && !key.hasExpiry())
+          || pool.sampled.score(policy, partition, worker.nowMillis()) < candidate.score) {
         return TRY_AGAIN;
       }
-      if (!(isForced ? flags.expiresKeys() : isNeeded())) {
+      if (!isNeeded.getAsBoolean()) {
         return 0;
       }
       if (keyspace.isHidden(candidate.slot)) {

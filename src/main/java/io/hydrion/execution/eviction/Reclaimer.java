@@ -16,6 +16,7 @@ import io.hydrion.memory.SlabAllocator;
 import io.hydrion.persistence.log.Journal;
 import io.hydrion.store.Defragmenter;
 import io.hydrion.store.Defragmenter.Progress;
+import io.hydrion.store.NamedStore;
 import io.hydrion.time.LogThrottle;
 import io.hydrion.util.Scheduler;
 import java.util.Locale;
@@ -141,6 +142,9 @@ public final class Reclaimer implements DirectReclaim {
     slabs.trim();
     BufferPool.trim();
     largeRequests.tick();
+    if (!context.keyspace().stores().all().stream().allMatch(NamedStore::isWithinLimit)) {
+      eviction.shrinkSoon();
+    }
     warnIfHeapIsTheLimit();
     warnIfKeysAreCrowdedOut();
     boolean purges = isPurgeWanted.getAndSet(false);

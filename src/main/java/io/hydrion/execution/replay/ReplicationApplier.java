@@ -14,6 +14,7 @@ import io.hydrion.memory.Heap;
 import io.hydrion.protocol.Errors;
 import io.hydrion.session.Session;
 import io.hydrion.session.Transaction;
+import io.hydrion.store.Keyspace;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.text.Printable;
 import java.io.IOException;
@@ -324,14 +325,15 @@ public final class ReplicationApplier implements RecordedCommands.Target {
    * @param before runs first, while no command does; if it throws, the keys stay
    */
   public void replaceKeys(Runnable before) throws IOException {
-    int databases = context.keyspace().databases();
+    Keyspace keyspace = context.keyspace();
     runAlone(
         () -> {
           before.run();
           Database db = worker.request().db();
-          for (int i = 0; i < databases; i++) {
-            db.swap(i, databases + i);
+          for (int i = 0; i < keyspace.databases(); i++) {
+            db.swap(i, keyspace.stores().capacity() + i);
           }
+          keyspace.stores().adoptLoaded();
         });
   }
 

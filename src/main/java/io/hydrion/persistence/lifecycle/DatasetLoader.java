@@ -206,7 +206,7 @@ public final class DatasetLoader {
             context.keyspace(),
             context.settings(),
             keepsExpired ? Long.MIN_VALUE : now,
-            (idle, frequency) -> context.accessTracker().bits(idle, frequency, now),
+            now,
             this::progress,
             context.keyspace().shard(0).isHeld(),
             replaces);

@@ -12,6 +12,7 @@ import static io.hydrion.config.Directives.REPL_TIMEOUT;
 
 import io.hydrion.config.Settings;
 import io.hydrion.config.value.MaxmemoryPolicy;
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.execution.ServerContext;
 import io.hydrion.persistence.log.SnapshotWriter;
 import io.hydrion.persistence.rdb.RdbFileWriter;
@@ -25,6 +26,8 @@ import io.hydrion.script.Functions;
 import io.hydrion.session.Session;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.Stores;
+import io.hydrion.store.policy.EvictionPolicy;
 import io.hydrion.util.Bytes;
 import io.hydrion.util.Version;
 import io.hydrion.util.io.Disk;
@@ -113,9 +116,11 @@ public final class SnapshotService {
     replicationOffset = value;
   }
 
-  /** The current replication offset; {@link Replication#NONE} if nobody follows it. */
+  /** The current replication offset; none if nobody follows it, or the files lack some keys. */
   Replication replicationOffset() {
-    return replicationOffset.get();
+    return context.keyspace().stores().areAllPersisted()
+        ? replicationOffset.get()
+        : Replication.NONE;
   }
 
   /** Whether a snapshot is being made for the server's own files. */
@@ -248,16 +253,12 @@ public final class SnapshotService {
 
   /** Begins a snapshot for the server's own files; {@link #write} must follow. */
   Snapshot begin(Runnable atMoment) {
-    Snapshot snapshot = newSnapshot(atMoment);
+    Snapshot snapshot = newSnapshot(null, true, atMoment);
     running = snapshot;
     return snapshot;
   }
 
-  private Snapshot newSnapshot(Runnable atMoment) {
-    return newSnapshot(null, atMoment);
-  }
-
-  private Snapshot newSnapshot(@Nullable BitSet slots, Runnable atMoment) {
+  private Snapshot newSnapshot(@Nullable BitSet slots, boolean isDurable, Runnable atMoment) {
     Replication[] at = {Replication.NONE};
     Snapshot snapshot =
         Snapshot.begin(
@@ -265,18 +266,20 @@ public final class SnapshotService {
             settings.get(RDBCOMPRESSION),
             usage(),
             slots,
+            isDurable,
             () -> {
               atMoment.run();
               at[0] = replicationOffset.get();
             });
     assert snapshot != null : "more snapshots than there are rights to";
-    snapshot.setReplicationOffset(at[0]);
+    snapshot.setReplicationOffset(snapshot.isPartial() ? Replication.NONE : at[0]);
     snapshot.delayKeys(() -> settings.get(RDB_KEY_SAVE_DELAY));
     return snapshot;
   }
 
   /** Idle times or frequencies of keys, whichever the eviction policy uses. */
   private final class Usage implements Snapshot.Usage {
+    private final Stores stores = context.keyspace().stores();
     private final MaxmemoryPolicy policy;
     private final long now;
 
@@ -286,13 +289,14 @@ public final class SnapshotService {
     }
 
     @Override
-    public long idleSeconds(Entry entry) {
-      return policy.lru() ? context.accessTracker().idleSeconds(entry, now) : -1;
+    public long idleSeconds(int database, Entry entry) {
+      EvictionPolicy of = stores.policy(database);
+      return policy.lru() || of != stores.serverPolicy() ? of.idleSeconds(entry.access(), now) : -1;
     }
 
     @Override
-    public int frequency(Entry entry) {
-      return policy.lfu() ? context.accessTracker().frequency(entry, now) : -1;
+    public int frequency(int database, Entry entry) {
+      return stores.policy(database).frequency(entry.access(), now);
     }
   }
 
@@ -380,7 +384,7 @@ public final class SnapshotService {
     Object token = new Object();
     copyFiles.put(token, file);
     try {
-      writeKeys(newSnapshot(slots, atMoment), file);
+      writeKeys(newSnapshot(slots, false, atMoment), file);
       try (Disk.Input input = disk.open(file)) {
         RdbToCommands.convert(input, to, -1, isAborted);
       }
@@ -414,7 +418,7 @@ public final class SnapshotService {
     try {
       disk.delete(to);
       try (Disk.Output output = disk.create(to)) {
-        Snapshot snapshot = newSnapshot(slots, () -> {});
+        Snapshot snapshot = newSnapshot(slots, true, () -> {});
         snapshot.setReplicationOffset(Replication.NONE); // nobody may continue from it
         snapshot.delayKeys(
             () -> {
@@ -505,7 +509,7 @@ public final class SnapshotService {
               to.wantsRest(),
               () -> copyFiles.remove(token));
       FullSyncSnapshot.Reader reader = copy.open(to.findsEnd());
-      Snapshot snapshot = to.wantsKeys() ? newSnapshot(to::atMoment) : null;
+      Snapshot snapshot = to.wantsKeys() ? newSnapshot(null, false, to::atMoment) : null;
       if (snapshot != null) {
         copy.begin(snapshot.replicationOffset(), snapshot::abort);
         snapshot.delayKeys(
@@ -565,6 +569,10 @@ public final class SnapshotService {
       int version = snapshot == null ? RdbWriter.VERSION : snapshot.version();
       Replication at = snapshot == null ? Replication.NONE : snapshot.replicationOffset();
       RdbFileWriter writer = begin(output, version, isLogBase, at);
+      for (StoreDefinition store :
+          snapshot == null ? List.<StoreDefinition>of() : snapshot.stores()) {
+        writer.writeAuxField(RdbFileWriter.STORE_FIELD, store.text());
+      }
       begun = true;
       if (snapshot != null) {
         snapshot.write(writer);

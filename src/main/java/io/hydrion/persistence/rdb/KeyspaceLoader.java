@@ -4,6 +4,7 @@ import static io.hydrion.config.Directives.KEY_LOAD_DELAY;
 import static java.util.Objects.requireNonNull;
 
 import io.hydrion.config.Settings;
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.memory.Heap;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
@@ -12,12 +13,14 @@ import io.hydrion.store.AggregateValue;
 import io.hydrion.store.Encoding;
 import io.hydrion.store.Entry;
 import io.hydrion.store.Keyspace;
+import io.hydrion.store.NamedStore;
 import io.hydrion.store.Partition;
 import io.hydrion.store.Shard;
 import io.hydrion.store.ValueType;
 import io.hydrion.store.object.ObjectValue;
 import io.hydrion.util.ByteRanges;
 import io.hydrion.util.Bytes;
+import io.hydrion.util.text.Printable;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -47,7 +50,7 @@ public final class KeyspaceLoader
   private final Keyspace keyspace;
   private final Settings limits;
   private long nowMillis;
-  private final KeyBits bits;
+  private final long accessMillis;
   private final LongConsumer progress;
   private final long delayNanos;
   private final boolean replaces;
@@ -75,18 +78,9 @@ public final class KeyspaceLoader
   private long streamOffset = -1;
   private boolean hasObjectFormat;
 
-  /** Computes the access bits of a record. */
-  @FunctionalInterface
-  public interface KeyBits {
-    /**
-     * @param idleSeconds -1: not known
-     * @param frequency -1: not known
-     */
-    int of(long idleSeconds, int frequency);
-  }
-
   /**
    * @param nowMillis keys that have expired by then are skipped
+   * @param accessMillis the time from which the idle times of keys count back
    * @param progress receives the number of bytes read
    * @param isAlone whether the caller holds all locks, so that no other thread can help
    * @param replaces whether a key may replace an existing one; otherwise that is an error
@@ -95,14 +89,14 @@ public final class KeyspaceLoader
       Keyspace keyspace,
       Settings limits,
       long nowMillis,
-      KeyBits bits,
+      long accessMillis,
       LongConsumer progress,
       boolean isAlone,
       boolean replaces) {
     this.keyspace = keyspace;
     this.limits = limits;
     this.nowMillis = nowMillis;
-    this.bits = bits;
+    this.accessMillis = accessMillis;
     this.progress = progress;
     delayNanos = limits.get(KEY_LOAD_DELAY) * 1000;
     this.replaces = replaces;
@@ -110,13 +104,13 @@ public final class KeyspaceLoader
   }
 
   /**
-   * Loads the keys beside those that are served, into the databases from {@link Keyspace#databases}
-   * on, which the caller then swaps with the others.
+   * Loads the keys beside those that are served, into the databases from {@link
+   * io.hydrion.store.Stores#capacity} on, which the caller then swaps with the others.
    *
    * @param others gets the auxiliary fields that are not about keys
    */
   public void loadInBackground(BiConsumer<RdbString, RdbString> others) {
-    firstDatabase = keyspace.databases();
+    firstDatabase = keyspace.stores().capacity();
     auxFields = others;
   }
 
@@ -161,7 +155,9 @@ public final class KeyspaceLoader
     long number = isNumber ? Long.parseLong(value.text()) : -1;
     switch (name.text().toLowerCase(Locale.ROOT)) {
       case "used-mem" -> writerMemory = Math.max(0, number);
-      case "repl-stream-db" -> selected = (int) Math.clamp(number, 0, keyspace.databases() - 1);
+      case "repl-stream-db" ->
+          selected = (int) Math.clamp(number, 0, keyspace.stores().capacity() - 1);
+      case RdbFileWriter.STORE_FIELD -> define(value.text());
       case RdbFileWriter.FORMAT_FIELD -> hasObjectFormat = true;
       case "repl-offset" -> streamOffset = number;
       case "repl-id" -> {
@@ -174,13 +170,22 @@ public final class KeyspaceLoader
     }
   }
 
+  private void define(String store) {
+    try {
+      NamedStore unused = keyspace.stores().define(StoreDefinition.of(store), firstDatabase > 0);
+    } catch (IllegalArgumentException e) {
+      throw new RdbFormatException(
+          "Cannot create the store " + Printable.withoutQuotes(store) + ": " + e.getMessage());
+    }
+  }
+
   @Override
   public ValueSink beginKey(
       int inDatabase, RdbString key, long expiry, long idleSeconds, int frequency) {
-    if (inDatabase >= keyspace.databases()) {
+    if (!keyspace.stores().exists(inDatabase, firstDatabase > 0)) {
       throw new RdbFormatException(
           "Data file was created with a server configured to handle more than "
-              + keyspace.databases()
+              + keyspace.stores().plain()
               + " databases");
     }
     if (expiry <= nowMillis) {
@@ -195,7 +200,7 @@ public final class KeyspaceLoader
     }
     System.arraycopy(key.bytes(), key.offset(), keyBytes, 0, keyLength);
     expireAt = expiry;
-    access = bits.of(idleSeconds, frequency);
+    access = keyspace.stores().policy(database).restored(idleSeconds, frequency, accessMillis);
     contentType = Bytes.EMPTY;
     isWanted = true;
     return this;

@@ -21,6 +21,9 @@ public final class RdbFileWriter {
   /** The auxiliary field that tells our files from those of versions without object values. */
   static final String FORMAT_FIELD = "hydrion-format";
 
+  /** The auxiliary field with the definition of a named store. It precedes all keys. */
+  public static final String STORE_FIELD = "hydrion-store";
+
   private static final int BUFFER = 64 * 1024;
 
   /** See {@link #syncIncrementally}. */

@@ -1,5 +1,6 @@
 package io.hydrion.persistence.rdb;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.persistence.rdb.encoding.RdbFormatException;
 import io.hydrion.persistence.rdb.encoding.RdbOutput;
 import io.hydrion.persistence.rdb.encoding.RdbString;
@@ -123,6 +124,15 @@ public final class RdbToCommands {
     @Override
     public void dropKey() {
       // Without an element there is no command.
+    }
+
+    @Override
+    public void auxField(RdbString name, RdbString text) {
+      if (name.text().equals(RdbFileWriter.STORE_FIELD)) {
+        List<String> words = StoreDefinition.of(text.text()).command();
+        begin(words.getFirst(), words.size());
+        words.subList(1, words.size()).forEach(out::word);
+      }
     }
 
     @Override

@@ -194,7 +194,8 @@ final class LargeRecords {
     try {
       keys.begin();
       Snapshot.Usage usage = snapshot.usage();
-      keys.write(database, of, value, usage.idleSeconds(of), usage.frequency(of));
+      keys.write(
+          database, of, value, usage.idleSeconds(database, of), usage.frequency(database, of));
       out.drain();
     } catch (CancellationException e) {
       // nobody wants the rest

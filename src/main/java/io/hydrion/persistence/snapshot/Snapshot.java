@@ -1,5 +1,6 @@
 package io.hydrion.persistence.snapshot;
 
+import io.hydrion.config.value.StoreDefinition;
 import io.hydrion.persistence.rdb.RdbFileWriter;
 import io.hydrion.persistence.rdb.RdbFileWriter.Replication;
 import io.hydrion.persistence.rdb.RdbKeyWriter;
@@ -73,10 +74,10 @@ public final class Snapshot {
   /** Access statistics of keys, if they are to be saved. */
   public interface Usage {
     /** A key's idle time in seconds; -1: not saved. */
-    long idleSeconds(Entry entry);
+    long idleSeconds(int database, Entry entry);
 
     /** A key's LFU counter, 0 to 255; -1: not saved. */
-    int frequency(Entry entry);
+    int frequency(int database, Entry entry);
   }
 
   private final Keyspace keyspace;
@@ -88,8 +89,13 @@ public final class Snapshot {
   private final @Nullable BitSet slots;
 
   private final List<Part> parts = new ArrayList<>();
-  private final long[] keysOf;
-  private final long[] expiringOf;
+  private long[] keysOf = {};
+  private long[] expiringOf = {};
+  private List<StoreDefinition> stores = List.of();
+
+  /** The databases whose keys are left out. */
+  private final BitSet omitted = new BitSet();
+
   private long size;
   private int version;
   private Replication replicationOffset = Replication.NONE;
@@ -110,8 +116,6 @@ public final class Snapshot {
     this.compresses = compresses;
     this.usage = usage;
     queue = new SnapshotQueue(keyspace.memory());
-    keysOf = new long[keyspace.databases()];
-    expiringOf = new long[keyspace.databases()];
     large = new LargeRecords(this, keyspace, number, compresses);
     for (int i = 0; i < keyspace.shardCount(); i++) {
       if (isWanted(keyspace.shard(i))) {
@@ -144,14 +148,20 @@ public final class Snapshot {
   }
 
   /** Starts the snapshot at this moment: the locks of all shards are held. */
-  private void begin() {
+  private void begin(boolean isDurable) {
+    keysOf = new long[keyspace.databases()];
+    expiringOf = new long[keyspace.databases()];
+    stores = keyspace.stores().definitions();
+    for (StoreDefinition store : stores) {
+      omitted.set(store.number(), isDurable && !store.options().persists());
+    }
     boolean fieldsExpire = false;
     boolean isNewer = false;
     for (Part part : parts) {
       for (int db = 0; db < keysOf.length; db++) {
         Partition partition = part.shard.partition(db);
         part.partitions.add(partition);
-        if (partition != null) {
+        if (partition != null && !omitted.get(db)) {
           long keys = wantedKeys(part.shard, partition);
           keysOf[db] += keys;
           size += keys;
@@ -174,19 +184,21 @@ public final class Snapshot {
    */
   public static @Nullable Snapshot begin(
       Keyspace keyspace, boolean compresses, Usage usage, Runnable atMoment) {
-    return begin(keyspace, compresses, usage, null, atMoment);
+    return begin(keyspace, compresses, usage, null, false, atMoment);
   }
 
   /**
    * As above, with the keys of some slots only.
    *
    * @param slots null: all
+   * @param isDurable whether it stays on disk, and so leaves out the stores that are not persisted
    */
   public static @Nullable Snapshot begin(
       Keyspace keyspace,
       boolean compresses,
       Usage usage,
       @Nullable BitSet slots,
+      boolean isDurable,
       Runnable atMoment) {
     int number = keyspace.acquireSnapshotNumber();
     if (number < 0) {
@@ -195,12 +207,22 @@ public final class Snapshot {
     Snapshot snapshot = new Snapshot(keyspace, number, compresses, usage, slots);
     keyspace.locks().lock(keyspace.allShards());
     try {
-      snapshot.begin();
+      snapshot.begin(isDurable);
       atMoment.run();
       return snapshot;
     } finally {
       keyspace.locks().unlock(keyspace.allShards());
     }
+  }
+
+  /** The named stores at its moment. */
+  public List<StoreDefinition> stores() {
+    return stores;
+  }
+
+  /** Whether it lacks the keys of some stores, so that nobody can continue from its offset. */
+  public boolean isPartial() {
+    return !omitted.isEmpty();
   }
 
   /** The RDB version that the file needs. */
@@ -391,11 +413,11 @@ public final class Snapshot {
 
     @Override
     public boolean take(Partition partition, Entry entry) {
-      if (!isWanted(entry)) {
+      int database = partitions.indexOf(partition);
+      if (!isWanted(entry) || omitted.get(database)) {
         return true;
       }
       if (failure == null) {
-        int database = partitions.indexOf(partition);
         if (!partition.isLarge(entry)) {
           encode(database, partition, entry);
         } else if (!large.take(database, shard, partition, entry)) {
@@ -410,7 +432,12 @@ public final class Snapshot {
     private void encode(int database, Partition partition, Entry entry) {
       long before = bytes + out.size();
       try {
-        keys.write(database, partition, entry, usage.idleSeconds(entry), usage.frequency(entry));
+        keys.write(
+            database,
+            partition,
+            entry,
+            usage.idleSeconds(database, entry),
+            usage.frequency(database, entry));
         if (order.isHeldByCurrentThread() || out.size() >= HANDED_FROM) {
           enqueueBuffer();
         }

@@ -15,13 +15,13 @@ class SnapshotWarmUpTest {
     SnapshotWarmUp.run(
         new Snapshot.Usage() {
           @Override
-          public long idleSeconds(Entry entry) {
+          public long idleSeconds(int database, Entry entry) {
             shown.incrementAndGet();
             return -1;
           }
 
           @Override
-          public int frequency(Entry entry) {
+          public int frequency(int database, Entry entry) {
             return -1;
           }
         },

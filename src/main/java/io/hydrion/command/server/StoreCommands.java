@@ -1,0 +1,140 @@
+package io.hydrion.command.server;
+
+import static io.hydrion.commandspec.CommandFlags.ADMIN;
+import static io.hydrion.commandspec.CommandFlags.ALL_SHARDS;
+import static io.hydrion.commandspec.CommandFlags.NOSCRIPT;
+import static io.hydrion.commandspec.CommandFlags.STALE;
+import static io.hydrion.commandspec.CommandFlags.WRITE;
+import static io.hydrion.execution.CommandDefinition.row;
+
+import io.hydrion.config.value.StoreDefinition;
+import io.hydrion.config.value.StoreOptions;
+import io.hydrion.execution.CommandDefinition;
+import io.hydrion.execution.Database;
+import io.hydrion.execution.Request;
+import io.hydrion.metrics.StoreReport;
+import io.hydrion.protocol.CommandError;
+import io.hydrion.protocol.RespWriter;
+import io.hydrion.store.NamedStore;
+import io.hydrion.store.Stores;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/** STORE.*: databases with a name and settings of their own. */
+public final class StoreCommands {
+  private static final String OPTIONS =
+      " [MAXMEMORY bytes] [POLICY policy] [TTL seconds] [ENGINE engine] [MAXDISK disk-bytes]"
+          + " [COMPRESSION codec] [PERSIST yes-or-no]";
+
+  private static final int CHANGES = WRITE | ADMIN | NOSCRIPT | ALL_SHARDS;
+  private static final int WORDS_MAX = 32;
+  private static final int WORD_LENGTH_MAX = 1024;
+
+  public static final List<CommandDefinition> TABLE =
+      List.of(
+          row("STORE.CREATE", -2, "server", "1.0.0", CHANGES, "name [NUMBER database]" + OPTIONS)
+              .complexity("O(N), N = stores")
+              .summary("Creates a named store, and returns the number of its database.")
+              .run(StoreCommands::create),
+          row("STORE.ALTER", -4, "server", "1.0.0", CHANGES, "name" + OPTIONS)
+              .complexity("O(N), N = stores")
+              .summary("Changes settings of a named store.")
+              .run(StoreCommands::alter),
+          row("STORE.DROP", 2, "server", "1.0.0", CHANGES, "name")
+              .complexity("O(N), N = keys of the store")
+              .summary("Deletes a named store with all its keys.")
+              .run(StoreCommands::drop),
+          row("STORE.LIST", 1, "server", "1.0.0", STALE, "")
+              .acl("keyspace")
+              .complexity("O(N), N = stores")
+              .summary("Lists the names and numbers of the stores.")
+              .run(StoreCommands::list),
+          row("STORE.INFO", 2, "server", "1.0.0", STALE, "name")
+              .acl("keyspace")
+              .tips("nondeterministic_output")
+              .complexity("O(1)")
+              .summary("Returns the settings and statistics of a store.")
+              .run(StoreCommands::info));
+
+  private StoreCommands() {}
+
+  private static List<String> words(Request request, int from) {
+    return IntStream.range(from, Math.min(request.argc(), WORDS_MAX + from + 1))
+        .mapToObj(i -> request.text(i, WORD_LENGTH_MAX))
+        .toList();
+  }
+
+  private static <T> T checked(Supplier<T> step) {
+    try {
+      return step.get();
+    } catch (IllegalArgumentException e) {
+      throw new CommandError("ERR " + e.getMessage());
+    }
+  }
+
+  private static NamedStore named(Request request) {
+    NamedStore store = request.keyspace().stores().find(request.text(1, WORD_LENGTH_MAX));
+    if (store == null) {
+      throw new CommandError("ERR no such store");
+    }
+    return store;
+  }
+
+  private static void create(Request request, RespWriter out) {
+    Stores stores = request.keyspace().stores();
+    NamedStore store = checked(() -> stores.create(StoreDefinition.of(words(request, 1))));
+    List<String> command = store.definition().command();
+    command.forEach(request.effect(command.size())::word);
+    request.countChanges(1);
+    out.integer(store.database());
+  }
+
+  private static void alter(Request request, RespWriter out) {
+    NamedStore store = named(request);
+    StoreOptions options = checked(() -> store.options().with(words(request, 2)));
+    NamedStore unused =
+        checked(() -> request.keyspace().stores().alter(store, options, !request.isReplaying()));
+    request.countChanges(1);
+    out.ok();
+  }
+
+  private static void drop(Request request, RespWriter out) {
+    int number = named(request).database();
+    if (number == 0) {
+      throw new CommandError("ERR the default store cannot be dropped");
+    }
+    Database db = request.db();
+    int selected = db.index();
+    db.select(number);
+    db.flush(false);
+    db.select(selected);
+    request.keyspace().stores().drop(number);
+    request.countChanges(1);
+    out.ok();
+  }
+
+  private static void list(Request request, RespWriter out) {
+    List<NamedStore> all = request.keyspace().stores().withDefault();
+    out.map(all.size());
+    for (NamedStore store : all) {
+      out.bulk(store.definition().name());
+      out.integer(store.database());
+    }
+  }
+
+  private static void info(Request request, RespWriter out) {
+    Map<String, Object> fields = StoreReport.of(named(request));
+    out.map(fields.size());
+    fields.forEach(
+        (name, value) -> {
+          out.bulk(name);
+          if (value instanceof Long number) {
+            out.integer(number);
+          } else {
+            out.bulk(value.toString());
+          }
+        });
+  }
+}

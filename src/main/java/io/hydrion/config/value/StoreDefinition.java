@@ -1,0 +1,92 @@
+package io.hydrion.config.value;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * A named store as STORE.CREATE, the configuration and snapshots describe it.
+ *
+ * @param number its database; {@link #ANY_NUMBER} if the server is to choose one
+ */
+public record StoreDefinition(String name, int number, StoreOptions options) {
+  /** The name of database 0. */
+  public static final String DEFAULT_NAME = "default";
+
+  public static final int ANY_NUMBER = -1;
+
+  /** Database 0 until it is altered. */
+  public static final StoreDefinition DEFAULT =
+      new StoreDefinition(DEFAULT_NAME, 0, StoreOptions.PLAIN);
+
+  /**
+   * @throws IllegalArgumentException with a message for the client
+   */
+  public StoreDefinition {
+    if (!isName(name)) {
+      throw new IllegalArgumentException(
+          "the name of a store begins with a letter, and has up to 64 letters, digits, '_', '-'"
+              + " and '.'");
+    } else if (name.equals(DEFAULT_NAME) != (number == 0)) {
+      throw new IllegalArgumentException("database 0 is the store 'default'");
+    } else if (number == 0 && !options.persists()) {
+      throw new IllegalArgumentException(
+          "the directives save and appendonly decide whether the default store is persisted");
+    }
+  }
+
+  /** Whether a store can have this name. */
+  public static boolean isName(String text) {
+    return text.matches("[A-Za-z][\\w.-]{0,63}");
+  }
+
+  /**
+   * Parses the arguments of STORE.CREATE: a name, and pairs of an option and its value.
+   *
+   * @throws IllegalArgumentException with a message for the client
+   */
+  public static StoreDefinition of(List<String> words) {
+    String name = words.getFirst();
+    int number = name.equals(DEFAULT_NAME) ? 0 : ANY_NUMBER;
+    List<String> options = new ArrayList<>();
+    for (int i = 1; i < words.size(); i += 2) {
+      if (!words.get(i).equalsIgnoreCase("number")) {
+        options.addAll(words.subList(i, Math.min(i + 2, words.size())));
+      } else if (i + 1 < words.size() && words.get(i + 1).matches("\\d{1,9}")) {
+        number = Integer.parseInt(words.get(i + 1));
+      } else {
+        throw new IllegalArgumentException("NUMBER must be the number of a database");
+      }
+    }
+    return new StoreDefinition(name, number, StoreOptions.PLAIN.with(options));
+  }
+
+  /** Parses {@link #text}. */
+  public static StoreDefinition of(String text) {
+    return of(List.of(text.split(" ", -1)));
+  }
+
+  /** What {@link #of(List)} takes, for a store that has its number. */
+  public List<String> words() {
+    List<String> words = new ArrayList<>(List.of(name, "number", Integer.toString(number)));
+    words.addAll(options.words());
+    return words;
+  }
+
+  /** The command that gives this store to a server that has none. */
+  public List<String> command() {
+    return number == 0
+        ? alteration()
+        : Stream.concat(Stream.of("STORE.CREATE"), words().stream()).toList();
+  }
+
+  /** The command that gives these options to the store. */
+  public List<String> alteration() {
+    return Stream.concat(Stream.of("STORE.ALTER", name), options.words().stream()).toList();
+  }
+
+  /** The words in one line. */
+  public String text() {
+    return String.join(" ", words());
+  }
+}

@@ -1,0 +1,37 @@
+package io.hydrion.store.policy;
+
+import io.hydrion.config.value.MaxmemoryPolicy;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+
+/** Provides Hydrion's own policies. */
+public final class BuiltInPolicies implements EvictionPolicy.Provider {
+  @Override
+  public List<String> names() {
+    return Stream.concat(
+            Stream.of(EvictionPolicies.DEFAULT, "fifo", "lfu", "lru", "session", "ttl"),
+            Arrays.stream(MaxmemoryPolicy.values())
+                .map(kind -> kind.name().toLowerCase(Locale.ROOT).replace('_', '-')))
+        .toList();
+  }
+
+  @Override
+  public EvictionPolicy create(String name, EvictionPolicy.Parameters parameters) {
+    return switch (name) {
+      case EvictionPolicies.DEFAULT -> create("lru", parameters);
+      case "fifo" -> new FifoPolicy();
+      case "lfu", "lru" -> create("allkeys-" + name, parameters);
+      case "session" -> new SessionPolicy(parameters);
+      case "ttl" -> new ExpiryPolicy();
+      default -> {
+        var kind = MaxmemoryPolicy.valueOf(name.toUpperCase(Locale.ROOT).replace('-', '_'));
+        yield kind.lfu()
+            ? new RedisPolicy(
+                kind, parameters.number("log-factor", 10), parameters.number("decay-time", 1))
+            : new RedisPolicy(kind, 0, 0);
+      }
+    };
+  }
+}

@@ -1,0 +1,107 @@
+package io.hydrion.store.policy;
+
+import io.hydrion.config.value.MaxmemoryPolicy;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Redis's eight policies. For LFU, the bits are a logarithmic counter (8) below the minute of its
+ * last decay (16), for all others the second of the last use, as in Redis's "Using Redis as an LRU
+ * cache".
+ */
+public final class RedisPolicy implements EvictionPolicy {
+  private static final int INITIAL_COUNTER = 5;
+  private static final int COUNTER_MAX = 255;
+
+  /** Another thread may have used a key a moment later, which must not look like 194 days ago. */
+  private static final long CLOCK_SKEW_MILLIS = 60_000;
+
+  private final MaxmemoryPolicy kind;
+  private final boolean lfu;
+  private final long logFactor;
+  private final long decayMinutes;
+
+  /** The figures are those of lfu-log-factor and lfu-decay-time. */
+  public RedisPolicy(MaxmemoryPolicy kind, long logFactor, long decayMinutes) {
+    this.kind = kind;
+    lfu = kind.lfu();
+    this.logFactor = logFactor;
+    this.decayMinutes = decayMinutes;
+  }
+
+  /** The bits of a key that is used now, for LRU. */
+  static int second(long now) {
+    return (int) (now / 1000) & BITS_MASK;
+  }
+
+  /** The seconds since {@link #second}, plus a constant. */
+  static long age(int bits, long now) {
+    return second(now + CLOCK_SKEW_MILLIS) - bits & BITS_MASK;
+  }
+
+  private static int minute(long now) {
+    return (int) (now / 60_000) & 0xffff;
+  }
+
+  @Override
+  public int added(int hash, long now) {
+    return lfu ? minute(now) << 8 | INITIAL_COUNTER : second(now);
+  }
+
+  @Override
+  public int used(int hash, int bits, long now) {
+    return lfu ? minute(now) << 8 | increment(frequency(bits, now)) : second(now);
+  }
+
+  private int increment(int counter) {
+    double base = Math.max(0, counter - INITIAL_COUNTER);
+    double chance = 1.0 / (base * logFactor + 1);
+    return counter < COUNTER_MAX && ThreadLocalRandom.current().nextDouble() < chance
+        ? counter + 1
+        : counter;
+  }
+
+  @Override
+  public long score(Key key, long now) {
+    if (kind == MaxmemoryPolicy.VOLATILE_TTL) {
+      return Long.MAX_VALUE - key.expireAt();
+    }
+    return lfu ? COUNTER_MAX - frequency(key.bits(), now) : age(key.bits(), now);
+  }
+
+  @Override
+  public Scope scope() {
+    if (kind == MaxmemoryPolicy.NOEVICTION) {
+      return Scope.NONE;
+    }
+    return kind.allKeys() ? Scope.ALL : Scope.VOLATILE;
+  }
+
+  @Override
+  public int samples(int maxmemorySamples) {
+    return kind == MaxmemoryPolicy.ALLKEYS_RANDOM || kind == MaxmemoryPolicy.VOLATILE_RANDOM
+        ? 0
+        : maxmemorySamples;
+  }
+
+  @Override
+  public long idleSeconds(int bits, long now) {
+    return lfu ? -1 : second(now) - bits & BITS_MASK;
+  }
+
+  @Override
+  public int frequency(int bits, long now) {
+    if (!lfu) {
+      return -1;
+    }
+    int elapsed = minute(now) - (bits >>> 8) & 0xffff;
+    long periods = decayMinutes == 0 ? 0 : elapsed / decayMinutes;
+    return (int) Math.max(0, (bits & COUNTER_MAX) - periods);
+  }
+
+  @Override
+  public int restored(long idleSeconds, int frequency, long now) {
+    return lfu
+        ? minute(now) << 8 | (frequency < 0 ? INITIAL_COUNTER : frequency)
+        : second(now - 1000L * Math.clamp(idleSeconds, 0, BITS_MASK));
+  }
+}

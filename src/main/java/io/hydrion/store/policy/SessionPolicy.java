@@ -1,0 +1,36 @@
+package io.hydrion.store.policy;
+
+/**
+ * For sessions, which expire after a lifetime. Idle ones are evicted first, the longest idle before
+ * the others. Next are those that have the least time left. Those that were used within the grace
+ * period come last.
+ */
+final class SessionPolicy extends ExpiryPolicy {
+  private final long lifetimeSeconds;
+  private final long idleSeconds;
+  private final long graceSeconds;
+
+  SessionPolicy(Parameters parameters) {
+    lifetimeSeconds = parameters.number("lifetime", 1800);
+    idleSeconds = parameters.number("idle", 600);
+    graceSeconds = parameters.number("grace", Math.min(120, idleSeconds));
+    if (graceSeconds > idleSeconds) {
+      throw new IllegalArgumentException("grace must not be longer than idle");
+    }
+  }
+
+  @Override
+  public long score(Key key, long now) {
+    long age = RedisPolicy.age(key.bits(), now);
+    long idle = age - RedisPolicy.age(RedisPolicy.second(now), now);
+    if (idle > idleSeconds) {
+      return Long.MAX_VALUE / 2 + age;
+    }
+    return idle >= graceSeconds ? super.score(key, now) : age - BITS_MASK;
+  }
+
+  @Override
+  public long lifetimeSeconds() {
+    return lifetimeSeconds;
+  }
+}
